@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use actix_web::HttpResponse;
-use hearth_base::telemetry::metrics::{Counter, Histogram, Page, requests};
+use hearth_base::telemetry::metrics::{Counter, Histogram, Page, catalog, requests};
 
 /// The statuses that have their own label.
 const STATUSES: [u16; 22] = [
@@ -22,7 +22,7 @@ pub(crate) struct Meter {
     is_probe: bool,
     /// The change feed waits for events on purpose, which says nothing about latency.
     is_long_poll: bool,
-    latency: Histogram,
+    latency: Histogram<2>,
     /// By status as in [`STATUSES`]; the last is for all others.
     responses: [Counter; STATUSES.len() + 1],
 }
@@ -34,7 +34,7 @@ impl Meter {
             endpoint,
             method,
             is_probe: false,
-            latency: Histogram::for_durations(),
+            latency: Histogram::new(catalog::REST_REQUEST_SECONDS),
             responses: [const { Counter::new() }; STATUSES.len() + 1],
         }
     }
@@ -67,21 +67,16 @@ impl Meter {
             }
             let status = STATUSES.get(at);
             let status = status.map_or_else(|| OTHER.to_owned(), u16::to_string);
-            let labels = [
-                ("endpoint", self.endpoint.as_str()),
-                ("method", self.method),
-                ("status", &status),
-            ];
-            page.count("hearth_rest_requests_total", &labels, count.get());
+            page.count(
+                catalog::REST_REQUESTS_TOTAL,
+                [self.endpoint.as_str(), self.method, &status],
+                count.get(),
+            );
         }
     }
 
     pub(crate) fn write_latency(&self, page: &mut Page) {
-        let labels = [
-            ("endpoint", self.endpoint.as_str()),
-            ("method", self.method),
-        ];
-        page.histogram("hearth_rest_request_seconds", &labels, &self.latency);
+        page.histogram(&self.latency, [&self.endpoint, self.method]);
     }
 }
 

@@ -1,5 +1,5 @@
-//! Repository rules that the compiler does not check: dependencies of the protocol crates,
-//! determinism of the state, the property catalog, links and generated code.
+//! Repository rules that the compiler does not check: dependencies of the crates, determinism of
+//! the state, the property catalog, the manual, links and generated code.
 //!
 //! Each rule is also tested with a bad example.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -7,6 +7,7 @@
 mod generated;
 mod layers;
 mod links;
+mod manual;
 mod properties;
 mod purity;
 mod source;

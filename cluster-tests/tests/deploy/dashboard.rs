@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hearth_base::telemetry::metrics::DESCRIPTIONS;
+use hearth_base::telemetry::metrics::{Kind, catalog};
 use serde_json::Value;
 
 use super::text;
@@ -18,13 +18,13 @@ pub(crate) fn metric_names(expression: &str) -> BTreeSet<String> {
 
 /// The metric that a series belongs to, if it is described.
 pub(crate) fn metric(series: &str) -> Option<&'static str> {
-    let is_part = |name: &str, kind: &str| {
-        kind == "histogram"
+    let is_part = |name: &str, kind: Kind| {
+        kind == Kind::Histogram
             && ["_bucket", "_sum", "_count"]
                 .iter()
                 .any(|part| series == format!("{name}{part}"))
     };
-    DESCRIPTIONS
+    catalog::ALL
         .iter()
         .find(|described| described.name == series || is_part(described.name, described.kind))
         .map(|described| described.name)
@@ -62,7 +62,7 @@ fn the_dashboard_shows_every_metric_and_no_other() {
         .collect();
     assert!(unknown.is_empty(), "not described: {unknown:?}");
     let shown: BTreeSet<&str> = queried.iter().filter_map(|series| metric(series)).collect();
-    let missing: Vec<&str> = DESCRIPTIONS
+    let missing: Vec<&str> = catalog::ALL
         .iter()
         .map(|described| described.name)
         .filter(|name| !shown.contains(name))

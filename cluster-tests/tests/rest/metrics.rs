@@ -6,7 +6,7 @@ use std::time::Duration;
 use cluster_tests::metrics::Scrape;
 use cluster_tests::rest::BASE;
 use cluster_tests::{Node, wait_for};
-use hearth_base::telemetry::metrics::DESCRIPTIONS;
+use hearth_base::telemetry::metrics::catalog;
 
 use super::users;
 
@@ -41,19 +41,19 @@ fn every_metric_is_described_and_there_are_no_others() {
         .map(String::as_str)
         .chain(CONDITIONAL_METRICS)
         .collect();
-    let described: BTreeSet<&str> = DESCRIPTIONS
+    let described: BTreeSet<&str> = catalog::ALL
         .iter()
         .map(|described| described.name)
         .collect();
     assert_eq!(served, described);
-    for described in DESCRIPTIONS
+    for described in catalog::ALL
         .iter()
         .filter(|described| !CONDITIONAL_METRICS.contains(&described.name))
     {
         let metric = &page.metrics[described.name];
         assert_eq!(
             (metric.kind.as_str(), metric.help.as_str()),
-            (described.kind, described.help)
+            (described.kind.name(), described.help)
         );
         for series in &metric.series {
             let labels: Vec<&str> = series
@@ -62,7 +62,7 @@ fn every_metric_is_described_and_there_are_no_others() {
                 .map(|(name, _)| name.as_str())
                 .filter(|name| *name != "le")
                 .collect();
-            assert_eq!(labels.join(", "), described.labels, "{}", described.name);
+            assert_eq!(labels, described.labels, "{}", described.name);
         }
     }
 }

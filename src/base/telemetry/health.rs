@@ -198,15 +198,4 @@ mod tests {
         findings.clear(Check::Clock);
         assert_eq!(findings.current(), []);
     }
-
-    #[test]
-    fn the_manual_lists_every_check() {
-        let manual = include_str!("../../../docs/operating/monitoring.md");
-        for check in Check::ALL {
-            assert!(
-                manual.contains(&format!("| `{}` |", check.name())),
-                "{check:?}"
-            );
-        }
-    }
 }

@@ -10,7 +10,7 @@ use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::{self, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
-use hearth_base::telemetry::metrics::{CONTENT_TYPE, Page};
+use hearth_base::telemetry::metrics::{CONTENT_TYPE, Page, catalog};
 use hearth_http::{Connections, HttpService, Settings};
 use hearth_service::Service;
 
@@ -86,7 +86,7 @@ impl Metrics {
     fn render(&self) -> String {
         let mut page = Page::default();
         self.service.cluster.write_metrics(&mut page);
-        page.number("hearth_rest_connections", self.connections.open());
+        page.number(catalog::REST_CONNECTIONS, self.connections.open());
         request_metrics::write(&mut page);
         page.finish()
     }

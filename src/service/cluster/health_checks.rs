@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
-use hearth_base::telemetry::metrics::Page;
+use hearth_base::telemetry::metrics::{Page, catalog};
 use hearth_base::worker::{Next, Worker};
 use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
@@ -76,18 +76,24 @@ impl ClusterManager {
             *level = (*level).max(finding.severity as u64);
         }
         for (check, level) in levels {
-            page.count("hearth_health_check_severity", &[("check", check)], level);
+            page.count(catalog::HEALTH_CHECK_SEVERITY, [check], level);
         }
         let (workers, now) = (self.backend.workers().statuses(), Timestamp::now());
         for worker in &workers {
             let seconds = worker.last_run.map_or(0, |at| at.since_epoch().as_secs());
-            let labels = [("worker", worker.name.as_str())];
-            page.count("hearth_worker_last_run_time_seconds", &labels, seconds);
+            page.count(
+                catalog::WORKER_LAST_RUN_TIME_SECONDS,
+                [worker.name.as_str()],
+                seconds,
+            );
         }
         for worker in &workers {
             let is_failing = worker.persistent_error(now).is_some();
-            let labels = [("worker", worker.name.as_str())];
-            page.count("hearth_worker_failing", &labels, is_failing.into());
+            page.count(
+                catalog::WORKER_FAILING,
+                [worker.name.as_str()],
+                is_failing.into(),
+            );
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use hearth_base::clock::{self, Timestamp};
-use hearth_base::telemetry::metrics::{self, Page};
+use hearth_base::telemetry::metrics::{self, Page, catalog};
 use hearth_state::State;
 
 use super::ClusterManager;
@@ -23,39 +23,35 @@ impl ClusterManager {
         Self::write_federation(page, &self.backend.local());
         for part in ["log", "snapshots", "files"] {
             page.count(
-                "hearth_disk_bytes",
-                &[("part", part)],
+                catalog::DISK_BYTES,
+                [part],
                 dir_size(&self.backend.config().data_dir.join(part)),
             );
         }
         if let Some(free) = free(&self.backend.config().data_dir) {
-            page.count("hearth_disk_free_bytes", &[], free);
+            page.count(catalog::DISK_FREE_BYTES, [], free);
         }
     }
 
     fn write_clock(page: &mut Page) {
         let ahead = i32::try_from(clock::ahead()).unwrap_or(i32::MAX);
-        page.value("hearth_clock_ahead_seconds", &[], f64::from(ahead) / 1000.0);
+        page.value(catalog::CLOCK_AHEAD_SECONDS, [], f64::from(ahead) / 1000.0);
     }
 
     fn write_raft(&self, page: &mut Page) {
         let raft = self.backend.gauges.read();
-        page.count("hearth_raft_term", &[], raft.term);
-        page.count("hearth_raft_is_leader", &[], raft.is_leader.into());
-        page.count("hearth_raft_leader", &[], raft.leader.unwrap_or(0));
-        page.number("hearth_raft_voters", raft.voters);
-        page.number("hearth_raft_learners", raft.learners);
-        page.count("hearth_raft_last_log_index", &[], raft.last_log);
-        page.count("hearth_raft_committed_index", &[], raft.committed);
-        page.count("hearth_raft_applied_index", &[], raft.applied);
-        page.count("hearth_raft_snapshot_index", &[], raft.snapshot);
-        page.count("hearth_raft_purged_index", &[], raft.purged);
+        page.count(catalog::RAFT_TERM, [], raft.term);
+        page.count(catalog::RAFT_IS_LEADER, [], raft.is_leader.into());
+        page.count(catalog::RAFT_LEADER, [], raft.leader.unwrap_or(0));
+        page.number(catalog::RAFT_VOTERS, raft.voters);
+        page.number(catalog::RAFT_LEARNERS, raft.learners);
+        page.count(catalog::RAFT_LAST_LOG_INDEX, [], raft.last_log);
+        page.count(catalog::RAFT_COMMITTED_INDEX, [], raft.committed);
+        page.count(catalog::RAFT_APPLIED_INDEX, [], raft.applied);
+        page.count(catalog::RAFT_SNAPSHOT_INDEX, [], raft.snapshot);
+        page.count(catalog::RAFT_PURGED_INDEX, [], raft.purged);
         for (peer, lag) in raft.lags {
-            page.count(
-                "hearth_raft_lag_entries",
-                &[("peer", &peer.to_string())],
-                lag,
-            );
+            page.count(catalog::RAFT_LAG_ENTRIES, [&peer.to_string()], lag);
         }
     }
 
@@ -67,10 +63,10 @@ impl ClusterManager {
                 .iter()
                 .filter(|link| link.state_name() == name)
                 .count();
-            page.count("hearth_federation_links", &[("state", name)], count as u64);
+            page.count(catalog::FEDERATION_LINKS, [name], count as u64);
         }
         let queued = links.iter().map(|link| link.queued).sum();
-        page.number("hearth_federation_queued_stanzas", queued);
+        page.number(catalog::FEDERATION_QUEUED_STANZAS, queued);
         let oldest = links.iter().filter_map(|link| link.oldest).min();
         let age = |at: Timestamp| {
             Timestamp::now()
@@ -78,68 +74,75 @@ impl ClusterManager {
                 .saturating_sub(at.since_epoch())
         };
         let seconds = oldest.map_or(0, |at| age(at).as_secs());
-        page.count("hearth_federation_oldest_queued_seconds", &[], seconds);
-        page.number("hearth_push_due", state.messages.push.due().count());
+        page.count(catalog::FEDERATION_OLDEST_QUEUED_SECONDS, [], seconds);
+        page.number(catalog::PUSH_DUE, state.messages.push.due().count());
     }
 
     fn write_state_metrics(&self, page: &mut Page, state: &State) {
         let me = self.backend.node;
         let is_senior = state.nodes.senior().is_some_and(|senior| senior.node == me);
         page.count(
-            "hearth_cluster_in_contact",
-            &[],
+            catalog::CLUSTER_IN_CONTACT,
+            [],
             self.backend.cluster.group().lease().is_valid().into(),
         );
-        page.number("hearth_cluster_members", state.nodes.len());
-        page.count("hearth_cluster_is_senior", &[], is_senior.into());
+        page.number(catalog::CLUSTER_MEMBERS, state.nodes.len());
+        page.count(catalog::CLUSTER_IS_SENIOR, [], is_senior.into());
         let backed_up = state.nodes.backed_up().map_or(0, Timestamp::seconds);
         page.count(
-            "hearth_last_backup_time_seconds",
-            &[],
+            catalog::LAST_BACKUP_TIME_SECONDS,
+            [],
             backed_up.try_into().unwrap_or(0),
         );
-        page.number("hearth_changes_streams", self.feed.streams());
+        page.number(catalog::CHANGES_STREAMS, self.feed.streams());
         let kept = self
             .feed
             .oldest_change_age(state)
             .map_or(0, |age| age.as_secs());
-        page.count("hearth_changes_oldest_seconds", &[], kept);
+        page.count(catalog::CHANGES_OLDEST_SECONDS, [], kept);
         for (id, webhook) in state.webhooks.iter() {
             let (id, behind) = (id.to_string(), webhook.status.lag_seconds(Timestamp::now()));
-            page.count("hearth_webhook_delay_seconds", &[("webhook", &id)], behind);
+            page.count(catalog::WEBHOOK_DELAY_SECONDS, [&id], behind);
         }
         for (domain, _) in state.components.iter() {
-            let labels = [("component", domain.as_str())];
             let is_connected = state.component_connection(domain).is_some();
-            page.count("hearth_component_connected", &labels, is_connected.into());
+            page.count(
+                catalog::COMPONENT_CONNECTED,
+                [domain.as_str()],
+                is_connected.into(),
+            );
         }
         for (domain, component) in state.components.iter() {
-            let (labels, queued) = ([("component", domain.as_str())], component.queue.len());
-            page.count("hearth_component_queued_messages", &labels, queued as u64);
+            let queued = component.queue.len();
+            page.count(
+                catalog::COMPONENT_QUEUED_MESSAGES,
+                [domain.as_str()],
+                queued as u64,
+            );
         }
-        page.number("hearth_users", state.users.len());
-        page.number("hearth_groups", state.groups.len());
-        page.number("hearth_rooms", state.rooms.len());
-        page.number("hearth_files", state.files.len());
-        page.count("hearth_files_bytes", &[], state.files.bytes());
+        page.number(catalog::USERS, state.users.len());
+        page.number(catalog::GROUPS, state.groups.len());
+        page.number(catalog::ROOMS, state.rooms.len());
+        page.number(catalog::FILES, state.files.len());
+        page.count(catalog::FILES_BYTES, [], state.files.bytes());
         let cluster = &self.backend.cluster;
         let gauges = cluster.file_gauges();
         page.number(
-            "hearth_files_missing",
+            catalog::FILES_MISSING,
             gauges.missing.load(Ordering::Relaxed),
         );
         page.number(
-            "hearth_files_under_replicated",
+            catalog::FILES_UNDER_REPLICATED,
             gauges.under_replicated.load(Ordering::Relaxed),
         );
         page.count(
-            "hearth_files_corrupt_total",
-            &[],
+            catalog::FILES_CORRUPT_TOTAL,
+            [],
             cluster.files().corrupt_copies(),
         );
-        page.number("hearth_sessions", state.sessions.len());
-        page.number("hearth_node_sessions", state.sessions.len_on(me));
-        page.count("hearth_xmpp_guests", &[], state.sessions.guests().into());
+        page.number(catalog::SESSIONS, state.sessions.len());
+        page.number(catalog::NODE_SESSIONS, state.sessions.len_on(me));
+        page.count(catalog::XMPP_GUESTS, [], state.sessions.guests().into());
     }
 }
 

@@ -1,76 +1,47 @@
-//! Counters and histograms of the `prometheus` crate, wrapped so that they can be statics.
+//! Counters and histograms that can be statics.
 //!
-//! An instrument is allocated when it is first used. After that, recording takes no lock and no
+//! A histogram is allocated when it is first used. After that, recording takes no lock and no
 //! allocation, so that every request can do it.
 
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use prometheus::HistogramOpts;
 use prometheus::core::Metric as _;
 use prometheus::proto::Metric;
-use prometheus::{HistogramOpts, IntCounter};
 
-/// The library requires a name and a help text, but [`super::Page`] supplies the real ones.
-/// Creating an instrument fails only if these or the bucket bounds are invalid.
-const UNNAMED: &str = "unnamed";
+use super::declaration::HistogramMetric;
 
 /// A monotonic counter.
 #[derive(Debug, Default)]
-pub struct Counter(OnceLock<Option<IntCounter>>);
+pub struct Counter(AtomicU64);
 
 impl Counter {
     pub const fn new() -> Self {
-        Self(OnceLock::new())
+        Self(AtomicU64::new(0))
     }
 
     pub fn add(&self, amount: u64) {
-        let create = || IntCounter::new(UNNAMED, UNNAMED).ok();
-        if let Some(counter) = self.0.get_or_init(create) {
-            counter.inc_by(amount);
-        }
+        self.0.fetch_add(amount, Ordering::Relaxed);
     }
 
     pub fn get(&self) -> u64 {
-        self.0
-            .get()
-            .and_then(Option::as_ref)
-            .map_or(0, IntCounter::get)
+        self.0.load(Ordering::Relaxed)
     }
 }
 
-/// Bucket bounds for durations, in seconds.
-const DURATION_BOUNDS: &[f64] = &[
-    0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5,
-    5.0, 10.0,
-];
-
-/// Bucket bounds for counts.
-const COUNT_BOUNDS: &[f64] = &[
-    1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1024.0, 2048.0, 4096.0, 8192.0,
-    16_384.0, 32_768.0,
-];
-
-/// A histogram with fixed buckets.
+/// One series of a histogram metric that has this many labels.
 #[derive(Debug)]
-pub struct Histogram {
-    bounds: &'static [f64],
+pub struct Histogram<const LABELS: usize = 0> {
+    pub(super) metric: HistogramMetric<LABELS>,
     inner: OnceLock<Option<prometheus::Histogram>>,
 }
 
-impl Histogram {
-    /// For durations from 100 µs to 10 s.
-    pub const fn for_durations() -> Self {
-        Self::new(DURATION_BOUNDS)
-    }
-
-    /// For counts from 1 to 32,768.
-    pub(crate) const fn for_counts() -> Self {
-        Self::new(COUNT_BOUNDS)
-    }
-
-    const fn new(bounds: &'static [f64]) -> Self {
+impl<const LABELS: usize> Histogram<LABELS> {
+    pub const fn new(metric: HistogramMetric<LABELS>) -> Self {
         Self {
-            bounds,
+            metric,
             inner: OnceLock::new(),
         }
     }
@@ -102,9 +73,15 @@ impl Histogram {
         }
     }
 
+    /// `None` only if the declaration has an invalid name or invalid buckets.
     fn inner(&self) -> Option<&prometheus::Histogram> {
         let create = || {
-            let options = HistogramOpts::new(UNNAMED, UNNAMED).buckets(self.bounds.to_vec());
+            let HistogramMetric {
+                description,
+                buckets,
+            } = self.metric;
+            let options = HistogramOpts::new(description.name, description.help)
+                .buckets(buckets.upper_bounds().to_vec());
             prometheus::Histogram::with_opts(options).ok()
         };
         self.inner.get_or_init(create).as_ref()
@@ -120,6 +97,7 @@ pub(crate) fn to_f64(number: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::telemetry::metrics::catalog;
 
     /// Each upper bound with its cumulative count; the last bound is infinite.
     fn buckets(histogram: &Histogram) -> Vec<(f64, u64)> {
@@ -148,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_value_is_in_every_bucket_that_is_large_enough() {
-        let histogram = Histogram::for_counts();
+        let histogram = Histogram::new(catalog::APPLY_ENTRIES);
         for value in [0, 1, 2, 3, 40_000] {
             histogram.record(value);
         }
@@ -163,7 +141,7 @@ mod tests {
 
     #[test]
     fn times_are_reported_in_seconds() {
-        let histogram = Histogram::for_durations();
+        let histogram = Histogram::new(catalog::APPLY_SECONDS);
         histogram.record_duration(Duration::from_micros(100));
         histogram.record_duration(Duration::from_secs(3));
         let buckets = buckets(&histogram);

@@ -1,29 +1,35 @@
 //! Prometheus metrics: the counters and histograms, and the page that exposes them.
 //!
 //! Counters are statics that every layer can use: a process is one node, and an atomic addition is
-//! cheap. Values such as the number of users are read when the page is requested. `docs/metrics.md`
-//! explains every metric.
+//! cheap. Values such as the number of users are read when the page is requested.
+//!
+//! ```text
+//! catalog         declares every metric
+//! declaration     the types of those declarations
+//! instruments     counters and histograms
+//! page            collects and encodes the values of one scrape
+//! process, xmpp   the metrics of the process, and of XMPP clients and servers
+//! requests        totals of the REST API, for the metrics history
+//! ```
 
+pub mod catalog;
+mod declaration;
 mod instruments;
 mod page;
 pub mod process;
 pub mod requests;
 pub mod xmpp;
 
+pub use declaration::{Description, HistogramMetric, Kind, ScalarMetric};
 pub use instruments::{Counter, Histogram};
-pub use page::{CONTENT_TYPE, DESCRIPTIONS, Page};
+pub use page::{CONTENT_TYPE, Page};
 pub use process::niceness;
 
-/// The time to write and sync a batch of the log.
-pub static FLUSH_TIME: Histogram = Histogram::for_durations();
-/// Jobs in a synced batch of the log.
-pub static FLUSH_JOBS: Histogram = Histogram::for_counts();
-/// The time to apply and publish a batch of entries.
-pub static APPLY_TIME: Histogram = Histogram::for_durations();
-/// Entries in an applied batch.
-pub static APPLY_ENTRIES: Histogram = Histogram::for_counts();
-/// The time to write a snapshot.
-pub static SNAPSHOT_TIME: Histogram = Histogram::for_durations();
+pub static FLUSH_TIME: Histogram = Histogram::new(catalog::LOG_FLUSH_SECONDS);
+pub static FLUSH_JOBS: Histogram = Histogram::new(catalog::LOG_FLUSH_JOBS);
+pub static APPLY_TIME: Histogram = Histogram::new(catalog::APPLY_SECONDS);
+pub static APPLY_ENTRIES: Histogram = Histogram::new(catalog::APPLY_ENTRIES);
+pub static SNAPSHOT_TIME: Histogram = Histogram::new(catalog::SNAPSHOT_SECONDS);
 /// How often the leader changed or was lost.
 pub static LEADER_CHANGES: Counter = Counter::new();
 
@@ -117,39 +123,24 @@ impl Bound {
 /// Writes the metrics of this module and of the process.
 pub fn write(page: &mut Page) {
     page.value(
-        "hearth_build_info",
-        &[
-            ("version", crate::version::VERSION),
-            ("commit", crate::version::commit()),
-        ],
+        catalog::BUILD_INFO,
+        [crate::version::VERSION, crate::version::commit()],
         1.0,
     );
     for bound in Bound::ALL {
-        page.count(
-            "hearth_bound_hits_total",
-            &[("bound", bound.name())],
-            bound.hits(),
-        );
+        page.count(catalog::BOUND_HITS_TOTAL, [bound.name()], bound.hits());
     }
-    page.count(
-        "hearth_raft_leader_changes_total",
-        &[],
-        LEADER_CHANGES.get(),
-    );
+    page.count(catalog::RAFT_LEADER_CHANGES_TOTAL, [], LEADER_CHANGES.get());
     for (sync, result) in DirectorySyncResult::ALL {
         let count = DIRECTORY_SYNCS[sync as usize].get();
-        page.count(
-            "hearth_directory_renewals_total",
-            &[("result", result)],
-            count,
-        );
+        page.count(catalog::DIRECTORY_RENEWALS_TOTAL, [result], count);
     }
     super::trace::export::write_metrics(page);
-    page.histogram("hearth_log_flush_seconds", &[], &FLUSH_TIME);
-    page.histogram("hearth_log_flush_jobs", &[], &FLUSH_JOBS);
-    page.histogram("hearth_apply_seconds", &[], &APPLY_TIME);
-    page.histogram("hearth_apply_entries", &[], &APPLY_ENTRIES);
-    page.histogram("hearth_snapshot_seconds", &[], &SNAPSHOT_TIME);
+    page.histogram(&FLUSH_TIME, []);
+    page.histogram(&FLUSH_JOBS, []);
+    page.histogram(&APPLY_TIME, []);
+    page.histogram(&APPLY_ENTRIES, []);
+    page.histogram(&SNAPSHOT_TIME, []);
     xmpp::write(page);
     process::write(page);
 }

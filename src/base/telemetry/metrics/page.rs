@@ -1,47 +1,13 @@
 //! Collects the metrics of one scrape and encodes them in the Prometheus text format.
 
-use std::sync::LazyLock;
-
 use prometheus::TextEncoder;
 use prometheus::proto::{Counter, Gauge, LabelPair, Metric, MetricFamily, MetricType};
 
 use super::Histogram;
+use super::declaration::{Description, Kind, ScalarMetric};
 use super::instruments::to_f64;
 
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
-
-/// A metric in the table of `docs/metrics.md`.
-#[derive(Debug, PartialEq, Eq)]
-pub struct MetricDescription {
-    pub name: &'static str,
-    /// `counter`, `gauge` or `histogram`.
-    pub kind: &'static str,
-    /// The names of its labels, separated by commas.
-    pub labels: &'static str,
-    pub help: &'static str,
-}
-
-/// All metrics, parsed from the table in `docs/metrics.md`, so that the page and the documentation
-/// cannot diverge.
-pub static DESCRIPTIONS: LazyLock<Vec<MetricDescription>> =
-    LazyLock::new(|| TABLE.lines().filter_map(described).collect());
-
-const TABLE: &str = include_str!("../../../../docs/metrics.md");
-
-fn described(line: &'static str) -> Option<MetricDescription> {
-    let mut cells = line.strip_prefix("| `")?.split('|').map(str::trim);
-    let name = cells.next()?.strip_suffix('`')?;
-    Some(MetricDescription {
-        name,
-        kind: cells.next()?,
-        labels: cells.next()?,
-        help: cells.next()?,
-    })
-}
-
-fn description(name: &str) -> Option<&'static MetricDescription> {
-    DESCRIPTIONS.iter().find(|described| described.name == name)
-}
 
 #[derive(Debug, Default)]
 pub struct Page {
@@ -50,40 +16,36 @@ pub struct Page {
 }
 
 impl Page {
-    /// Writes the value of a counter or a gauge, whichever `docs/metrics.md` says it is.
-    pub fn value(&mut self, name: &'static str, labels: &[(&str, &str)], value: f64) {
-        let mut metric = Metric::default();
-        if description(name).is_some_and(|described| described.kind == "counter") {
-            let mut counter = Counter::default();
-            counter.set_value(value);
-            metric.set_counter(counter);
-            self.add(name, MetricType::COUNTER, labels, metric);
-        } else {
-            let mut gauge = Gauge::default();
-            gauge.set_value(value);
-            metric.set_gauge(gauge);
-            self.add(name, MetricType::GAUGE, labels, metric);
-        }
+    /// Writes one series of a counter or a gauge. `labels` are the values of its labels, in the
+    /// order of its declaration.
+    pub fn value<const N: usize>(
+        &mut self,
+        metric: ScalarMetric<N>,
+        labels: [&str; N],
+        value: f64,
+    ) {
+        let series = scalar_series(metric.description.kind, value);
+        self.add(metric.description, &labels, series);
     }
 
     /// Like [`Self::value`], for an integer.
-    pub fn count(&mut self, name: &'static str, labels: &[(&str, &str)], value: u64) {
-        self.value(name, labels, to_f64(value));
+    pub fn count<const N: usize>(
+        &mut self,
+        metric: ScalarMetric<N>,
+        labels: [&str; N],
+        value: u64,
+    ) {
+        self.value(metric, labels, to_f64(value));
     }
 
     /// Like [`Self::value`], for a `usize` without labels.
-    pub fn number(&mut self, name: &'static str, value: usize) {
-        self.count(name, &[], u64::try_from(value).unwrap_or(u64::MAX));
+    pub fn number(&mut self, metric: ScalarMetric<0>, value: usize) {
+        self.count(metric, [], u64::try_from(value).unwrap_or(u64::MAX));
     }
 
     /// Writes the buckets, sum and count of a histogram.
-    pub fn histogram(
-        &mut self,
-        name: &'static str,
-        labels: &[(&str, &str)],
-        histogram: &Histogram,
-    ) {
-        self.add(name, MetricType::HISTOGRAM, labels, histogram.snapshot());
+    pub fn histogram<const N: usize>(&mut self, histogram: &Histogram<N>, labels: [&str; N]) {
+        self.add(histogram.metric.description, &labels, histogram.snapshot());
     }
 
     pub fn finish(self) -> String {
@@ -93,28 +55,49 @@ impl Page {
             .unwrap_or_default()
     }
 
-    fn add(&mut self, name: &str, kind: MetricType, labels: &[(&str, &str)], mut metric: Metric) {
-        metric.set_label(labels.iter().copied().map(label_pair).collect());
+    fn add(&mut self, description: &Description, labels: &[&str], mut series: Metric) {
+        let labels = description.labels.iter().zip(labels);
+        series.set_label(
+            labels
+                .map(|(name, value)| label_pair(name, value))
+                .collect(),
+        );
         if let Some(family) = self
             .families
             .iter_mut()
-            .rfind(|family| family.name() == name)
+            .rfind(|family| family.name() == description.name)
         {
-            family.mut_metric().push(metric);
+            family.mut_metric().push(series);
             return;
         }
         let mut family = MetricFamily::default();
-        family.set_name(name.to_owned());
-        family.set_field_type(kind);
-        if let Some(described) = description(name) {
-            family.set_help(described.help.to_owned());
-        }
-        family.set_metric(vec![metric]);
+        family.set_name(description.name.to_owned());
+        family.set_field_type(match description.kind {
+            Kind::Counter => MetricType::COUNTER,
+            Kind::Gauge => MetricType::GAUGE,
+            Kind::Histogram => MetricType::HISTOGRAM,
+        });
+        family.set_help(description.help.to_owned());
+        family.set_metric(vec![series]);
         self.families.push(family);
     }
 }
 
-fn label_pair((name, value): (&str, &str)) -> LabelPair {
+fn scalar_series(kind: Kind, value: f64) -> Metric {
+    let mut series = Metric::default();
+    if kind == Kind::Counter {
+        let mut counter = Counter::default();
+        counter.set_value(value);
+        series.set_counter(counter);
+    } else {
+        let mut gauge = Gauge::default();
+        gauge.set_value(value);
+        series.set_gauge(gauge);
+    }
+    series
+}
+
+fn label_pair(name: &str, value: &str) -> LabelPair {
     let mut pair = LabelPair::default();
     pair.set_name(name.to_owned());
     pair.set_value(value.to_owned());
@@ -127,72 +110,73 @@ mod tests {
     use std::collections::HashSet;
 
     use super::*;
+    use crate::telemetry::metrics::catalog;
 
     #[test]
     fn values_have_one_heading_and_their_labels() {
         let mut page = Page::default();
-        page.count("hearth_users", &[], 5);
+        page.count(catalog::USERS, [], 5);
         page.value(
-            "hearth_disk_bytes",
-            &[("part", "a\"b\\c\nd"), ("x", "y")],
+            catalog::REST_REQUESTS_TOTAL,
+            ["a\"b\\c\nd", "GET", "200"],
             1e15,
         );
-        page.value("hearth_disk_bytes", &[], 0.25);
+        page.value(catalog::REST_REQUESTS_TOTAL, ["e", "PUT", "404"], 0.25);
         let text = page.finish();
-        let (head, rest) = text.split_once("# HELP hearth_disk_bytes ").unwrap();
+        let (head, rest) = text
+            .split_once("# HELP hearth_rest_requests_total ")
+            .unwrap();
         assert_eq!(
             head,
             "# HELP hearth_users Users.\n# TYPE hearth_users gauge\nhearth_users 5\n"
         );
         let samples = rest
-            .split_once("# TYPE hearth_disk_bytes gauge\n")
+            .split_once("# TYPE hearth_rest_requests_total counter\n")
             .unwrap()
             .1;
         assert_eq!(
             samples,
-            "hearth_disk_bytes{part=\"a\\\"b\\\\c\\nd\",x=\"y\"} 1000000000000000\nhearth_disk_bytes 0.25\n"
+            r#"hearth_rest_requests_total{endpoint="a\"b\\c\nd",method="GET",status="200"} 1000000000000000
+hearth_rest_requests_total{endpoint="e",method="PUT",status="404"} 0.25
+"#
         );
     }
 
     #[test]
     fn a_histogram_has_buckets_sum_and_count() {
-        let (mut page, histogram) = (Page::default(), Histogram::for_counts());
+        let mut page = Page::default();
+        let histogram = Histogram::new(catalog::REST_REQUEST_SECONDS);
         histogram.record(3);
-        page.histogram("hearth_apply_entries", &[("a", "b")], &histogram);
+        page.histogram(&histogram, ["a", "b"]);
         let text = page.finish();
         for line in [
-            "_bucket{a=\"b\",le=\"2\"} 0",
-            "_bucket{a=\"b\",le=\"4\"} 1",
-            "_bucket{a=\"b\",le=\"+Inf\"} 1",
-            "_sum{a=\"b\"} 3",
-            "_count{a=\"b\"} 1",
+            r#"_bucket{endpoint="a",method="b",le="2.5"} 0"#,
+            r#"_bucket{endpoint="a",method="b",le="5"} 1"#,
+            r#"_bucket{endpoint="a",method="b",le="+Inf"} 1"#,
+            r#"_sum{endpoint="a",method="b"} 3"#,
+            r#"_count{endpoint="a",method="b"} 1"#,
         ] {
             assert!(
-                text.contains(&format!("\nhearth_apply_entries{line}\n")),
+                text.contains(&format!("\nhearth_rest_request_seconds{line}\n")),
                 "{line} is not in\n{text}"
             );
         }
     }
 
     #[test]
-    fn the_table_describes_every_metric_once_and_in_full() {
-        let names: HashSet<&str> = DESCRIPTIONS
-            .iter()
-            .map(|described| described.name)
-            .collect();
-        assert_eq!(names.len(), DESCRIPTIONS.len());
+    fn the_catalog_describes_every_metric_once_and_in_full() {
+        let names: HashSet<&str> = catalog::ALL.iter().map(|metric| metric.name).collect();
+        assert_eq!(names.len(), catalog::ALL.len());
         assert!(names.len() > 30);
-        for described in &*DESCRIPTIONS {
-            assert!(
-                ["counter", "gauge", "histogram"].contains(&described.kind),
-                "{described:?}"
-            );
+        for metric in catalog::ALL {
+            let is_valid = |c: char| c.is_ascii_lowercase() || c == '_';
+            assert!(metric.name.chars().all(is_valid), "{metric:?}");
             assert_eq!(
-                described.kind == "counter",
-                described.name.ends_with("_total"),
-                "{described:?}"
+                metric.kind == Kind::Counter,
+                metric.name.ends_with("_total"),
+                "{metric:?}"
             );
-            assert!(described.help.ends_with('.'), "{described:?}");
+            assert!(metric.help.ends_with('.'), "{metric:?}");
         }
     }
 

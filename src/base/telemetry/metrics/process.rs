@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::str::FromStr;
 
-use super::Page;
 use super::instruments::to_f64;
+use super::{Page, catalog};
 
 /// Clock ticks per second in `/proc`. It is 100 on every architecture.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -16,24 +16,30 @@ pub fn write(page: &mut Page) {
         ["self/stat", "self/status", "self/limits", "stat"].map(read);
     let of_status = |key: &str| number_after(&status, key);
     let values = [
-        ("process_cpu_seconds_total", cpu_seconds(&stat)),
+        (catalog::PROCESS_CPU_SECONDS_TOTAL, cpu_seconds(&stat)),
         (
-            "process_resident_memory_bytes",
+            catalog::PROCESS_RESIDENT_MEMORY_BYTES,
             of_status("VmRSS:").map(|kib| kib * 1024.0),
         ),
         (
-            "process_open_fds",
+            catalog::PROCESS_OPEN_FDS,
             fs::read_dir("/proc/self/fd")
                 .ok()
                 .map(|files| to_f64(files.count() as u64)),
         ),
-        ("process_max_fds", number_after(&limits, "Max open files")),
-        ("process_threads", of_status("Threads:")),
-        ("process_start_time_seconds", start_time(&stat, &machine)),
+        (
+            catalog::PROCESS_MAX_FDS,
+            number_after(&limits, "Max open files"),
+        ),
+        (catalog::PROCESS_THREADS, of_status("Threads:")),
+        (
+            catalog::PROCESS_START_TIME_SECONDS,
+            start_time(&stat, &machine),
+        ),
     ];
-    for (name, value) in values {
+    for (metric, value) in values {
         if let Some(value) = value {
-            page.value(name, &[], value);
+            page.value(metric, [], value);
         }
     }
 }

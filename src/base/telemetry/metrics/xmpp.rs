@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-use super::{Counter, Page};
+use super::{Counter, Page, catalog};
 use crate::clock::Timestamp;
 
 /// Stanzas from clients with a session.
@@ -111,42 +111,29 @@ impl Drop for SessionGaugeGuard {
 pub(super) fn write(page: &mut Page) {
     for transport in ClientTransport::ALL {
         let sessions = SESSIONS[transport as usize].load(Ordering::Relaxed);
-        page.count(
-            "hearth_xmpp_sessions",
-            &[("transport", transport.name())],
-            sessions,
-        );
+        page.count(catalog::XMPP_SESSIONS, [transport.name()], sessions);
     }
     for (session, count) in [("local", &BOSH_LOCAL), ("remote", &BOSH_FORWARDED)] {
-        let labels = [("session", session)];
-        page.count("hearth_xmpp_bosh_requests_total", &labels, count.get());
+        page.count(catalog::XMPP_BOSH_REQUESTS_TOTAL, [session], count.get());
     }
     for (result, count) in RESULTS.iter().zip(&LOGINS.0) {
-        page.count(
-            "hearth_xmpp_logins_total",
-            &[("result", result)],
-            count.get(),
-        );
+        page.count(catalog::XMPP_LOGINS_TOTAL, [result], count.get());
     }
-    page.count("hearth_xmpp_stanzas_received_total", &[], STANZAS_IN.get());
-    page.count("hearth_xmpp_stanzas_sent_total", &[], STANZAS_OUT.get());
+    page.count(catalog::XMPP_STANZAS_RECEIVED_TOTAL, [], STANZAS_IN.get());
+    page.count(catalog::XMPP_STANZAS_SENT_TOTAL, [], STANZAS_OUT.get());
     page.count(
-        "hearth_xmpp_outboxes_dropped_total",
-        &[],
+        catalog::XMPP_OUTBOXES_DROPPED_TOTAL,
+        [],
         OUTBOXES_DROPPED.get(),
     );
-    page.count("hearth_xmpp_connections_refused_total", &[], REFUSED.get());
+    page.count(catalog::XMPP_CONNECTIONS_REFUSED_TOTAL, [], REFUSED.get());
     let stanzas = [
         ("received", &FEDERATION_RECEIVED),
         ("sent", &FEDERATION_SENT),
         ("returned", &FEDERATION_RETURNED),
     ];
     for (result, count) in stanzas {
-        page.count(
-            "hearth_federation_stanzas_total",
-            &[("result", result)],
-            count.get(),
-        );
+        page.count(catalog::FEDERATION_STANZAS_TOTAL, [result], count.get());
     }
     let pushes = [
         ("accepted", &PUSH_ACCEPTED),
@@ -154,22 +141,14 @@ pub(super) fn write(page: &mut Page) {
         ("failed", &PUSH_FAILED),
     ];
     for (result, count) in pushes {
-        page.count(
-            "hearth_push_notifications_total",
-            &[("result", result)],
-            count.get(),
-        );
+        page.count(catalog::PUSH_NOTIFICATIONS_TOTAL, [result], count.get());
     }
     let files = [("received", &FILES_RECEIVED), ("sent", &FILES_SENT)];
     for (direction, bytes) in files {
-        page.count(
-            "hearth_file_bytes_total",
-            &[("direction", direction)],
-            bytes.get(),
-        );
+        page.count(catalog::FILE_BYTES_TOTAL, [direction], bytes.get());
     }
     if let Some(end) = CERTIFICATE_EXPIRY.get() {
         let seconds = u64::try_from(end.seconds()).unwrap_or_default();
-        page.count("hearth_xmpp_certificate_end_time_seconds", &[], seconds);
+        page.count(catalog::XMPP_CERTIFICATE_END_TIME_SECONDS, [], seconds);
     }
 }

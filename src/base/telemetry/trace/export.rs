@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use uuid::Uuid;
 
 use super::{Context, Nanos, Operation, Outcome, PhaseSpan};
-use crate::telemetry::metrics::{Counter, Page};
+use crate::telemetry::metrics::{Counter, Page, catalog};
 
 /// How many requests may wait for the exporter.
 const QUEUE_CAPACITY: usize = 4096;
@@ -73,9 +73,8 @@ pub(super) fn enqueue(span: FinishedSpan) {
 }
 
 pub(crate) fn write_metrics(page: &mut Page) {
-    page.count("hearth_trace_spans_exported_total", &[], EXPORTED.get());
+    page.count(catalog::TRACE_SPANS_EXPORTED_TOTAL, [], EXPORTED.get());
     for (reason, dropped) in [("queue_full", &QUEUE_FULL), ("export_failed", &FAILED)] {
-        let labels = [("reason", reason)];
-        page.count("hearth_trace_spans_dropped_total", &labels, dropped.get());
+        page.count(catalog::TRACE_SPANS_DROPPED_TOTAL, [reason], dropped.get());
     }
 }
