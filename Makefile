@@ -94,6 +94,9 @@ fix: ## Apply formatting and automatic lint fixes
 	$(CARGO) clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 	$(CARGO) fmt --all
 
+docs: ## Regenerate the table of metrics in the manual
+	HEARTH_WRITE_DOCS=1 $(CARGO_TEST) --package cluster-tests --test architecture manual::
+
 proto: ## Generate the Rust code for the protobuf messages in proto/
 	$(CARGO) run --package generate-proto
 
