@@ -15,6 +15,7 @@
 //! replicated_state     `State` and its checksum
 //! encoding, requests   the encoding of entries and records; request deduplication
 //! budget, quotas       the cost limit of one entry; per-account quotas
+//! limit                limits that unit tests can reduce
 //! permissions          what a delegated administrator or an API key can do
 //! affiliations         affiliations with a room
 //! directed_presence    who at other domains has the directed presence of a session
@@ -92,6 +93,7 @@ pub mod groups;
 pub mod identities;
 pub mod jobs;
 pub mod keys;
+mod limit;
 pub mod lockouts;
 pub mod login_tokens;
 pub mod logins;

@@ -109,6 +109,7 @@ proptest! {
 
     #[test]
     fn the_feed_is_the_difference_of_the_states(proposals in arbitrary::proposals(60)) {
+        let _limits = crate::limit::reduce();
         let mut state = empty();
         let mut before = items(&state);
         for (index, proposal) in (1..).zip(&proposals) {

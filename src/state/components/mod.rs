@@ -27,12 +27,19 @@ use super::{
     Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
     Reply, State,
 };
+use crate::limit::Limit;
 
 pub const MAX_COMPONENTS: usize = 100;
 /// The number of queued messages at which senders to a component are refused.
-pub const MAX_QUEUED: usize = if cfg!(test) { 3 } else { 10_000 };
+pub(crate) const MAX_QUEUED: Limit = Limit {
+    real: 10_000,
+    reduced: 3,
+};
 /// Leaves room for the rest of a command, and for invitations, which cannot be refused.
-const QUEUE_CAPACITY: usize = MAX_QUEUED + 10_000;
+const QUEUE_CAPACITY: Limit = Limit {
+    real: MAX_QUEUED.real + 10_000,
+    reduced: MAX_QUEUED.reduced + 10_000,
+};
 
 /// The handshake needs the secret itself, so it cannot be hashed.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -187,7 +194,9 @@ impl Components {
         let domain = outbound.link.remote.clone();
         match (self.edit(&domain), &outbound.item) {
             (Err(_), _) => Output::with_effect(Effect::ForRemoteServer(outbound)),
-            (Ok(component), &Item::Message(message)) if component.queue.len() < QUEUE_CAPACITY => {
+            (Ok(component), &Item::Message(message))
+                if component.queue.len() < QUEUE_CAPACITY.get() =>
+            {
                 let since = cx.at;
                 component.queue.push_back(Queued { message, since });
                 changed(domain)

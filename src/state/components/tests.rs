@@ -57,10 +57,11 @@ fn receive(world: &mut World, serial: u64, number: u64, from: &str) -> Applied {
 
 #[test]
 fn messages_are_queued_up_to_the_limit_until_they_are_confirmed() {
+    let _limits = crate::limit::reduce();
     let mut world = world();
     let from = jid("ann@example.org/desk");
     let serial = world.open_session("ann@example.org/desk", NODE);
-    for number in 1..=MAX_QUEUED + 1 {
+    for number in 1..=MAX_QUEUED.get() + 1 {
         let sent = world.apply(messages::Command::Send {
             from: from.clone(),
             serial,
@@ -68,7 +69,7 @@ fn messages_are_queued_up_to_the_limit_until_they_are_confirmed() {
             history: 0,
         });
         let is_refused = matches!(sent.events[..], [Event::MessageRefused { .. }]);
-        assert_eq!(is_refused, number > MAX_QUEUED);
+        assert_eq!(is_refused, number > MAX_QUEUED.get());
     }
     world
         .apply(Command::Dequeue((domain(), 2)))

@@ -92,7 +92,7 @@ impl Devices {
 fn evict_if_full(devices: &mut Vec<Device>) {
     let oldest = devices.iter().enumerate();
     let oldest = oldest.min_by_key(|(_, device)| device.last_login);
-    if let Some((position, _)) = oldest.filter(|_| devices.len() >= MAX_DEVICES) {
+    if let Some((position, _)) = oldest.filter(|_| devices.len() >= MAX_DEVICES.get()) {
         devices.remove(position);
     }
 }

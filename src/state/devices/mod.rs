@@ -24,9 +24,13 @@ use super::encoding::{self, DecodeError};
 use super::{
     Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
 };
+use crate::limit::Limit;
 
 /// The maximum number of devices per account. A new one then evicts the least recently used.
-pub(crate) const MAX_DEVICES: usize = if cfg!(test) { 3 } else { 50 };
+pub(crate) const MAX_DEVICES: Limit = Limit {
+    real: 50,
+    reduced: 3,
+};
 
 /// The channel binding of a token's mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -124,6 +124,7 @@ fn lockout_deletion_rename_and_password_change_revoke_tokens() {
 
 #[test]
 fn the_least_recently_used_device_is_evicted() {
+    let _limits = crate::limit::reduce();
     let mut world = World::with_users(&["ann"]);
     for id in [1, 2, 3, 1, 4] {
         log_in(&mut world, login(Uuid::from_u128(id), None, None)).unwrap();

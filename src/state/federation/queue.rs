@@ -11,11 +11,18 @@ use serde::{Deserialize, Serialize};
 use super::LinkId;
 use super::senders::{SenderId, Senders};
 use crate::Context;
+use crate::limit::Limit;
 use crate::rosters::SubscriptionStanza;
 
 /// The limits at which senders are refused, in stanzas.
-const MAX_PER_SENDER: usize = if cfg!(test) { 3 } else { 1_000 };
-const MAX_PER_LINK: usize = if cfg!(test) { 5 } else { 50_000 };
+const MAX_PER_SENDER: Limit = Limit {
+    real: 1_000,
+    reduced: 3,
+};
+const MAX_PER_LINK: Limit = Limit {
+    real: 50_000,
+    reduced: 5,
+};
 const MAX_TOTAL: usize = 500_000;
 /// Effects cannot be refused, and one command has many messages. So a queue takes this many times its
 /// limit before it drops anything.
@@ -185,7 +192,7 @@ impl Queues {
     }
 
     pub fn capacity(&self, link: &LinkId, sender: &BareJid) -> Capacity {
-        if self.senders.queued(sender) >= MAX_PER_SENDER {
+        if self.senders.queued(sender) >= MAX_PER_SENDER.get() {
             Capacity::SenderFull
         } else if self.is_full(link, 1) {
             Capacity::LinkFull
@@ -196,7 +203,7 @@ impl Queues {
 
     fn is_full(&self, link: &LinkId, times: usize) -> bool {
         let weight = self.get(link).map_or(0, |queue| queue.weight);
-        weight >= times * MAX_PER_LINK || self.weight >= times * MAX_TOTAL
+        weight >= times * MAX_PER_LINK.get() || self.weight >= times * MAX_TOTAL
     }
 
     /// Queues a stanza, or gives it back. A room message does not use the headroom.

@@ -8,9 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{Federation, LinkId};
 use crate::Context;
+use crate::limit::Limit;
 
 /// The maximum number of links with a status. The oldest one that is not in use makes room for a new one.
-const MAX_STATUSES: usize = if cfg!(test) { 3 } else { 2_000 };
+const MAX_STATUSES: Limit = Limit {
+    real: 2_000,
+    reduced: 3,
+};
 
 /// The steps of connecting to a peer, in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -102,7 +106,7 @@ impl Federation {
             }
             _ => cx.at,
         };
-        if self.statuses.len() >= MAX_STATUSES {
+        if self.statuses.len() >= MAX_STATUSES.get() {
             let is_in_use = |link, one: &Status| {
                 matches!(one.state, LinkState::Connected { .. }) || self.queues.get(link).is_some()
             };

@@ -121,6 +121,7 @@ fn the_links_move_only_when_their_owner_goes_down() {
 
 #[test]
 fn a_sender_is_refused_at_the_limit_until_the_peer_confirms() {
+    let _limits = crate::limit::reduce();
     let (mut world, _, serial) = world();
     let is_accepted = |world: &mut World| {
         let sent = send(world, serial, chat(REMOTE, "hi"));
@@ -155,6 +156,7 @@ fn a_returned_message_causes_one_error_even_for_a_sender_who_is_offline() {
 
 #[test]
 fn messages_of_a_deleted_user_stay_queued_and_are_not_returned_to_a_namesake() {
+    let _limits = crate::limit::reduce();
     let (mut world, _, serial) = world();
     for _ in 0..3 {
         send(&mut world, serial, chat(REMOTE, "hi"));
@@ -181,6 +183,7 @@ fn messages_of_a_deleted_user_stay_queued_and_are_not_returned_to_a_namesake() {
 
 #[test]
 fn a_renamed_sender_keeps_the_limit_and_gets_the_errors() {
+    let _limits = crate::limit::reduce();
     let (mut world, _, serial) = world();
     for _ in 0..3 {
         send(&mut world, serial, chat(REMOTE, "hi"));
@@ -284,6 +287,7 @@ fn a_session_that_is_lost_with_its_node_leaves_its_remote_rooms() {
 
 #[test]
 fn remote_occupants_are_limited_and_outlive_our_nodes() {
+    let _limits = crate::limit::reduce();
     let (mut world, gateway, serial) = world();
     let service = services::MucService {
         name: "conference".into(),

@@ -23,10 +23,14 @@ use super::keys::Digest;
 use super::{
     Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
 };
+use crate::limit::Limit;
 
 /// The maximum number of unnamed tokens per account, and of app passwords. A further unnamed token
 /// replaces the oldest one; a further app password is refused.
-pub const MAX_PER_USER: usize = if cfg!(test) { 3 } else { 32 };
+pub(crate) const MAX_PER_USER: Limit = Limit {
+    real: 32,
+    reduced: 3,
+};
 /// How many expired tokens of other users each new token removes.
 const SWEEP: usize = 4;
 
@@ -115,7 +119,7 @@ impl LoginTokens {
     fn issue(&mut self, cx: &Context, new: NewToken) -> Result<Output, Refusal> {
         let mut tokens: Vec<LoginToken> = self.of(&new.user, cx.at).cloned().collect();
         let is_alike = |token: &LoginToken| token.name.is_some() == new.name.is_some();
-        let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER;
+        let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER.get();
         if is_full && new.name.is_some() {
             return Err(Refusal::TooMany("app passwords; revoke one first".into()));
         }

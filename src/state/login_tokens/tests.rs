@@ -48,13 +48,14 @@ fn open(world: &mut World, resource: &str, login_token: Option<u64>) -> Outcome 
 
 #[test]
 fn a_further_token_replaces_the_oldest_but_never_an_app_password() {
+    let _limits = crate::limit::reduce();
     let mut world = world();
-    let named: Vec<u64> = (0..MAX_PER_USER)
+    let named: Vec<u64> = (0..MAX_PER_USER.get())
         .map(|_| issued(&mut world, "ann", Some("phone"), HOUR))
         .collect();
     let refused = world.apply(issue(name("ann"), Some("tablet"), HOUR));
     assert!(matches!(refused.outcome, Err(Refusal::TooMany(_))));
-    let unnamed: Vec<u64> = (0..=MAX_PER_USER)
+    let unnamed: Vec<u64> = (0..=MAX_PER_USER.get())
         .map(|_| issued(&mut world, "ann", None, HOUR))
         .collect();
     assert_eq!(ids(&world, "ann"), [&named[..], &unnamed[1..]].concat());

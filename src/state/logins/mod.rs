@@ -12,13 +12,17 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
+use crate::limit::Limit;
 
 /// The idle timeout of a login, in milliseconds.
 pub(crate) const IDLE_TIMEOUT_MS: i64 = 30 * 60 * 1000;
 /// The maximum lifetime of a login, in milliseconds.
 pub(crate) const MAX_AGE_MS: i64 = 12 * 60 * 60 * 1000;
 /// The maximum number of logins. A new one then evicts the least recently used.
-pub(crate) const MAX_LOGINS: usize = if cfg!(test) { 3 } else { 1000 };
+pub(crate) const MAX_LOGINS: Limit = Limit {
+    real: 1000,
+    reduced: 3,
+};
 
 /// SHA-256 of a random token.
 pub type TokenHash = [u8; 32];
@@ -79,7 +83,8 @@ impl Logins {
             .iter()
             .min_by_key(|(_, login)| login.last_used);
         let least_recent = least_recent.map(|(token, _)| *token);
-        if let Some(least_recent) = least_recent.filter(|_| self.by_token.len() >= MAX_LOGINS) {
+        if let Some(least_recent) = least_recent.filter(|_| self.by_token.len() >= MAX_LOGINS.get())
+        {
             self.by_token.remove(&least_recent);
         }
         let login = Login {

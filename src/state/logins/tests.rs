@@ -84,6 +84,7 @@ fn login_is_refused_for_missing_and_locked_accounts() {
 
 #[test]
 fn too_many_logins_evict_the_least_recently_used() {
+    let _limits = crate::limit::reduce();
     let mut world = World::with_users(&["ann"]);
     for token in 1..=3 {
         begin(&mut world, token, "ann").unwrap();

@@ -30,7 +30,7 @@ impl Inbound {
 }
 
 pub(super) fn check_capacity(component: &Component) -> Result<(), Refusal> {
-    match component.queue.len() < MAX_QUEUED {
+    match component.queue.len() < MAX_QUEUED.get() {
         true => Ok(()),
         false => Err(Refusal::TooMany(
             "messages that wait for the component".into(),

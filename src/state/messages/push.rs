@@ -13,12 +13,16 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use super::Message;
+use crate::limit::Limit;
 use crate::rooms::Room;
 use crate::sessions::{Departure, EndReason, Session, SessionRef};
 use crate::{Context, Event, Lookup, Output, ReadSet, Refusal};
 
 /// The maximum number of registrations per account. A new one then replaces the oldest.
-const MAX_REGISTRATIONS: usize = if cfg!(test) { 3 } else { 16 };
+const MAX_REGISTRATIONS: Limit = Limit {
+    real: 16,
+    reduced: 3,
+};
 /// The maximum size of a registration's node and options, in bytes.
 pub const MAX_TARGET_BYTES: usize = 4096;
 /// A registration ends after this many rejections in a row. A push service also rejects notifications
@@ -243,7 +247,7 @@ impl Push {
         };
         let old = all.iter().position(is_same).map(|at| all.remove(at));
         let (id, created) = old.map_or((cx.index, cx.at), |old| (old.id, old.created));
-        all.drain(..all.len().saturating_sub(MAX_REGISTRATIONS - 1));
+        all.drain(..all.len().saturating_sub(MAX_REGISTRATIONS.get() - 1));
         all.push(Registration {
             id,
             target: Arc::new(target),

@@ -122,6 +122,7 @@ proptest! {
 
     #[test]
     fn usage_is_the_same_after_a_snapshot(proposals in arbitrary::proposals(120)) {
+        let _limits = crate::limit::reduce();
         let mut state = World::with_users(&["ann", "bob", "cid"]).state;
         for (index, proposal) in (10..).zip(proposals) {
             state.apply(index, proposal.into());
@@ -131,6 +132,7 @@ proptest! {
 
     #[test]
     fn no_command_takes_its_payer_over_a_limit(proposals in arbitrary::proposals(120)) {
+        let _limits = crate::limit::reduce();
         let mut state = World::with_users(&["ann", "bob", "cid"]).state;
         for (index, mut proposal) in (10..).zip(proposals) {
             let payer = payer(&proposal.command).map(|(user, quotas)| (user.clone(), quotas));

@@ -8,11 +8,14 @@ use imbl::OrdMap;
 use uuid::Uuid;
 
 use super::{Activity, EndReason, Received, Session, Sessions};
+use crate::limit::Limit;
 use crate::{Context, Effect, Event, Output, Reply};
 
-/// The number of sessions of a dead node that one log entry removes. Small in tests, which have few
-/// sessions but must still exercise slicing.
-pub(crate) const SLICE: usize = if cfg!(test) { 2 } else { 256 };
+/// The number of sessions of a dead node that one log entry removes.
+pub(crate) const SLICE: Limit = Limit {
+    real: 256,
+    reduced: 2,
+};
 
 /// The number of ended sessions that are remembered, so that their clients can learn which of their
 /// messages were accepted.
@@ -149,7 +152,7 @@ impl Sessions {
         let Some(on_node) = on_node.filter(|on_node| on_node.node == node) else {
             return Output::default();
         };
-        let jids = on_node.jids.values().take(SLICE);
+        let jids = on_node.jids.values().take(SLICE.get());
         let slice = jids.filter_map(|jid| self.stored(jid)).cloned().collect();
         self.dead_incarnations.insert(incarnation);
         self.end(slice, EndReason::NodeGone)

@@ -357,7 +357,7 @@ fn orphans() -> (World, nodes::Command) {
     }
     let incarnation = world.state.nodes.get(NODE).unwrap().incarnation;
     let restarted = world.start_node(NODE);
-    assert_eq!(ended(&restarted).len(), SLICE);
+    assert_eq!(ended(&restarted).len(), SLICE.get());
     let down = nodes::Command::Down {
         node: NODE,
         incarnation,
@@ -367,6 +367,7 @@ fn orphans() -> (World, nodes::Command) {
 
 #[test]
 fn orphaned_sessions_are_invisible() {
+    let _limits = crate::limit::reduce();
     let (world, _) = orphans();
     let sessions = &world.state.sessions;
     assert_eq!(all(&world), [""; 0]);
@@ -377,12 +378,13 @@ fn orphaned_sessions_are_invisible() {
 
 #[test]
 fn orphaned_sessions_end_in_batches() {
+    let _limits = crate::limit::reduce();
     let (mut world, down) = orphans();
     open(&mut world, "bob/pad");
-    let mut left = 5 - SLICE;
+    let mut left = 5 - SLICE.get();
     while world.state.sessions.orphaned().is_some() {
         let slice = ended(&world.apply(down.clone()));
-        assert!(slice.len() <= SLICE);
+        assert!(slice.len() <= SLICE.get());
         assert!(
             slice
                 .iter()
@@ -398,6 +400,7 @@ fn orphaned_sessions_end_in_batches() {
 /// Otherwise the evicted session would inherit the other one's unconfirmed messages, and lose them.
 #[test]
 fn an_evicted_session_ends_before_the_orphan_that_the_same_login_replaces() {
+    let _limits = crate::limit::reduce();
     let (mut world, _) = orphans();
     let serial = open(&mut world, "ann/tab");
     let jid = jid("ann/tab");
@@ -415,6 +418,7 @@ fn an_evicted_session_ends_before_the_orphan_that_the_same_login_replaces() {
 
 #[test]
 fn a_client_can_reconnect_before_its_old_session_is_removed() {
+    let _limits = crate::limit::reduce();
     let (mut world, down) = orphans();
     let new = new_session(&world, "ann/4");
     let opened = world.apply(Command::Open(new));
@@ -443,6 +447,7 @@ fn a_broadcast_is_one_event() {
 
 #[test]
 fn records_restore_everything() {
+    let _limits = crate::limit::reduce();
     let (mut world, _) = orphans();
     open(&mut world, "bob/pad");
     let sessions = &world.state.sessions;

@@ -4,6 +4,7 @@
 
 mod authority;
 mod golden;
+mod limits;
 mod preconditions;
 
 use hearth_base::clock::Timestamp;
@@ -43,6 +44,7 @@ proptest! {
 
     #[test]
     fn a_snapshot_and_the_rest_of_the_log_give_the_whole_state(proposals in arbitrary::proposals(60), cut in 0_usize..60) {
+        let _limits = crate::limit::reduce();
         let cut = cut.min(proposals.len());
         let before = applied(&proposals[..cut]);
         let mut restored = State { index: before.index, ..empty() };
@@ -59,6 +61,7 @@ proptest! {
 
     #[test]
     fn a_retry_gets_the_first_outcome_and_changes_nothing(proposals in arbitrary::proposals(40), again in 0_usize..40) {
+        let _limits = crate::limit::reduce();
         prop_assume!(!proposals.is_empty());
         let mut state = empty();
         let mut outcomes = Vec::new();
@@ -84,6 +87,7 @@ proptest! {
 
     #[test]
     fn a_refused_command_changes_nothing_and_is_not_audited(proposals in arbitrary::proposals(60)) {
+        let _limits = crate::limit::reduce();
         let mut state = empty();
         for (index, proposal) in (1..).zip(&proposals) {
             let before = state.clone();
@@ -100,6 +104,7 @@ proptest! {
     /// An account of the same name must not inherit anything.
     #[test]
     fn a_deleted_user_leaves_nothing_behind(proposals in arbitrary::proposals(60)) {
+        let _limits = crate::limit::reduce();
         let mut world = World { state: applied(&proposals) };
         // Requests queued in a job may name any user, just like requests that have not been sent
         // yet.
@@ -133,6 +138,7 @@ proptest! {
     /// unlisted collection that handles it would never receive it.
     #[test]
     fn only_followers_react_to_an_effect(proposals in arbitrary::proposals(60), effect in arbitrary::effect()) {
+        let _limits = crate::limit::reduce();
         let mut state = applied(&proposals);
         let cx = Context { index: 1000, at: Timestamp(0), domain: Domain::parse("example.org").unwrap(), format: formats::NEWEST };
         let others = CollectionId::ALL.iter().filter(|collection| !effect.followers().contains(collection));

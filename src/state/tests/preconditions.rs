@@ -41,6 +41,7 @@ proptest! {
     /// RFC 9110 §13.2.1.
     #[test]
     fn a_false_precondition_changes_nothing_and_gives_way_to_other_refusals(proposals in arbitrary::proposals(40), command in arbitrary::any_command()) {
+        let _limits = crate::limit::reduce();
         let state = applied(&proposals);
         let (mut plain, mut guarded) = (World { state: state.clone() }, World { state });
         let before = records(&guarded.state);

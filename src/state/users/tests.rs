@@ -66,6 +66,7 @@ proptest! {
 
     #[test]
     fn accounts_without_sha256_credentials_are_counted(proposals in arbitrary::proposals(60)) {
+        let _limits = crate::limit::reduce();
         let mut world = World::default();
         for (index, proposal) in (1..).zip(proposals) {
             world.state.apply(index, proposal.into());

@@ -109,6 +109,7 @@ fn a_registration_ends_after_sixteen_rejections_in_a_row() {
 
 #[test]
 fn enabling_again_replaces_and_the_oldest_makes_room() {
+    let _limits = crate::limit::reduce();
     let (mut world, _, serial) = with_phone();
     for node in ["b", "token", "c", "d"] {
         apply(

@@ -236,6 +236,7 @@ fn passwords_are_not_printed() {
 proptest::proptest! {
     #[test]
     fn no_sequence_of_commands_breaks_an_index(commands in proptest::collection::vec(crate::rooms::arbitrary::command(), 1..40)) {
+        let _limits = crate::limit::reduce();
         let mut fixture = Fixture::new();
         for command in commands {
             let _ = fixture.execute(command);

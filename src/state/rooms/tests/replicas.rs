@@ -100,6 +100,7 @@ proptest! {
 
     #[test]
     fn replicas_agree_whatever_happens_in_a_room(steps in prop::collection::vec(step(), 1..60), cut in 0_usize..60) {
+        let _limits = crate::limit::reduce();
         let room = || {
             let mut tea = definition(&[(Owner, "ann"), (Member, "Crew")]);
             tea.settings.registration_enabled = true;
