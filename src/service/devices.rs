@@ -44,7 +44,7 @@ impl DeviceManager {
     pub fn token_lifetime(&self) -> Option<i64> {
         let state = self.backend.local();
         let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
-        days.filter(|_| state.nodes.format() >= 2)
+        days.filter(|_| state.rules().has_devices())
             .map(|days| days * DAY_MS)
     }
 

@@ -11,7 +11,7 @@ use crate::{AuditText, Backend, Caller, ServiceError};
 
 /// Whether the cluster writes a format that has push registrations.
 pub fn is_available(state: &State) -> bool {
-    state.nodes.format() >= 3
+    state.rules().has_push()
 }
 
 pub struct PushManager {

@@ -47,7 +47,7 @@ impl Slice {
     /// Before format 3, one entry removes everything.
     pub(super) fn new(cx: &Context) -> Self {
         Self {
-            left: if cx.format >= 3 {
+            left: if cx.rules().slices_account_cleanup() {
                 CLEANUP_SLICE_SIZE
             } else {
                 usize::MAX

@@ -4,6 +4,8 @@ use std::fmt::Write;
 
 use hearth_base::single_line::one_line;
 
+use crate::FormatRules;
+
 /// How much of a value is kept, in characters.
 const MAX_VALUE_CHARS: usize = 200;
 
@@ -13,10 +15,10 @@ pub(crate) type Values = Vec<(&'static str, String)>;
 /// A line for each value that differs: `mail: 'a@b' → 'c@d'`. Both versions have the same names in
 /// the same order. From format 2 on, line breaks in values are escaped, so user input cannot start
 /// a line.
-pub(crate) fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
-    let shown = |text| match format {
-        1 => truncate(text).to_owned(),
-        _ => one_line(truncate(text).to_owned()),
+pub(crate) fn difference(rules: FormatRules, old: &Values, new: &Values) -> Option<String> {
+    let shown = |text| match rules.escapes_audited_values() {
+        false => truncate(text).to_owned(),
+        true => one_line(truncate(text).to_owned()),
     };
     let mut lines = String::new();
     for ((name, old), (_, new)) in old.iter().zip(new).filter(|(old, new)| old != new) {
@@ -38,15 +40,18 @@ mod tests {
     #[test]
     fn only_what_differs_is_named() {
         let version = |mail: &str| vec![("name", "Ann".to_owned()), ("mail", mail.to_owned())];
-        assert_eq!(difference(2, &version("a@b"), &version("a@b")), None);
-        let changed = difference(2, &version(""), &version("a@b"));
+        assert_eq!(
+            difference(FormatRules::of(2), &version("a@b"), &version("a@b")),
+            None
+        );
+        let changed = difference(FormatRules::of(2), &version(""), &version("a@b"));
         assert_eq!(changed.as_deref(), Some("mail: '' → 'a@b'"));
     }
 
     #[test]
     fn user_input_cannot_add_a_line() {
         let version = |name: &str| vec![("name", name.to_owned())];
-        let changed = |format| difference(format, &version("A\n"), &version("B"));
+        let changed = |format| difference(FormatRules::of(format), &version("A\n"), &version("B"));
         assert_eq!(changed(2).as_deref(), Some("name: 'A\\n' → 'B'"));
         // Entries in an old format keep that format's behaviour.
         assert_eq!(changed(1).as_deref(), Some("name: 'A\n' → 'B'"));

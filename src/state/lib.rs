@@ -14,6 +14,7 @@
 //! apply                how an entry is applied: commands, lookups, effects, events and refusals
 //! replicated_state     `State` and its checksum
 //! encoding, requests   the encoding of entries and records; request deduplication
+//! format_rules         what each store format changed
 //! budget, quotas       the cost limit of one entry; per-account quotas
 //! limit                limits that unit tests can reduce
 //! permissions          what a delegated administrator or an API key can do
@@ -89,6 +90,7 @@ mod diff;
 pub mod directed_presence;
 pub mod federation;
 pub mod files;
+mod format_rules;
 pub mod groups;
 pub mod identities;
 pub mod jobs;
@@ -137,6 +139,7 @@ pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
 pub use apply::proposal::{LogEntry, Proposal, RequestId};
 pub use apply::refusal::Refusal;
 pub use apply::transaction::{Applied, Executed, Transaction};
+pub use format_rules::FormatRules;
 use hearth_base::formats::Since;
 pub use replicated_state::{Checksum, State};
 use serde::{Deserialize, Serialize};

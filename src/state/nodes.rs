@@ -15,8 +15,8 @@ use uuid::Uuid;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::{
-    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    Reply,
+    Collection, Context, Effect, Event, FormatRules, Lookup, LookupResult, Output, ReadSet,
+    Records, Refusal, Reply,
 };
 
 /// How many nodes can be up.
@@ -187,9 +187,10 @@ impl Collection for Nodes {
             } => self.up(cx, node, host, address),
             Command::Down { node, incarnation } => Ok(self.down(node, incarnation)),
             Command::Mark => Ok(Output::with_event(Event::Marked)),
-            Command::Raise(format) if cx.format >= 2 && format > self.format => {
+            Command::Raise(format) if cx.rules().migrates_on_raise() && format > self.format => {
+                let (from, to) = (FormatRules::of(self.format), FormatRules::of(format));
                 self.format = format;
-                Ok(Output::with_effect(Effect::FormatRaised(format)))
+                Ok(Output::with_effect(Effect::FormatRaised { from, to }))
             }
             Command::Raise(format) => {
                 self.format = self.format.max(format);

@@ -10,8 +10,8 @@ use sha2::{Digest, Sha256};
 use super::encoding::DecodeError;
 use super::requests::Requests;
 use super::{
-    Applied, Collection, CollectionId, Context, Item, LogEntry, Report, Step, Table, Task,
-    Transaction,
+    Applied, Collection, CollectionId, Context, FormatRules, Item, LogEntry, Report, Step, Table,
+    Task, Transaction,
 };
 
 /// The collection number of [`Requests`] in snapshot records.
@@ -98,6 +98,11 @@ impl State {
         executed.append_to_audit(&mut self.audit);
         executed.append_to_feed(&mut self.changes);
         executed.applied
+    }
+
+    /// The rules of the format that the cluster writes.
+    pub fn rules(&self) -> FormatRules {
+        FormatRules::of(self.nodes.format())
     }
 
     /// All records in the format that the cluster writes. See [`State::records_in`].

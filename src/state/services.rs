@@ -135,7 +135,7 @@ impl Collection for Services {
 
     fn touched(&mut self, cx: &Context) -> Vec<ItemChange> {
         let before = self.by_domain.finish_tracking();
-        if cx.format < Kind::Services.first_format() {
+        if !cx.rules().reports_chat_services() {
             return Vec::new();
         }
         let changed = self.by_domain.since(&before);

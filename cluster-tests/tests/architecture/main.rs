@@ -1,9 +1,10 @@
 //! Repository rules that the compiler does not check: dependencies of the crates, determinism of
-//! the state, the property catalog, the manual, links and generated code.
+//! the state, named format rules, the property catalog, the manual, links and generated code.
 //!
 //! Each rule is also tested with a bad example.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod formats;
 mod generated;
 mod layers;
 mod links;

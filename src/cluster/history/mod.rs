@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_raft::NodeId;
-use hearth_state::State;
+use hearth_state::{FormatRules, State};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -38,8 +38,6 @@ pub(crate) use self::window::TIERS;
 pub use self::window::{Period, Window, WindowError};
 use crate::local_node::DOMAIN;
 
-/// The store format of the first release that has a history.
-const FIRST_FORMAT: u8 = 3;
 /// How long a shutdown waits for the last write.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -131,8 +129,8 @@ impl History {
     /// Data in an earlier format is the only trace that a release without a history leaves.
     pub(crate) fn with_loaded_state(mut self, state: &State, newest_format: u8) -> Self {
         self.has_older_data = state.properties.value(DOMAIN).is_some()
-            && state.nodes.format() < FIRST_FORMAT
-            && newest_format >= FIRST_FORMAT;
+            && !state.rules().has_node_history()
+            && FormatRules::of(newest_format).has_node_history();
         self
     }
 

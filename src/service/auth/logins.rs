@@ -252,7 +252,7 @@ impl AuthManager {
         password: Secret,
     ) -> Result<(), ServiceError> {
         // Older nodes do not know the command.
-        if self.backend.local().nodes.format() < 2 {
+        if !self.backend.local().rules().upgrades_password_hashes() {
             return Ok(());
         }
         let Ok(username) = Localpart::parse(name) else {
@@ -286,7 +286,8 @@ impl AuthManager {
         let is_same = |old: &Verifier| {
             !old.has(ScramHash::Sha256) && old.credential(weak.hash()) == Some(weak)
         };
-        let Some(old) = old.filter(|old| is_same(old) && state.nodes.format() >= 2) else {
+        let Some(old) = old.filter(|old| is_same(old) && state.rules().upgrades_password_hashes())
+        else {
             return;
         };
         let upgrade = HashUpgrade {

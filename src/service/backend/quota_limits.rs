@@ -35,7 +35,7 @@ pub(crate) fn limits(
     quotas: &[Quota],
 ) -> QuotaLimits {
     let is_admin = |name| state.properties.is_admin(&name, domain);
-    if state.nodes.format() < quotas::FORMAT || account.local_user(domain).is_some_and(is_admin) {
+    if !state.rules().enforces_quotas() || account.local_user(domain).is_some_and(is_admin) {
         return QuotaLimits::default();
     }
     let limited = |quota: &Quota| Some((*quota, limit(state, *quota)?));

@@ -30,7 +30,7 @@ impl FederationManager {
     /// The cluster is unavailable.
     pub async fn announce(&self, gateway: Option<Gateway>) -> Result<(), ServiceError> {
         let (state, node) = (self.backend.local(), self.backend.node);
-        if state.nodes.format() < 3 || state.federation.gateway(node) == gateway.as_ref() {
+        if !state.rules().has_federation() || state.federation.gateway(node) == gateway.as_ref() {
             return Ok(());
         }
         let change = gateway.map_or(Change::RemoveGateway(node), Change::AddGateway);

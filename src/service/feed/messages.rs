@@ -24,8 +24,6 @@ use crate::archive::{ArchiveIds, ChatMessage, Content};
 use crate::rooms::occupant_id_secret;
 use crate::{DateTime, ServiceError};
 
-/// The first format in which the archive records what the feed needs.
-const FORMAT: u8 = 3;
 /// How many messages are read at a time. Each may have the size of the largest stanza.
 const READ_MAX: usize = 64;
 
@@ -84,7 +82,7 @@ impl Feed {
         after: Option<Position>,
     ) -> Result<MessageReader, FollowError> {
         let state = self.backend.read().await?;
-        if state.nodes.format() < FORMAT {
+        if !state.rules().has_message_feed() {
             let reason =
                 "The message feed requires store format 3; finish the cluster's upgrade first";
             return Err(ServiceError::Temporary(reason.to_owned()).into());

@@ -34,7 +34,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::position::{Epoch, Position};
 use hearth_base::telemetry::trace;
 use hearth_state::State;
-use hearth_state::changes::{Changes, Entry, FORMAT};
+use hearth_state::changes::{Changes, Entry};
 use hearth_store::{Keyspace, Order, TableReader};
 pub use messages::MessageEvent;
 use recent::Recent;
@@ -151,7 +151,7 @@ impl Feed {
     pub async fn follow(self: &Arc<Self>, after: Option<Position>) -> Result<Reader, FollowError> {
         // A linearizable read brings this node up to any position that another node has issued.
         let state = self.backend.read().await?;
-        if state.nodes.format() < FORMAT {
+        if !state.rules().has_change_feed() {
             let reason = "There is no feed until all nodes run the new release";
             return Err(ServiceError::Temporary(reason.to_owned()).into());
         }

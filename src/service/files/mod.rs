@@ -47,7 +47,7 @@ const EXPIRY_BATCH_SIZE: usize = 1000;
 /// The JID of the upload service, or `None` if uploads are unavailable. An existing chat service
 /// with the same name takes precedence.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let is_enabled = state.nodes.format() >= 2 && catalog::UPLOAD_ENABLED.get(state);
+    let is_enabled = state.rules().has_uploads() && catalog::UPLOAD_ENABLED.get(state);
     let jid = BareJid::parse(&format!("upload.{domain}")).ok();
     jid.filter(|jid| is_enabled && state.services.get(jid.domain()).is_none())
 }

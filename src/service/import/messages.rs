@@ -61,7 +61,7 @@ impl ImportRun<'_> {
     /// must have no gaps, so such a message stays in the command, marked as transient.
     fn withhold(&self, restoration: &mut MessageImportBatch) -> HashSet<u64> {
         let archive = &self.state.messages;
-        let known = archive.resume_position(&self.import.id, self.state.nodes.format());
+        let known = archive.resume_position(&self.import.id, self.state.rules());
         let mut withheld = HashSet::new();
         for (position, restored) in
             (restoration.offset..self.import.message_offset).zip(&mut restoration.messages)
@@ -83,10 +83,10 @@ impl ImportRun<'_> {
         mut restoration: MessageImportBatch,
     ) -> Result<Outcomes, ServiceError> {
         let withheld = self.withhold(&mut restoration);
-        let (archive, format) = (&self.state.messages, self.state.nodes.format());
+        let (archive, rules) = (&self.state.messages, self.state.rules());
         let exists = |owner: &ArchiveOwner| self.index_key_of(owner).is_some();
         let plan =
-            archive.plan_restore(&restoration, self.importer.backend.domain(), format, exists)?;
+            archive.plan_restore(&restoration, self.importer.backend.domain(), rules, exists)?;
         let planned = restoration.messages.iter().zip(&plan.owners);
         let cutoff = self.importer.archive.cutoff(Timestamp::now());
         let outcome =
@@ -133,8 +133,8 @@ impl ImportRun<'_> {
         &self,
         restoration: MessageImportBatch,
     ) -> Result<Outcomes, ServiceError> {
-        let format = self.state.nodes.format();
-        let known = self.state.messages.resume_position(&self.import.id, format);
+        let rules = self.state.rules();
+        let known = self.state.messages.resume_position(&self.import.id, rules);
         let cutoff = self.importer.archive.cutoff(Timestamp::now());
         let (mut outcomes, mut expected, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
         let positions = restoration.offset..self.import.message_offset;

@@ -241,9 +241,7 @@ impl Importer {
         // them too.
         let resume_at = match caller.is_dry_run() || !state.messages.skipped.is_empty() {
             true => 0,
-            false => state
-                .messages
-                .resume_position(&import.id, state.nodes.format()),
+            false => state.messages.resume_position(&import.id, state.rules()),
         };
         Ok(ImportResult {
             messages: resume_at,

@@ -189,7 +189,9 @@ impl<'s> JobUpload<'s> {
     async fn send_expected(&mut self) -> Result<(), ServiceError> {
         let (job, errors) = (self.job, std::mem::take(&mut self.expected));
         let state = self.manager.backend.local_for(self.caller);
-        if errors.is_empty() || state.nodes.format() < 3 || !state.jobs.accepts_expected_errors(job)
+        if errors.is_empty()
+            || !state.rules().has_expected_job_errors()
+            || !state.jobs.accepts_expected_errors(job)
         {
             return Ok(());
         }

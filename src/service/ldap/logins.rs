@@ -338,7 +338,8 @@ impl LdapManager {
         // change here.
         let is_changed = !is_known && entry.verified.is_some() && entry.password_changed.is_empty();
         let verified = VerifiedPassword {
-            outdated: (is_changed && state.nodes.format() >= 3).then(|| user.verifier.clone()),
+            outdated: (is_changed && state.rules().revokes_after_ldap_password_change())
+                .then(|| user.verifier.clone()),
             username: name.clone(),
             password_changed: entry.password_changed.clone(),
             verifier,

@@ -82,7 +82,7 @@ pub(crate) struct Settings {
     /// The attributes that can identify an entry, in order of preference.
     pub id_attributes: Vec<String>,
     /// Whether the cluster's format can store ids and password fingerprints.
-    pub has_format_3: bool,
+    pub stores_ids: bool,
     /// The suffix that usernames have in the directory but not in Hearth.
     pub suffix: String,
     pub name: Template,
@@ -124,7 +124,7 @@ impl Settings {
         let Some(hosts) = properties::LDAP_HOST.get(state) else {
             return Ok(None);
         };
-        if state.nodes.format() < 2 {
+        if !state.rules().has_ldap() {
             let message = "some nodes run a release that knows no directory; hearth cluster status names them";
             return Err(invalid_setting(message));
         }
@@ -152,15 +152,15 @@ impl Settings {
         let is_subtree = properties::LDAP_SUBTREE.get(state);
         let page_size = u32::try_from(properties::LDAP_PAGE_SIZE.get(state)).ok();
         let vcard = properties::LDAP_VCARD.get(state).map(strip_cdata);
-        let has_format_3 = state.nodes.format() >= 3;
-        let ids = properties::LDAP_ID.get(state).filter(|_| has_format_3);
+        let stores_ids = state.rules().stores_ldap_ids();
+        let ids = properties::LDAP_ID.get(state).filter(|_| stores_ids);
         let ids = ids.unwrap_or_default().split(',').map(str::trim);
         Ok(Some(Self {
             id_attributes: ids
                 .filter(|name| !name.is_empty())
                 .map(str::to_owned)
                 .collect(),
-            has_format_3,
+            stores_ids,
             servers: servers(state, hosts)?,
             bases: std::iter::once(base)
                 .chain(alternate)

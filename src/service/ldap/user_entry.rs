@@ -104,7 +104,7 @@ pub(crate) fn read(
             has_vcard: vcard.is_some(),
             id: id_of(settings, entry),
             password_fingerprint: password_fingerprint(entry)
-                .filter(|_| settings.has_format_3 && password.is_none()),
+                .filter(|_| settings.stores_ids && password.is_none()),
             ..Entry::default()
         },
         vcard: None,

@@ -30,8 +30,7 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health;
 use hearth_base::worker::{Next, Worker};
-use hearth_state::State;
-use hearth_state::identities::FORMAT;
+use hearth_state::{FormatRules, State};
 
 pub use self::accounts::SelfService;
 pub use self::bearer::JwtKey;
@@ -124,10 +123,11 @@ impl OidcManager {
 /// # Errors
 /// The cluster writes a format that cannot store bindings and does not guard the settings.
 pub(crate) fn check_format(state: &State) -> Result<(), ServiceError> {
-    match state.nodes.format() >= FORMAT {
+    match state.rules().has_single_sign_on() {
         true => Ok(()),
         false => Err(ServiceError::Temporary(format!(
-            "OpenID Connect needs store format {FORMAT}, which is written once all nodes run a release that knows it"
+            "OpenID Connect needs store format {}, which is written once all nodes run a release that knows it",
+            FormatRules::first_format(FormatRules::has_single_sign_on)
         ))),
     }
 }

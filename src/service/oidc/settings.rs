@@ -4,7 +4,6 @@ use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_state::State;
-use hearth_state::identities::FORMAT;
 
 use crate::properties::types::Text;
 use crate::properties::{
@@ -45,7 +44,7 @@ impl Settings {
     /// A required property is not set.
     pub(super) fn read(state: &State) -> Result<Option<Self>, String> {
         let issuer = OIDC_ISSUER.get(state);
-        let Some(issuer) = issuer.filter(|_| state.nodes.format() >= FORMAT) else {
+        let Some(issuer) = issuer.filter(|_| state.rules().has_single_sign_on()) else {
             return Ok(None);
         };
         let required = |property: &Property<Text>| match property.get(state) {

@@ -20,7 +20,7 @@ impl CursorVersion {
     pub fn of(state: &State, cursor: Option<&Cursor>, is_sorted: bool) -> Self {
         let is_v2 = match cursor {
             Some(cursor) if is_sorted => cursor.sort_key.is_some(),
-            _ => state.nodes.format() >= 3,
+            _ => state.rules().has_cursor_version_2(),
         };
         if is_v2 { Self::V2 } else { Self::V1 }
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
-use hearth_state::blocks::{self, Change, Command as Blocks, List, Peer, Request};
+use hearth_state::blocks::{Change, Command as Blocks, List, Peer, Request};
 use hearth_state::groups::Viewer;
 use hearth_state::{Command, State};
 
@@ -15,7 +15,7 @@ use crate::Backend;
 
 /// Whether the cluster writes a format that can hold privacy lists.
 pub fn has_privacy_lists(state: &State) -> bool {
-    state.nodes.format() >= blocks::FORMAT
+    state.rules().has_privacy_lists()
 }
 
 /// A group in a new version of the list `name` that the owner's roster does not have. Groups that the

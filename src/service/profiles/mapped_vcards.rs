@@ -25,7 +25,7 @@ impl ProfileManager {
         mapped: Option<String>,
     ) -> Result<(), ServiceError> {
         let (state, user) = (self.backend.local(), &directory_user.username);
-        let can_keep = state.nodes.format() >= 3;
+        let can_keep = state.rules().keeps_own_vcard_while_mapped();
         let former = state.users.get(user).and_then(|user| user.entry.as_deref());
         let Some(mapped) = mapped else {
             let former = former.filter(|former| former.has_vcard && can_keep);

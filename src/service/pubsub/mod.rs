@@ -26,7 +26,7 @@ pub type Published = (Arc<Item>, Arc<str>);
 
 /// Whether PubSub is available, which requires every node of the cluster to support it.
 pub fn is_pubsub_available(state: &State) -> bool {
-    state.nodes.format() >= 2
+    state.rules().has_pubsub()
 }
 
 /// Changes PubSub and PEP nodes, and reads their payloads.

@@ -58,11 +58,6 @@ pub fn occupant_id_secret(state: &State) -> String {
 }
 
 impl RoomManager {
-    /// Whether the cluster writes at least this format.
-    fn writes_format(&self, format: u8) -> bool {
-        self.backend.local().nodes.format() >= format
-    }
-
     /// Enters a room, or changes the occupant's nickname or presence. A missing room is created if
     /// the user is allowed to create rooms.
     ///
@@ -88,7 +83,11 @@ impl RoomManager {
             entrant.create =
                 (may_create && has_account).then(|| Box::new(default_room_settings(&address)));
         }
-        entrant.is_update &= self.writes_format(2);
+        entrant.is_update &= self
+            .backend
+            .local()
+            .rules()
+            .tells_joins_from_presence_updates();
         self.change_room(Chat::Enter { address, entrant }).await
     }
 
@@ -112,7 +111,8 @@ impl RoomManager {
         {
             return Ok(());
         }
-        let farewell = Some(farewell).filter(|_| self.writes_format(2));
+        let farewell =
+            Some(farewell).filter(|_| self.backend.local().rules().has_parting_presence());
         let leave = Chat::Leave {
             address,
             serial,
@@ -201,7 +201,8 @@ impl RoomManager {
             by: Some(by),
             reason,
             alternative,
-            password: password.filter(|_| self.writes_format(2)),
+            password: password
+                .filter(|_| self.backend.local().rules().has_alternative_room_password()),
         })
         .await
     }

@@ -40,7 +40,7 @@ pub struct Connection {
 impl SessionManager {
     /// Whether clients can log in without an account.
     pub fn admits_guests(&self, state: &State) -> bool {
-        state.nodes.format() >= 3 && properties::GUESTS_ENABLED.get(state)
+        state.rules().has_guests() && properties::GUESTS_ENABLED.get(state)
     }
 
     /// Opens a session and returns its serial.

@@ -282,7 +282,7 @@ pub(super) fn check(account: &Account, min_length: usize) -> Result<(), Invalid>
 
 /// Rejects a guest's name for a new account. The state machine would report it as taken.
 pub(crate) fn check_not_reserved(state: &State, name: &Localpart) -> Result<(), Invalid> {
-    match is_guest(name) && state.nodes.format() >= 3 && !state.users.contains(name) {
+    match is_guest(name) && state.rules().has_guests() && !state.users.contains(name) {
         true => Err(Invalid::Request(format!(
             "the username {name} has the form that is reserved for guests; choose another"
         ))),

@@ -141,7 +141,7 @@ impl Task for Dispatcher {
 
 /// Before format 3, only the leader's memory has the end of the batch in flight.
 fn stores_batches(state: &State) -> bool {
-    state.nodes.format() >= 3
+    state.rules().stores_webhook_batches()
 }
 
 fn spawn_sender(manager: &Arc<WebhookManager>, id: u64, webhook: Arc<Webhook>) -> Sender {

@@ -17,7 +17,6 @@ use hearth_base::clock::Timestamp;
 use hearth_base::position::Position;
 use hearth_base::scopes::Area;
 use hearth_base::secrets::Secret;
-use hearth_state::changes::FORMAT;
 use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Webhook, WebhookRef};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 use ureq::http::Uri;
@@ -73,7 +72,7 @@ impl WebhookManager {
     ) -> Result<(u64, Secret), ServiceError> {
         check(caller, &settings)?;
         let state = self.backend.read().await?;
-        if state.nodes.format() < FORMAT {
+        if !state.rules().has_change_feed() {
             let reason = "There are no webhooks until all nodes run the new release";
             return Err(ServiceError::Temporary(reason.to_owned()));
         }

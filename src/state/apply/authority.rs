@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, Lookup, ReadSet, Refusal, groups, identities, keys, lockouts, messages,
-    properties, rooms, sessions, users,
+    Command, Context, FormatRules, Lookup, ReadSet, Refusal, groups, identities, keys, lockouts,
+    messages, properties, rooms, sessions, users,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -27,11 +27,11 @@ const GUARDED: [&str; 5] = [
 
 /// Also guarded from format 2 on. A caller who can set the LDAP server can capture everyone's
 /// password.
-const GUARDED_SINCE_2: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
+const GUARDED_DIRECTORY: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
 
 /// Also guarded from format 3 on: authentication, self-registration, audit log retention, the
 /// lists that grant administrative permissions in a service, and what other servers may learn.
-const GUARDED_SINCE_3: [&str; 12] = [
+const GUARDED_SECURITY: [&str; 12] = [
     properties::OIDC,
     properties::GUESTS_ENABLED,
     "sasl",
@@ -101,7 +101,7 @@ impl Authority {
         if groups(command).any(makes_admins) {
             return Err(Refusal::AdministratorsOnly);
         }
-        if accounts.iter().any(is_admin_account) || is_guarded(command, cx.format) {
+        if accounts.iter().any(is_admin_account) || is_guarded(command, cx.rules()) {
             return Err(Refusal::AdministratorsOnly);
         }
         let Some(own) = self.permissions(reads, cx)? else {
@@ -109,7 +109,10 @@ impl Authority {
         };
         let needed = scopes(command);
         let has_one = needed.iter().any(|scope| own.allows(*scope));
-        if let Some(first) = needed.first().filter(|_| cx.format >= 2 && !has_one) {
+        if let Some(first) = needed
+            .first()
+            .filter(|_| cx.rules().checks_scopes() && !has_one)
+        {
             return Err(Refusal::LacksScope(*first));
         }
         // A caller who sets a delegated administrator's password can log in as them, bypassing an
@@ -238,7 +241,7 @@ fn groups(command: &Command) -> impl Iterator<Item = &String> {
     named.iter()
 }
 
-fn is_guarded(command: &Command, format: u8) -> bool {
+fn is_guarded(command: &Command, rules: FormatRules) -> bool {
     use properties::Command::{Appoint, Delete, Edit, Seed, Set, Update};
     let command = match command {
         Command::Properties(command) => command,
@@ -252,28 +255,32 @@ fn is_guarded(command: &Command, format: u8) -> bool {
     match command {
         Set { key, .. } | Update { key, .. } => {
             let key = properties::canonical_key(key);
-            guarded(format).any(|guarded| is_below(key, guarded))
+            guarded(rules).any(|guarded| is_below(key, guarded))
         }
         // Deleting a property also deletes everything below it.
         Delete { key, .. } => {
-            guarded(format).any(|guarded| is_below(key, guarded) || is_below(guarded, key))
+            guarded(rules).any(|guarded| is_below(key, guarded) || is_below(guarded, key))
         }
         Edit(edits) => edits
             .iter()
-            .any(|edit| guarded(format).any(|guarded| is_below(&edit.key, guarded))),
+            .any(|edit| guarded(rules).any(|guarded| is_below(&edit.key, guarded))),
         Seed(_) | Appoint(_) => true,
     }
 }
 
-fn guarded(format: u8) -> impl Iterator<Item = &'static str> {
-    let since_2 = GUARDED_SINCE_2.into_iter().filter(move |_| format >= 2);
-    let since_3 = GUARDED_SINCE_3.into_iter().filter(move |_| format >= 3);
-    GUARDED.into_iter().chain(since_2).chain(since_3)
+fn guarded(rules: FormatRules) -> impl Iterator<Item = &'static str> {
+    let directory = GUARDED_DIRECTORY
+        .into_iter()
+        .filter(move |_| rules.guards_directory_properties());
+    let security = GUARDED_SECURITY
+        .into_iter()
+        .filter(move |_| rules.guards_security_properties());
+    GUARDED.into_iter().chain(directory).chain(security)
 }
 
 /// Whether only administrators can change this property.
 pub fn is_guarded_property(key: &str) -> bool {
-    guarded(formats::NEWEST).any(|guarded| is_below(key, guarded))
+    guarded(FormatRules::of(formats::NEWEST)).any(|guarded| is_below(key, guarded))
 }
 
 /// Whether `key` equals `other` or is below it.

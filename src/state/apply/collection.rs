@@ -8,11 +8,11 @@ use hearth_base::formats;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use serde::{Deserialize, Serialize};
 
-use crate::changes::{self, ItemChange};
+use crate::changes::ItemChange;
 use crate::encoding::DecodeError;
 use crate::jobs::Batch;
 use crate::util::vec;
-use crate::{Effect, Event, Item, Lookup, LookupResult, ReadSet, Refusal, Reply};
+use crate::{Effect, Event, FormatRules, Item, Lookup, LookupResult, ReadSet, Refusal, Reply};
 
 /// The log entry that is being applied.
 #[derive(Clone, Debug)]
@@ -29,15 +29,20 @@ pub struct Context {
 }
 
 impl Context {
+    /// The rules by which the entry is applied.
+    pub fn rules(&self) -> FormatRules {
+        FormatRules::of(self.format)
+    }
+
     /// Whether this name is reserved for guests.
     pub(crate) fn is_guest(&self, name: &str) -> bool {
-        self.format >= 3 && hearth_base::guests::is_guest(name)
+        self.rules().has_guests() && hearth_base::guests::is_guest(name)
     }
 
     /// The name of the local user with this JID. Before format 3, the rules that call this ignored
     /// the domain.
     pub(crate) fn username(&self, jid: &BareJid) -> Option<Localpart> {
-        match self.format >= 3 {
+        match self.rules().checks_domain_of_usernames() {
             true => jid.local_user(&self.domain),
             false => jid.local_user(&jid.to_domain()),
         }
@@ -105,7 +110,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     }
 
     /// What the changes since [`Collection::track`] mean for items of the feed that are computed from
-    /// several collections. Used from format 3 on.
+    /// several collections. Used if [`FormatRules::reports_shared_rosters`].
     fn derived_effects(&self, cx: &Context) -> Vec<Effect> {
         let _ = cx;
         Vec::new()
@@ -117,12 +122,12 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         cx: &Context,
         change: impl FnOnce(&mut Self) -> Result<Output, Refusal>,
     ) -> Result<Output, Refusal> {
-        if cx.format < changes::FORMAT {
+        if !cx.rules().has_change_feed() {
             return change(self);
         }
         self.track();
         let result = change(self);
-        let effects = match cx.format >= 3 {
+        let effects = match cx.rules().reports_shared_rosters() {
             true => self.derived_effects(cx),
             false => Vec::new(),
         };

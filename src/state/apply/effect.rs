@@ -15,7 +15,6 @@ use crate::CollectionId::{
     Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Private, Properties, PubSub,
     Rooms, Rosters, Services, Sessions, Users, Vcards, Webhooks,
 };
-use crate::IndexKey;
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
 use crate::changes::{AffectedRosters, ChangeSet};
@@ -28,6 +27,7 @@ use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
+use crate::{FormatRules, IndexKey};
 
 /// Something that happened in one collection. Others react within the same log entry, and cannot
 /// refuse.
@@ -227,9 +227,12 @@ pub enum Effect {
         user: Localpart,
         messages: Vec<u64>,
     },
-    /// The cluster writes this format from now on. Data that older formats stored elsewhere is
-    /// migrated.
-    FormatRaised(u8),
+    /// The cluster writes a newer format from now on, and may have skipped some. Data that older
+    /// formats stored elsewhere is migrated.
+    FormatRaised {
+        from: FormatRules,
+        to: FormatRules,
+    },
     /// PubSub items of an account or a room were changed through a legacy protocol.
     ItemsRevised {
         host: Host,
@@ -356,7 +359,7 @@ impl Effect {
             | Self::RoomAvatarChanged(_) => &[Rooms],
             Self::RoomsOrphaned(_) | Self::DirectoryGroupDeleted(_) => &[Properties],
             Self::GroupRenamed { .. } => &[Rooms, Properties],
-            Self::FormatRaised(_) => &[Properties, Changes],
+            Self::FormatRaised { .. } => &[Properties, Changes],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
             Self::AvatarChanged { .. } | Self::VcardSynced { .. } => &[Vcards],

@@ -227,7 +227,7 @@ impl Transaction {
     /// Before format 3, an entry executes all lines of its batch.
     fn has_room_for_line(&self) -> bool {
         let is_full = self.outputs >= MAX_BATCH_OUTPUTS || self.table_bytes >= MAX_BATCH_BYTES;
-        self.cx.format < 3 || !is_full && !self.has_pending_cleanup
+        !self.cx.rules().splits_job_batches() || !is_full && !self.has_pending_cleanup
     }
 
     /// Takes the trailing lookups that one collection can resolve together.
@@ -270,7 +270,7 @@ impl Transaction {
             let effect = Effect::Audited(Box::new(entry));
             return Some(Step::follow(CollectionId::Audit, effect));
         }
-        if self.cx.format < 3 {
+        if !self.cx.rules().reports_each_job_line() {
             return None;
         }
         let effect = Effect::Touched(Box::new(self.appends.take_changes()?));

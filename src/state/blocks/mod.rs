@@ -33,9 +33,6 @@ use super::{
     Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
 };
 
-/// The first store format that holds more than a blocklist.
-pub const FORMAT: u8 = 3;
-
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Adds addresses to the blocklist of an account, which must exist.
@@ -167,7 +164,7 @@ impl Blocks {
         owner: Localpart,
         new: Lists,
     ) -> Result<Output, Refusal> {
-        if cx.format >= FORMAT {
+        if cx.rules().has_privacy_lists() {
             new.check_limits(&self.copy_of(&owner))?;
         }
         Ok(self.commit(owner, new))
@@ -206,7 +203,7 @@ impl Blocks {
             .username(&message.to.bare)
             .and_then(|name| self.lists(&name));
         let filter = Filter::new(&message.to.bare, lists, &message.from);
-        if cx.format >= FORMAT && lists.is_some() {
+        if cx.rules().has_privacy_lists() && lists.is_some() {
             return Filtering::start(message, filter);
         }
         match filter.allows(None, StanzaKind::Message) {

@@ -22,9 +22,6 @@ pub(crate) use tracked_map::{PreviousValues, TrackedMap};
 use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};
 
-/// The first format that has a feed.
-pub const FORMAT: u8 = 2;
-
 /// The maximum number of items in one feed entry. A log entry that changes more gets several.
 const MAX_ITEMS_PER_ENTRY: usize = 256;
 
@@ -156,7 +153,7 @@ impl Collection for Changes {
                 self.append(cx, *touched, &mut output.table);
                 output
             }
-            Effect::FormatRaised(_) if self.newest.number == 0 => {
+            Effect::FormatRaised { .. } if self.newest.number == 0 => {
                 // The feed has no record of earlier log entries.
                 self.expired.index = cx.index;
                 Output::default()

@@ -9,7 +9,7 @@ use imbl::OrdMap;
 use super::index::MembershipDiff;
 use super::{Definition, Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
 use crate::diff::difference;
-use crate::{Effect, Event, Output, Refusal};
+use crate::{Effect, Event, FormatRules, Output, Refusal};
 
 type Membership = OrdMap<BareJid, Role>;
 
@@ -24,13 +24,13 @@ impl Groups {
 
     pub(super) fn update(
         &mut self,
-        format: u8,
+        rules: FormatRules,
         name: &str,
         definition: Definition,
     ) -> Result<Output, Refusal> {
         let (name, old) = self.require(name)?;
         let group = apply_definition(&name, &old, definition)?;
-        let changes = difference(format, &old.audit_values(), &group.audit_values());
+        let changes = difference(rules, &old.audit_values(), &group.audit_values());
         Ok(Output {
             changes,
             ..self.put(&name, group)

@@ -274,7 +274,7 @@ impl Collection for Groups {
     fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Create { name, definition } => self.create(&name, definition),
-            Command::Update { name, definition } => self.update(cx.format, &name, definition),
+            Command::Update { name, definition } => self.update(cx.rules(), &name, definition),
             Command::Delete(name) => self.delete(&name),
             Command::Join { jid, groups } => self.join(&jid, &groups),
             Command::Leave { jid, groups } => self.leave(&jid, &groups),

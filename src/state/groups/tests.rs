@@ -95,7 +95,7 @@ fn an_update_replaces_the_lists_that_are_given() {
             members: members.and_then(jids),
             ..Definition::default()
         };
-        groups.update(formats::NEWEST, "Crew", definition).unwrap();
+        groups.update(cx().rules(), "Crew", definition).unwrap();
         assert_eq!(
             member_names(&groups, "Crew"),
             *expected,
@@ -112,12 +112,12 @@ fn an_update_sets_description_and_sharing_and_needs_a_group() {
         ..Definition::default()
     });
     groups
-        .update(formats::NEWEST, "Crew", Definition::default())
+        .update(cx().rules(), "Crew", Definition::default())
         .unwrap();
     assert_eq!(**groups.get("Crew").unwrap(), Group::default());
     assert_eq!(
         groups
-            .update(formats::NEWEST, "Cook", Definition::default())
+            .update(cx().rules(), "Cook", Definition::default())
             .unwrap_err(),
         Refusal::GroupNotFound("Cook".into())
     );
@@ -182,7 +182,7 @@ fn a_full_group_refuses_and_nothing_changes() {
     assert!(groups.join(&jid("u1"), &list(&["Crew"])).is_ok());
     let refused = groups
         .update(
-            formats::NEWEST,
+            cx().rules(),
             "Crew",
             Definition {
                 admins: jids(&["ann"]),

@@ -17,8 +17,6 @@ use super::encoding::{self, DecodeError};
 use super::logins::TokenHash;
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
 
-/// The first format with single sign-on.
-pub const FORMAT: u8 = 3;
 /// The lifetime of a login to the self-service page.
 pub const SELF_SERVICE_LIFETIME: Duration = Duration::from_secs(30 * 60);
 

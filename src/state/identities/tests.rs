@@ -146,10 +146,11 @@ fn settings_from_before_they_were_guarded_are_dropped() {
         index: 2,
         at: Timestamp(0),
         domain: hearth_base::jid::Domain::localhost(),
-        format: FORMAT,
+        format: 3,
     };
     let properties = &mut world.state.properties;
-    properties.on_effect(&cx, Effect::FormatRaised(FORMAT));
+    let (from, to) = (crate::FormatRules::of(2), cx.rules());
+    properties.on_effect(&cx, Effect::FormatRaised { from, to });
     assert_eq!(properties.value("oidc.issuer"), None);
 }
 

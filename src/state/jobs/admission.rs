@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{Job, Jobs};
-use crate::{Authority, Refusal};
+use crate::{Authority, FormatRules, Refusal};
 
 /// The limit on active jobs of one API key or delegated administrator, and of all administrators
 /// together. Before format 3, it applied to all callers together.
@@ -24,25 +24,30 @@ const PENDING_BYTES_RESERVED: usize = 192 << 20;
 
 impl Jobs {
     /// Makes room for a new job of this caller.
-    pub(super) fn admit(&mut self, format: u8, authority: &Authority) -> Result<(), Refusal> {
+    pub(super) fn admit(
+        &mut self,
+        rules: FormatRules,
+        authority: &Authority,
+    ) -> Result<(), Refusal> {
         let active = |counts: &dyn Fn(&Job) -> bool| {
             let active = self.iter().filter(|(_, job)| !job.is_finished());
             active.filter(|(_, job)| counts(job)).count()
         };
-        let is_full = active(&|job| format < 3 || job.authority == *authority) >= ACTIVE_MAX
+        let is_full = active(&|job| !rules.limits_jobs_per_caller() || job.authority == *authority)
+            >= ACTIVE_MAX
             || *authority != Authority::Full
                 && active(&|job| job.authority != Authority::Full) >= DELEGATED_ACTIVE_MAX;
         if is_full {
             return Err(Refusal::TooMany("jobs under way".into()));
         }
         if self.by_number.len() >= KEPT_MAX {
-            let evicted = match format {
-                ..3 => self.finished().next().map(|(number, _)| number),
-                _ => self.eviction_candidate(|_| 1),
+            let evicted = match rules.limits_jobs_per_caller() {
+                false => self.finished().next().map(|(number, _)| number),
+                true => self.eviction_candidate(|_| 1),
             };
             evicted.into_iter().for_each(|number| self.remove(number));
         }
-        while format >= 3
+        while rules.limits_job_failure_bytes()
             && self.failures.total_bytes() > KEPT_FAILURE_BYTES_MAX
             && let Some(number) = self.eviction_candidate(|number| self.failures.bytes(number))
         {
@@ -52,11 +57,11 @@ impl Jobs {
     }
 
     /// The maximum bytes of pending lines after a write to this job.
-    pub(super) fn max_pending_bytes(&self, format: u8, job: u64) -> usize {
+    pub(super) fn max_pending_bytes(&self, rules: FormatRules, job: u64) -> usize {
         let is_delegated = self
             .get(job)
             .is_some_and(|job| job.authority != Authority::Full);
-        match format >= 3 && is_delegated {
+        match rules.limits_jobs_per_caller() && is_delegated {
             true => PENDING_BYTES_MAX - PENDING_BYTES_RESERVED,
             false => PENDING_BYTES_MAX,
         }

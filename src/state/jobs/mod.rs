@@ -159,7 +159,7 @@ impl Jobs {
     }
 
     fn begin(&mut self, cx: &Context, new: NewJob) -> Result<Output, Refusal> {
-        self.admit(cx.format, &new.authority)?;
+        self.admit(cx.rules(), &new.authority)?;
         self.by_number
             .insert(cx.index, Arc::new(Job::new(new, cx.at)));
         Ok(Output {
@@ -176,7 +176,7 @@ impl Jobs {
     fn add(&mut self, cx: &Context, new: NewChunks) -> Result<Output, Refusal> {
         let added_bytes: usize = new.chunks.iter().map(|chunk| chunk.lines.len()).sum();
         let count: u64 = new.chunks.iter().map(|chunk| chunk.count).sum();
-        if self.pending_bytes + added_bytes > self.max_pending_bytes(cx.format, new.job) {
+        if self.pending_bytes + added_bytes > self.max_pending_bytes(cx.rules(), new.job) {
             return Err(Refusal::TooMany("requests waiting in jobs".into()));
         }
         let job = self.job_mut(new.job)?;
@@ -264,7 +264,7 @@ impl Jobs {
         }
         let left = usize::try_from(MAX_STORED_FAILURES.saturating_sub(failed_before)).unwrap_or(0);
         for (line, failure) in failures.into_iter().take(left) {
-            let max_bytes = if cx.format >= 3 {
+            let max_bytes = if cx.rules().limits_job_failure_bytes() {
                 MAX_FAILURE_BYTES
             } else {
                 usize::MAX
@@ -333,7 +333,7 @@ impl Collection for Jobs {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::JobProgressed(progress) => self.record_progress(cx, *progress),
-            effect if cx.format >= 3 => self.follow_owner(&effect),
+            effect if cx.rules().jobs_follow_owner() => self.follow_owner(&effect),
             _ => {}
         }
         Output::default()

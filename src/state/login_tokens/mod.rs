@@ -216,12 +216,12 @@ impl Collection for LoginTokens {
             | Effect::IdentityUnbound(user)
             | Effect::UserDeleted(user)
             | Effect::UserRenamed { from: user, .. }
-                if cx.format >= 3 =>
+                if cx.rules().has_login_tokens() =>
             {
                 self.revoke(Revocation { user, id: None })
             }
             // Whoever could issue tokens for a user must not become an administrator with them.
-            Effect::AdminsChanged { before, after } if cx.format >= 3 => {
+            Effect::AdminsChanged { before, after } if cx.rules().has_login_tokens() => {
                 let promoted = after.iter().filter(|jid| !before.contains(jid));
                 let mut output = Output::default();
                 for user in promoted.filter_map(|jid| jid.local_user(&cx.domain)) {

@@ -167,8 +167,9 @@ impl Collection for Logins {
                     let mut users = admins.iter().map(|jid| jid.local_user(&cx.domain));
                     users.any(|user| user.as_ref() == Some(name))
                 };
-                // Delegated administrators stay logged in. Format 1 has none.
-                let was_admin = |name: &Localpart| cx.format < 2 || is_in(&before, name);
+                // Delegated administrators stay logged in.
+                let was_admin =
+                    |name: &Localpart| !cx.rules().has_delegated_admins() || is_in(&before, name);
                 self.retain(|login| is_in(&after, &login.username) || !was_admin(&login.username));
             }
             _ => {}

@@ -62,7 +62,7 @@ impl Messages {
         if recipients.is_empty() {
             // Nothing waits for a guest.
             let account = account.ok_or_else(not_found)?;
-            match cx.format < 3 || account.has_offline_queue() {
+            match !cx.rules().has_optional_offline_queue() || account.has_offline_queue() {
                 true if self.offline(&user) >= max_offline => {
                     return Err(Refusal::TooMany("messages that wait for the user".into()));
                 }
@@ -112,7 +112,7 @@ impl Messages {
         }
         // Carbon copies are acknowledged too, so that a session with a copy does not get the
         // message again if the recipient disconnects before acknowledging it.
-        let confirms_copies = cx.format >= 2 && !recipients.is_empty();
+        let confirms_copies = cx.rules().confirms_carbon_copies() && !recipients.is_empty();
         let copies = copied.iter().filter(|_| confirms_copies);
         let delivered = (!recipients.is_empty()).then(|| Effect::MessagesDelivered {
             to: recipients
@@ -146,7 +146,10 @@ impl Messages {
             return Output::default();
         };
         // An eviction queues messages that the user's other detached sessions have been sent too.
-        let sent = session.deliveries.unconfirmed().filter(|_| cx.format >= 3);
+        let sent = session
+            .deliveries
+            .unconfirmed()
+            .filter(|_| cx.rules().skips_offline_messages_already_sent());
         let sent: BTreeSet<u64> = sent.collect();
         let is_due = |message: &u64| !self.erased.contains(*message) && !sent.contains(message);
         deliver_archived(&[session], offline.into_iter().filter(is_due).collect())
@@ -170,14 +173,14 @@ impl Messages {
             if is_offline {
                 self.unread.insert(user.clone(), 0);
             }
-            if cx.format >= 2 {
+            if cx.rules().skips_removed_messages_on_redelivery() {
                 let exists = |message| message > self.purged && !self.erased.contains(message);
                 unconfirmed.retain(|message| exists(*message));
             }
             if unconfirmed.is_empty() {
                 continue;
             }
-            if cx.format >= 2 && !available.is_empty() {
+            if cx.rules().redelivers_to_other_sessions() && !available.is_empty() {
                 unconfirmed.sort_unstable();
                 unconfirmed.dedup();
                 output.append(deliver_archived(&available, unconfirmed));

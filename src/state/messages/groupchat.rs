@@ -74,7 +74,9 @@ impl Messages {
         let (speaker, text, is_subject) = match &new.room {
             Some(RoomMessageKind::Subject(text)) => (room.subject_setter(serial)?, text, true),
             Some(RoomMessageKind::Body(text)) => (room.speaker(serial)?, text, false),
-            _ if cx.format < 2 => return send_unarchived(&address, room, serial, new),
+            _ if !cx.rules().archives_private_room_messages() => {
+                return send_unarchived(&address, room, serial, new);
+            }
             _ => return self.send_privately(cx, &address, room, serial, new),
         };
         let groupchat = Groupchat {

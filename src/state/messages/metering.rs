@@ -4,7 +4,7 @@ use hearth_base::jid::Localpart;
 
 use super::Messages;
 use crate::Context;
-use crate::quotas::{self, DailyUsage};
+use crate::quotas::DailyUsage;
 use crate::util::map::update;
 
 impl Messages {
@@ -13,7 +13,7 @@ impl Messages {
     }
 
     pub(super) fn charge(&mut self, cx: &Context, user: Localpart, bytes: u64) {
-        if cx.format >= quotas::FORMAT && bytes > 0 {
+        if cx.rules().enforces_quotas() && bytes > 0 {
             update(&mut self.sent, &user, |usage| usage.add(cx.at, bytes));
         }
     }

@@ -282,20 +282,20 @@ impl Messages {
         index_keys: Vec<IndexKey>,
         feed: Option<FeedInfo>,
     ) -> (u64, Timestamp, TablePut) {
-        if cx.format >= 2 {
+        if cx.rules().hides_message_numbers() {
             self.last_exposed_number.get_or_insert(self.last);
         }
         self.last += 1;
-        let at = match cx.format {
-            1 => self.times.next_in_order(cx.at),
-            _ if self.backfill.contains(self.last) => cx.at,
-            _ => self.times.next(self.last, cx.at),
+        let at = match cx.rules().corrects_archive_clock() {
+            false => self.times.next_in_order(cx.at),
+            true if self.backfill.contains(self.last) => cx.at,
+            true => self.times.next(self.last, cx.at),
         };
         let archived = Archived {
             at,
             message,
             publisher,
-            feed: feed.filter(|_| cx.format >= 3),
+            feed: feed.filter(|_| cx.rules().has_message_feed()),
         };
         let put = TablePut {
             table: Table::Archive,
@@ -323,7 +323,10 @@ impl Messages {
         );
         let is_hidden = new.handling.is_transient && new.handling.has_body;
         let author = author.bare.local_user(&cx.domain);
-        if let (true, Some(author)) = (cx.format >= 2 && (is_public || is_hidden), author) {
+        if let (true, Some(author)) = (
+            cx.rules().indexes_message_authors() && (is_public || is_hidden),
+            author,
+        ) {
             self.add_author_key(&author, table);
         }
     }

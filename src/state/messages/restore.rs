@@ -16,7 +16,7 @@ use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
 use super::{MAX_MESSAGES_PER_COMMAND, MAX_OFFLINE_MESSAGES, Message, Messages};
 use crate::audit::ImportId;
 use crate::rooms::{Address, GroupchatMessage};
-use crate::{Context, Effect, IndexKey, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Effect, FormatRules, IndexKey, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// A batch of messages from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,8 +113,8 @@ impl Messages {
 
     /// The position from which a new run of this import sends messages for the first time. If earlier
     /// runs stored nothing, it starts over.
-    pub fn resume_position(&self, source: &ImportId, format: u8) -> u64 {
-        match format >= 3 && self.last == 0 {
+    pub fn resume_position(&self, source: &ImportId, rules: FormatRules) -> u64 {
+        match rules.backfills_imported_messages() && self.last == 0 {
             true => 0,
             false => self.restored(source),
         }
@@ -134,7 +134,7 @@ impl Messages {
         &self,
         batch: &MessageImportBatch,
         domain: &Domain,
-        format: u8,
+        rules: FormatRules,
         exists: impl Fn(&ArchiveOwner) -> bool,
     ) -> Result<RestorePlan, Refusal> {
         let (source, offset) = (&batch.source, batch.offset);
@@ -145,7 +145,7 @@ impl Messages {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
         let known = match offset {
-            0 => self.resume_position(source, format),
+            0 => self.resume_position(source, rules),
             _ => self.restored(source),
         };
         if offset > known {
@@ -158,11 +158,13 @@ impl Messages {
         let mut all = Vec::new();
         for (position, restored) in (offset..).zip(&batch.messages) {
             let mut owners = restored.owners(domain);
-            owners.retain(|owner| match (format >= 3, position >= known) {
-                (true, true) => skipped.admit_new(owner, position, exists(owner)),
-                (true, false) => skipped.admit_again(owner, position, exists(owner)),
-                (false, is_new) => is_new && exists(owner),
-            });
+            owners.retain(
+                |owner| match (rules.backfills_imported_messages(), position >= known) {
+                    (true, true) => skipped.admit_new(owner, position, exists(owner)),
+                    (true, false) => skipped.admit_again(owner, position, exists(owner)),
+                    (false, is_new) => is_new && exists(owner),
+                },
+            );
             all.push(owners);
         }
         if skipped.gaps.len() > GAPS_MAX {
@@ -190,7 +192,7 @@ impl Messages {
             ArchiveOwner::User(name) => reads.user(name).is_some(),
             ArchiveOwner::Room(address) => reads.room(address).is_some(),
         };
-        let plan = self.plan_restore(&batch, &cx.domain, cx.format, exists)?;
+        let plan = self.plan_restore(&batch, &cx.domain, cx.rules(), exists)?;
         let history = batch.history;
         let mut output = Output::default();
         for (restored, owners) in batch.messages.into_iter().zip(&plan.owners) {
@@ -289,7 +291,7 @@ impl Messages {
         publisher: Option<Jid>,
         index_keys: Vec<IndexKey>,
     ) -> (u64, Output) {
-        let backfilled = match cx.format >= 3 {
+        let backfilled = match cx.rules().backfills_imported_messages() {
             true => self.backfill.register(self.last + 1, at, self.times.last),
             false => None,
         };

@@ -8,9 +8,9 @@ use hearth_base::jid::{BareJid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::{ArchiveClock, Messages, erased, push, restore};
-use crate::Records;
 use crate::encoding::{self, DecodeError};
 use crate::quotas::DailyUsage;
+use crate::{FormatRules, Records};
 
 #[derive(Serialize, Deserialize)]
 enum Record {
@@ -60,7 +60,9 @@ impl Messages {
             last: self.last,
             time: self.times.last,
             run_starts: self.times.run_starts.clone(),
-            trusted: (formats::current() >= 2).then_some(self.times.trusted),
+            trusted: FormatRules::of(formats::current())
+                .corrects_archive_clock()
+                .then_some(self.times.trusted),
             suspect: self.times.suspect,
             last_exposed_number: self.last_exposed_number,
             restored: self.restored,

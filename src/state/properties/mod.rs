@@ -287,7 +287,7 @@ impl Properties {
         let old = self.value(OIDC_EXCLUDED).unwrap_or(OIDC_EXCLUDED_DEFAULT);
         let old: Vec<&str> = old.split(',').map(str::trim).collect();
         let is_renamed = |name: &str| name.to_lowercase() == from;
-        let is_enabled = cx.format >= 3 && self.value(OIDC_ISSUER).is_some();
+        let is_enabled = cx.rules().has_single_sign_on() && self.value(OIDC_ISSUER).is_some();
         if !is_enabled || !old.iter().any(|name| is_renamed(name)) {
             return Output::default();
         }
@@ -321,7 +321,7 @@ impl Properties {
             Command::Appoint(role_change) => self.set_admin_role(cx, &role_change),
             Command::Edit(edits) => self.edit(edits),
             Command::Seed(mut defaults) => {
-                if cx.format >= 2 {
+                if cx.rules().hides_cluster_key() {
                     defaults.retain(|(key, value)| !self.adopt_cluster_key(key, value));
                 }
                 let absent: Vec<_> = defaults
@@ -396,7 +396,7 @@ impl Collection for Properties {
             .may_change_admins()
             .then(|| (value(ADMINS), value(ADMIN_GROUP)));
         let mut output = self.apply_command(cx, command)?;
-        if cx.format >= 3 {
+        if cx.rules().normalizes_welcome_switch() {
             self.normalize_welcome();
         }
         let Some((list, group)) = old else {
@@ -408,7 +408,7 @@ impl Collection for Properties {
             let after = self.admins(&cx.domain).collect();
             output.effects.push(Effect::AdminsChanged { before, after });
         }
-        if cx.format >= 2 && self.value(ADMIN_GROUP) != group.as_deref() {
+        if cx.rules().has_admin_group() && self.value(ADMIN_GROUP) != group.as_deref() {
             let group = self.value(ADMIN_GROUP).and_then(|name| reads.group(name));
             let members = group.into_iter().flat_map(|group| group.members().cloned());
             let members: OrdSet<BareJid> = members.collect();
@@ -426,12 +426,12 @@ impl Collection for Properties {
                 output.append(self.rename_admin(&jid(from), Some(&jid(to))));
                 output
             }
-            Effect::FormatRaised(format) => {
-                if format >= 3 {
+            Effect::FormatRaised { from, to } => {
+                if to.normalizes_welcome_switch() {
                     self.normalize_welcome();
                 }
                 // Until now, any caller who could change properties could have stored these.
-                if format == 3 {
+                if to.guards_security_properties() && !from.guards_security_properties() {
                     for key in self.subtree(OIDC) {
                         self.stored.remove(&key);
                     }
@@ -444,7 +444,7 @@ impl Collection for Properties {
                 Output::default()
             }
             Effect::GroupChanged { name, joined, left }
-                if cx.format >= 2 && self.value(ADMIN_GROUP) == Some(&*name) =>
+                if cx.rules().has_admin_group() && self.value(ADMIN_GROUP) == Some(&*name) =>
             {
                 self.update_admin_group(cx, |group| {
                     for jid in &left {

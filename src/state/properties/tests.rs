@@ -263,7 +263,8 @@ fn the_cluster_key_cannot_be_read_or_changed_as_a_property() {
     let done = properties.execute(&in_format(1), seed("old"), &ReadSet::default());
     assert_eq!(done.unwrap().events.len(), 1);
     assert_eq!(properties.value(CLUSTER_KEY), Some("old"));
-    properties.on_effect(&in_format(2), Effect::FormatRaised(2));
+    let [from, to] = [1, 2].map(|format| in_format(format).rules());
+    properties.on_effect(&in_format(2), Effect::FormatRaised { from, to });
     let delete = Command::Delete {
         key: "sasl".into(),
         lenient: true,

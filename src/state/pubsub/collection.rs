@@ -88,7 +88,7 @@ impl Collection for PubSub {
     ) -> Result<Output, Refusal> {
         let has_account = |name: &Localpart| reads.user(name).is_some();
         let is_subscription = matches!(command, Command::Subscribe(_) | Command::Unsubscribe(_));
-        let may_be_remote = cx.format >= 3 && is_subscription;
+        let may_be_remote = cx.rules().has_federation() && is_subscription;
         let is_local = |by: &&super::Actor| by.user.domain() == cx.domain.as_str();
         let by = command.by().filter(|by| !may_be_remote || is_local(by));
         check_account(cx, by, has_account)?;

@@ -187,7 +187,7 @@ impl PubSub {
         command: Command,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let payer = command.payer().filter(|_| cx.format >= quotas::FORMAT);
+        let payer = command.payer().filter(|_| cx.rules().enforces_quotas());
         let payer = payer.and_then(|(user, _)| Some((user.local_user(&cx.domain)?, user.clone())));
         let Some((name, user)) = payer else {
             return self.dispatch(cx, command, reads);

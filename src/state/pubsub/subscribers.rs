@@ -156,7 +156,7 @@ impl PubSub {
             Some(_) => AFFILIATIONS_MAX,
             None => ADMIN_AFFILIATIONS_MAX,
         };
-        if cx.format >= 3 && node.affiliation_count() > max.max(before) {
+        if cx.rules().limits_pubsub_affiliations() && node.affiliation_count() > max.max(before) {
             return Err(Refusal::TooMany(format!(
                 "affiliations; a node can have {max}"
             )));

@@ -20,9 +20,6 @@ pub(super) use tally::Tally;
 
 use super::{Command, Output, Refusal, State};
 
-/// The first store format in which quotas are enforced.
-pub const FORMAT: u8 = 3;
-
 /// Bytes charged for each contact, affiliation, subscription or item in addition to its text. It
 /// approximates the cost of the record and its index entries.
 pub const RECORD_OVERHEAD: u64 = 256;

@@ -272,7 +272,9 @@ impl Collection for Rooms {
                     // must stay sorted.
                     let times = room.history.iter().rev().map(|other| other.at);
                     let count = times
-                        .take_while(|at| cx.format >= 3 && *at > message.at)
+                        .take_while(|at| {
+                            cx.rules().backfills_imported_messages() && *at > message.at
+                        })
                         .count();
                     let newer = room.history.split_off(room.history.len() - count);
                     push_history(&mut room, Some(&message), keep);

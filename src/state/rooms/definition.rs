@@ -132,7 +132,7 @@ impl Rooms {
                 room.settings.audit_values(),
                 definition.settings.audit_values(),
             );
-            output.changes = difference(cx.format, &old, &new);
+            output.changes = difference(cx.rules(), &old, &new);
         }
         room.settings = Arc::new(definition.settings);
         room.created = definition.created.unwrap_or(room.created);

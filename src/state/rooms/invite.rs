@@ -115,10 +115,12 @@ pub(super) fn new_affiliates<'a>(
 /// check that.
 pub(super) fn offer(cx: &Context, message: Message) -> Effect {
     let message = Arc::new(message);
-    match cx.format {
-        3.. if message.to.domain() != cx.domain.as_str() => Effect::MessageLeaving(message),
-        1 => Effect::MessageSent(message),
-        _ => Effect::MessageOffered(message),
+    if cx.rules().has_federation() && message.to.domain() != cx.domain.as_str() {
+        Effect::MessageLeaving(message)
+    } else if cx.rules().filters_messages_from_rooms() {
+        Effect::MessageOffered(message)
+    } else {
+        Effect::MessageSent(message)
     }
 }
 
@@ -136,10 +138,12 @@ fn invitations(
     let stanza: Arc<str> = stanza::invitation(&address.jid(), by, reason, password).into();
     for to in to {
         let count = output.effects.len();
-        if count >= INVITATIONS_MAX || cx.format >= 3 && count * stanza.len() > BYTES_MAX {
+        if count >= INVITATIONS_MAX
+            || cx.rules().limits_invitation_volume() && count * stanza.len() > BYTES_MAX
+        {
             return Err(Refusal::TooMany("invitations".into()));
         }
-        if cx.format >= 3 || to.bare.local_user(&cx.domain).is_some() {
+        if cx.rules().has_federation() || to.bare.local_user(&cx.domain).is_some() {
             let message = Message {
                 from: address.jid().into(),
                 to,

@@ -180,7 +180,7 @@ impl Rooms {
         command: Command,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let writer = command.writer().filter(|_| cx.format >= quotas::FORMAT);
+        let writer = command.writer().filter(|_| cx.rules().enforces_quotas());
         let writer = writer.and_then(|(user, address)| {
             Some((user.local_user(&cx.domain)?, user.clone(), address.clone()))
         });

@@ -416,7 +416,7 @@ impl Rooms {
     ) -> Output {
         let mut all = Output::default();
         let mut define = |definition: Definition| {
-            if cx.format >= 3
+            if cx.rules().limits_invitation_volume()
                 && definition.invite
                 && all.effects.len() > invite::BULK_INVITATIONS_MAX
             {

@@ -115,7 +115,7 @@ impl Rooms {
             None => self.find(reads, address)?,
         };
         let changes = difference(
-            cx.format,
+            cx.rules(),
             &room.settings.audit_values(),
             &settings.audit_values(),
         );
@@ -212,7 +212,7 @@ fn invite_new_members(
 /// Whether an occupant already has this role, so that the change is a no-op. In format 1, such a
 /// request is refused for owners and admins.
 fn has_role(cx: &Context, occupant: &Occupant, role: Option<Role>) -> bool {
-    cx.format >= 2 && role == Some(occupant.role)
+    cx.rules().accepts_unchanged_roles() && role == Some(occupant.role)
 }
 
 /// Changes the role of all occupants with a nickname, or kicks them.
@@ -278,7 +278,7 @@ fn check_affiliation(
     };
     let bans = new == Some(Affiliation::Outcast);
     // In format 1, admins get only the generic refusal for missing privileges.
-    let is_admin = cx.format >= 2 && own == Some(Affiliation::Admin);
+    let is_admin = cx.rules().explains_refused_bans() && own == Some(Affiliation::Admin);
     match () {
         () if bans && user == by && (is_allowed || is_admin) => Err(Refusal::OwnBan),
         () if bans && is_admin && !is_allowed => Err(Refusal::NotAllowed),

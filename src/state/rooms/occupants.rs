@@ -183,7 +183,8 @@ impl Rooms {
             self.by_affiliate.insert(affiliate, address.clone());
         }
         self.insert(address, room);
-        let joins = before.is_none() || cx.format >= 2 && !is_update;
+        let joins =
+            before.is_none() || cx.rules().tells_joins_from_presence_updates() && !is_update;
         let renamed = before.filter(|before| before.nick != occupant.nick);
         let is_same = renamed.is_none();
         let renamed = renamed.map(|before| RoomEvent::NickChanged {
@@ -364,7 +365,7 @@ impl Rooms {
             self.set_abandoned(address, &mut room, Some(cx.at));
         }
         let should_destroy = should_destroy && room.abandoned.is_none();
-        let may_return = cx.format >= 2 && reason == LeaveReason::NodeGone;
+        let may_return = cx.rules().lets_lost_occupants_return() && reason == LeaveReason::NodeGone;
         let may_return = may_return && Self::is_departure_visible(&room, &occupant);
         self.insert(address, room);
         if may_return {

@@ -30,7 +30,9 @@ pub fn remote_serial(jid: &Jid) -> u64 {
 
 /// Whether a command is from a client at another server, and not from a session.
 pub(crate) fn is_remote_sender(cx: &Context, jid: &Jid, serial: u64) -> bool {
-    cx.format >= 3 && jid.domain() != cx.domain.as_str() && serial == remote_serial(jid)
+    cx.rules().has_federation()
+        && jid.domain() != cx.domain.as_str()
+        && serial == remote_serial(jid)
 }
 
 impl Occupant {

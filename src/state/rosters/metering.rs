@@ -6,7 +6,7 @@
 use hearth_base::jid::{BareJid, Domain};
 
 use super::{Command, Roster, Rosters};
-use crate::quotas::{self, RECORD_OVERHEAD, list_bytes, text_bytes};
+use crate::quotas::{RECORD_OVERHEAD, list_bytes, text_bytes};
 use crate::{Context, Output, ReadSet, Refusal};
 
 impl Roster {
@@ -21,7 +21,7 @@ impl Roster {
 }
 
 impl Command {
-    /// See [`quotas::payer`].
+    /// See [`crate::quotas::payer`].
     pub(crate) fn payer(&self) -> Option<&BareJid> {
         match self {
             Self::Set { owner, .. } | Self::Send { owner, .. } => Some(owner),
@@ -49,7 +49,7 @@ impl Rosters {
         command: Command,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let payer = command.payer().filter(|_| cx.format >= quotas::FORMAT);
+        let payer = command.payer().filter(|_| cx.rules().enforces_quotas());
         let Some(user) = payer.cloned() else {
             return self.dispatch(cx, command, reads);
         };

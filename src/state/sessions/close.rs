@@ -135,7 +135,7 @@ impl Sessions {
         let mut output = self.end_all_of(old);
         for effect in &mut output.effects {
             if let Effect::SessionsEnded { departures, .. } = effect
-                && cx.format >= 2
+                && cx.rules().unconfirmed_messages_follow_account()
             {
                 match new {
                     Some(new) => departures.iter_mut().for_each(|one| one.user = new.clone()),
@@ -204,7 +204,8 @@ impl Sessions {
         let user = session.username();
         // Includes the hidden sessions of a dead node, whose unacknowledged messages are
         // redelivered when they are removed.
-        let counts = |one: &&Arc<Session>| cx.format >= 2 || self.is_visible(one);
+        let counts =
+            |one: &&Arc<Session>| cx.rules().confirms_for_hidden_sessions() || self.is_visible(one);
         let all = self.by_user.get(user).into_iter().flat_map(OrdMap::values);
         let all: Vec<_> = all.filter(counts).cloned().collect();
         for one in all {
@@ -216,7 +217,9 @@ impl Sessions {
             }
             self.put(Arc::new(one));
         }
-        let user = session.to_username().filter(|_| cx.format >= 3);
+        let user = session
+            .to_username()
+            .filter(|_| cx.rules().dequeues_confirmed_messages());
         user.map_or_else(Output::default, |user| {
             let messages = confirmed;
             Output::with_effect(Effect::MessagesReceived { user, messages })

@@ -33,7 +33,7 @@ impl Sessions {
     }
 
     pub(super) fn record_login(&mut self, cx: &Context, user: &Localpart) {
-        if cx.format >= 2 {
+        if cx.rules().records_last_seen() {
             self.last_seen_at.insert(user.clone(), cx.at);
         }
     }

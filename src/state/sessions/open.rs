@@ -106,7 +106,9 @@ impl Sessions {
     ) -> Result<Vec<Arc<Session>>, Refusal> {
         let over_user_limit = (self.of(user).count() + 1).saturating_sub(limit);
         let excess = over_user_limit.max((self.len() + 1).saturating_sub(SESSIONS_MAX));
-        let is_evictable = |session: &&Arc<Session>| cx.format >= 3 && session.detached.is_some();
+        let is_evictable = |session: &&Arc<Session>| {
+            cx.rules().evicts_detached_sessions() && session.detached.is_some()
+        };
         let mut detached: Vec<_> = self.of(user).filter(is_evictable).cloned().collect();
         if detached.len() < excess {
             return Err(Refusal::TooManySessions(user.to_string()));

@@ -190,7 +190,7 @@ impl Users {
             output.append(self.sync_one(cx, old.clone(), synced));
             let both = old.zip(self.get(&username));
             let changed =
-                both.and_then(|(old, new)| difference(cx.format, &old.values(), &new.values()));
+                both.and_then(|(old, new)| difference(cx.rules(), &old.values(), &new.values()));
             changes
                 .extend(changed.map(|lines| format!("{username}: {}", lines.replace('\n', ", "))));
         }

@@ -244,7 +244,9 @@ impl Users {
         if let Some(taken) = new.iter().find(|user| self.is_taken(cx, &user.username)) {
             return Err(Refusal::UserExists(taken.raw_username.clone()));
         }
-        let welcome = reads.welcome().filter(|_| cx.format >= 2);
+        let welcome = reads
+            .welcome()
+            .filter(|_| cx.rules().sends_welcome_message());
         let welcome: Option<Arc<str>> = welcome.map(|text| stanza::server_message(text).into());
         let mut output = Output::default();
         for user in new {
@@ -424,7 +426,7 @@ impl Collection for Users {
                 let new_password = changes.verifier.is_some();
                 let user = self.changed(cx, &username, changes)?;
                 let old = self.get(&username).map(|old| old.values());
-                let changes = old.and_then(|old| difference(cx.format, &old, &user.values()));
+                let changes = old.and_then(|old| difference(cx.rules(), &old, &user.values()));
                 self.by_name.insert(username.clone(), Arc::new(user));
                 let effect = new_password.then_some(Effect::PasswordChanged(username));
                 Ok(Output {

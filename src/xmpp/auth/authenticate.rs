@@ -113,9 +113,9 @@ impl Negotiation<'_> {
             offer.allow_plain();
         }
         // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
-        let offer = match service.local().nodes.format() {
-            ..2 => offer,
-            _ => offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some()),
+        let offer = match service.local().rules().has_devices() {
+            false => offer,
+            true => offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some()),
         };
         let features = before_login(
             offer

@@ -100,7 +100,7 @@ fn bootstrap_error(error: &dyn std::fmt::Display) -> StartError {
 /// could delete.
 async fn ensure_cluster_key(backend: &Backend) -> Result<(), StartError> {
     let state = backend.reads.local();
-    if state.nodes.format() >= 2 && state.properties.cluster_key().is_empty() {
+    if state.rules().hides_cluster_key() && state.properties.cluster_key().is_empty() {
         let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
         let seeds = vec![(stored::CLUSTER_KEY.into(), key)];
         propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;

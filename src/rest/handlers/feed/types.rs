@@ -26,8 +26,8 @@ pub(crate) fn requested_kinds(call: &Call) -> Result<Vec<Kind>> {
             ..ApiError::plain(StatusCode::FORBIDDEN, "")
         });
     }
-    let format = call.service.local().nodes.format();
-    if let Some(kind) = kinds.iter().find(|kind| kind.first_format() > format) {
+    let rules = call.service.local().rules();
+    if let Some(kind) = kinds.iter().find(|kind| !kind.is_reported(rules)) {
         let reason = format!(
             "The feed has {} events from storage format {} on, which is written once all nodes run a release that knows it",
             kind.name(),

@@ -84,7 +84,7 @@ impl From<io::Error> for RetractionError {
 
 /// Whether the cluster writes a format that has tombstones.
 pub fn has_tombstones(state: &State) -> bool {
-    state.nodes.format() >= 3
+    state.rules().has_tombstones()
 }
 
 impl MessageManager {

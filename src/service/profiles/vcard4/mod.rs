@@ -35,7 +35,7 @@ pub const DEFAULT_ACCESS: Setting = Setting::Access(AccessModel::Open);
 /// Whether the two formats are one profile. Older releases would show the fields of a restricted node
 /// to everybody as vcard-temp, so the node stays a plain PEP node while one of them can be a member.
 pub fn is_enabled(state: &State) -> bool {
-    state.nodes.format() >= 3
+    state.rules().merges_vcard_formats()
 }
 
 pub fn address(user: &Localpart) -> Address {

@@ -17,7 +17,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::{Buf, BufMut, Bytes};
-use hearth_state::encoding;
+use hearth_state::{FormatRules, encoding};
 
 use crate::engine::{Keyspace, damaged};
 
@@ -34,9 +34,6 @@ const KIND_VALUE: u8 = 1;
 const KIND_CHUNKED: u8 = 2;
 const KIND_BLOCK: u8 = 3;
 const KIND_COMPRESSED_BLOCK: u8 = 4;
-
-/// The first store format whose releases can read a compressed block.
-const COMPRESSION_FORMAT: u8 = 3;
 
 const CHECKSUM_LEN: usize = 4;
 
@@ -145,7 +142,10 @@ pub(super) fn encode_block(key: &[u8], values: &[Option<Bytes>]) -> io::Result<V
 /// Only the archive is compressed: it is large, and sled reads a whole leaf for each message of a
 /// search. Messages of an older format stay as they are, so that a downgrade remains possible.
 fn is_compressible(key: &[u8], values: &[Option<Bytes>]) -> bool {
-    let is_new = |value: &Bytes| encoding::format_of(value) >= Some(COMPRESSION_FORMAT);
+    let is_new = |value: &Bytes| {
+        encoding::format_of(value)
+            .is_some_and(|format| FormatRules::of(format).compresses_archive())
+    };
     key.first() == Some(&(Keyspace::Archive as u8)) && values.iter().flatten().any(is_new)
 }
 

@@ -30,7 +30,7 @@ impl Server {
     /// The nodes that can take over sessions from this one.
     pub(crate) fn handover_candidates(&self) -> Vec<Uuid> {
         let state = self.service.local();
-        if state.nodes.format() < 2 {
+        if !state.rules().hands_over_sessions() {
             return Vec::new();
         }
         let nodes = state.nodes.iter().map(|member| member.node);

@@ -1,0 +1,231 @@
+//! What each store format changed in the behaviour of a node, as one predicate for each rule.
+//!
+//! Old and new nodes must get the same result from the same log entry, so a changed rule applies
+//! only from a new format on. Code asks for a rule by name, and never compares a format with a
+//! number. The state machine asks [`Context::rules`](crate::Context::rules), the rules of the entry.
+//! Code that proposes commands asks [`State::rules`](crate::State::rules), those of the cluster.
+//!
+//! The rules of a released format never change. Fields and variants that a format added are marked
+//! with [`Since`](hearth_base::formats::Since) instead. Code that only old formats reach is in the
+//! modules named `legacy_formats`. See docs/formats.md.
+
+use hearth_base::formats::{NEWEST, OLDEST};
+
+/// The rules of one store format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FormatRules(u8);
+
+impl FormatRules {
+    pub const fn of(format: u8) -> Self {
+        Self(format)
+    }
+
+    /// The format that introduced a rule.
+    pub fn first_format(rule: fn(Self) -> bool) -> u8 {
+        let older = (OLDEST..NEWEST).find(|format| rule(Self(*format)));
+        older.unwrap_or(NEWEST)
+    }
+}
+
+/// Defines predicates that hold from a format on.
+macro_rules! since {
+    (format $format:literal: $($(#[$doc:meta])+ $rule:ident,)*) => {
+        impl FormatRules {
+            $(
+                $(#[$doc])+
+                pub const fn $rule(self) -> bool {
+                    self.0 >= $format
+                }
+            )*
+        }
+    };
+}
+
+since! {
+    format 2:
+
+    // Accounts and permissions
+
+    /// A login can replace a weak password hash.
+    upgrades_password_hashes,
+    /// SASL2 logins record their device, and can be issued a token.
+    has_devices,
+    /// Logins and logouts set the time at which a user was last seen.
+    records_last_seen,
+    /// The entry that creates an account sends its welcome message.
+    sends_welcome_message,
+    /// Users and groups can come from an LDAP directory.
+    has_ldap,
+    /// A change of the administrators ends only the console logins of former ones.
+    has_delegated_admins,
+    /// The state machine checks the scopes of the caller, as the API does.
+    checks_scopes,
+    /// An API key has the time of its last use.
+    records_api_key_use,
+    /// The members of the group that a property names are administrators.
+    has_admin_group,
+    /// Only administrators can change the LDAP settings and the administrators' group.
+    guards_directory_properties,
+    /// The cluster key is not a property that can be read or deleted.
+    hides_cluster_key,
+
+    // Sessions and messages
+
+    /// A session can move to another node.
+    hands_over_sessions,
+    /// A session acknowledges carbon copies like the messages addressed to it.
+    confirms_carbon_copies,
+    /// An acknowledgement also counts for the user's sessions on a dead node.
+    confirms_for_hidden_sessions,
+    /// The unacknowledged messages of an ended session go to the user's other sessions.
+    redelivers_to_other_sessions,
+    /// Messages that were erased or purged are not delivered again.
+    skips_removed_messages_on_redelivery,
+    /// Unacknowledged messages follow a renamed account, and end with a deleted one.
+    unconfirmed_messages_follow_account,
+    /// Clients know a new archived message by an opaque id instead of its number.
+    hides_message_numbers,
+    /// Room messages, and messages that no archive lists, are indexed by their author.
+    indexes_message_authors,
+    /// Timestamps in the archive go back when a wrong clock is corrected.
+    corrects_archive_clock,
+    /// Users can upload files.
+    has_uploads,
+    /// PubSub and PEP exist, and hold the bookmarks and avatars.
+    has_pubsub,
+
+    // Rooms
+
+    /// Private messages between occupants are archived.
+    archives_private_room_messages,
+    /// A user who blocks a room gets no invitations or notices from it.
+    filters_messages_from_rooms,
+    /// An occupant who joins again is treated as entering, not as changing presence.
+    tells_joins_from_presence_updates,
+    /// The departure of an occupant whose node is lost is announced only after a delay.
+    lets_lost_occupants_return,
+    /// An occupant can leave with a parting message.
+    has_parting_presence,
+    /// A destroyed room can pass on the password of its alternative.
+    has_alternative_room_password,
+    /// Giving an occupant the role that they have is a no-op, also for owners and admins.
+    accepts_unchanged_roles,
+    /// An admin who bans themselves, another admin or an owner gets a specific refusal.
+    explains_refused_bans,
+
+    // API and operations
+
+    /// Changes are recorded for the change feed and for webhooks.
+    has_change_feed,
+    /// Line breaks in the old and new values of an audit entry are escaped.
+    escapes_audited_values,
+    /// The entry that raises the format migrates what older formats stored elsewhere.
+    migrates_on_raise,
+}
+
+since! {
+    format 3:
+
+    // Limits
+
+    /// Accounts are charged for what they store and send, up to the limits in the entry.
+    enforces_quotas,
+    /// The data of a deleted account is removed over several entries.
+    slices_account_cleanup,
+    /// A PubSub node has a maximum number of affiliations.
+    limits_pubsub_affiliations,
+    /// The invitations of one room have a maximum size, and those of a bulk request a maximum
+    /// number.
+    limits_invitation_volume,
+
+    // Jobs
+
+    /// An entry that is full leaves the remaining lines of its batch to the next.
+    splits_job_batches,
+    /// Each caller has a share of the jobs, and some capacity is reserved for administrators.
+    limits_jobs_per_caller,
+    /// The failures that jobs keep have a maximum size.
+    limits_job_failure_bytes,
+    /// A job stores the errors that its submitter expects for individual lines.
+    has_expected_job_errors,
+    /// A job follows the rename or deletion of its owner.
+    jobs_follow_owner,
+
+    // Accounts and permissions
+
+    /// Only administrators can change the settings for authentication, registration, audit
+    /// retention and service permissions.
+    guards_security_properties,
+    /// Every spelling of `true` turns the welcome message on.
+    normalizes_welcome_switch,
+    /// A JID of another domain never refers to a local account.
+    checks_domain_of_usernames,
+    /// Clients can log in without an account, under names that no account can have.
+    has_guests,
+    /// Login tokens exist, and changes to their account revoke them.
+    has_login_tokens,
+    /// Accounts can be bound to the users of an OpenID Connect provider.
+    has_single_sign_on,
+    /// LDAP entries are stored with a stable id and a fingerprint of their password.
+    stores_ldap_ids,
+    /// A login with a changed LDAP password revokes what the old one has granted.
+    revokes_after_ldap_password_change,
+    /// A user's own vCard is kept while an LDAP mapping replaces it.
+    keeps_own_vcard_while_mapped,
+    /// vCard4 and vcard-temp are views of one profile.
+    merges_vcard_formats,
+
+    // Sessions and messages
+
+    /// A login at the session limit evicts detached sessions.
+    evicts_detached_sessions,
+    /// An acknowledged message is removed from the offline queue.
+    dequeues_confirmed_messages,
+    /// A session does not get offline messages that it has been sent already.
+    skips_offline_messages_already_sent,
+    /// An account can do without an offline queue.
+    has_optional_offline_queue,
+    /// Retracted and moderated messages are replaced in the archive.
+    has_tombstones,
+    /// Users have privacy lists with limits, and not only a blocklist.
+    has_privacy_lists,
+    /// Devices can register for push notifications.
+    has_push,
+    /// Users of other servers and components can join rooms, be invited and subscribe to PubSub
+    /// nodes.
+    has_federation,
+    /// An import that runs again adds the messages that it skipped, in order of time.
+    backfills_imported_messages,
+
+    // API and operations
+
+    /// The archive records what the message feed needs.
+    has_message_feed,
+    /// Each line of a job has its own events in the change feed.
+    reports_each_job_line,
+    /// The change feed reports the rosters that a shared group changes.
+    reports_shared_rosters,
+    /// The change feed reports chat services.
+    reports_chat_services,
+    /// The end of a webhook's batch in flight is replicated, so that it survives a failover.
+    stores_webhook_batches,
+    /// Sorted lists ignore case and accents, and their cursors have a bounded length.
+    has_cursor_version_2,
+    /// Archived messages are compressed on disk.
+    compresses_archive,
+    /// Every release that writes this format keeps a history of its node.
+    has_node_history,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rule_holds_from_its_format_on() {
+        let holds = |format| FormatRules::of(format).evicts_detached_sessions();
+        assert_eq!([1, 2, 3, NEWEST].map(holds), [false, false, true, true]);
+        assert_eq!(FormatRules::first_format(FormatRules::has_change_feed), 2);
+        assert_eq!(FormatRules::first_format(FormatRules::has_federation), 3);
+    }
+}
