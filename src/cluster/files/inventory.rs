@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_raft::NodeId;
 use hearth_state::files::{FileHash, Files};
 use hearth_store::FileStore;
 use hearth_transport::files::files_client::FilesClient;
-use hearth_transport::files::{InventoryRequest, InventoryResponse, ReadRequest};
+use hearth_transport::files::{InventoryRequest, InventoryResponse};
 use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::bulk_client;
+use super::legacy_formats::probe_each;
 use crate::OpenraftGroup;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::rpc::client::within;
@@ -23,11 +23,9 @@ use crate::rpc::client::within;
 const PAGE_SIZE: usize = 32 * 1024;
 const HASH_BYTES: usize = 32;
 /// The timeout of one request, including a new connection.
-const RPC_TIMEOUT: Duration = Duration::from_secs(4);
+pub(super) const RPC_TIMEOUT: Duration = Duration::from_secs(4);
 /// The time that one node has for all of its requests. A forwarded removal waits 15 seconds.
 const NODE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How many probes are in flight to a node that lacks the `Inventory` call.
-const CONCURRENT_PROBES: usize = 128;
 
 /// A point-in-time record of which members store which files.
 #[derive(Clone, Debug, Default)]
@@ -122,29 +120,12 @@ async fn query_peer(
         match within(RPC_TIMEOUT, client.inventory(request)).await {
             Ok(response) => stored.extend(response.stored),
             Err(status) if status.code() == Code::Unimplemented => {
-                let probes = stream::iter(hashes.to_vec());
-                let probes = probes.map(move |hash| probe(client.clone(), hash));
-                return probes.buffered(CONCURRENT_PROBES).try_collect().await;
+                return probe_each(client, hashes).await;
             }
             Err(status) => return Err(status),
         }
     }
     Ok(stored)
-}
-
-/// Asks a node of a release before store format 3 for an empty range of a file.
-async fn probe(mut client: FilesClient<Channel>, hash: FileHash) -> Result<bool, Status> {
-    let request = ReadRequest {
-        name: hash.to_string(),
-        from: 0,
-        length: 0,
-    };
-    match within(RPC_TIMEOUT, client.read(request)).await {
-        // Reading to the end avoids a stream reset for each file.
-        Ok(mut chunks) => chunks.message().await.map(|_| true),
-        Err(status) if status.code() == Code::NotFound => Ok(false),
-        Err(status) => Err(status),
-    }
 }
 
 /// Answers the `Inventory` call of another node.

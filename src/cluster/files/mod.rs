@@ -5,6 +5,7 @@
 
 mod catch_up;
 mod inventory;
+mod legacy_formats;
 mod uploads;
 
 use std::io;

@@ -62,16 +62,10 @@ impl Archive {
     ) -> impl Iterator<Item = io::Result<IndexedMessage>> {
         let all = self.state.table_keys(Table::Archive);
         let messages = &self.state.messages;
-        // Format 1 had no index key for authors. Such messages can only be found per room, by the
-        // sender's JID.
         let border = messages.first_indexed_by_author().clamp(all.start, all.end);
-        let (old, new) = (all.start..border, border..all.end);
-        let rooms = self.state.rooms.iter().filter(move |_| !old.is_empty());
-        let room_messages = rooms.flat_map(move |(address, room)| {
-            let index_key = room_index_key(&address.jid(), room.since, Some(jid));
-            self.by_index_key(index_key, all.start..border)
-        });
-        room_messages.chain(self.by_index_key(messages.archives.author_key(username), new))
+        let indexed = self.by_index_key(messages.archives.author_key(username), border..all.end);
+        self.room_messages_of_format_1(jid, all.start..border)
+            .chain(indexed)
     }
 
     /// The public messages of a room. `since` distinguishes it from an earlier room with the same
@@ -102,7 +96,7 @@ impl Archive {
         found.transpose()
     }
 
-    fn by_index_key(
+    pub(super) fn by_index_key(
         &self,
         index_key: IndexKey,
         ids: Range<u64>,

@@ -7,6 +7,7 @@ mod by_user;
 mod content;
 mod conversations;
 mod ids;
+mod legacy_formats;
 mod reader;
 mod record;
 mod retention;

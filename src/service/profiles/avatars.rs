@@ -210,28 +210,6 @@ impl ProfileManager {
         }
         (split, photo)
     }
-
-    /// Publishes a vCard photo stored in format 1 as the avatar, unless the user has published a
-    /// newer one.
-    pub(super) async fn migrate_photo(
-        &self,
-        state: &State,
-        user: &Localpart,
-    ) -> Result<(), ServiceError> {
-        let Some(stored) = state.vcards.get(user) else {
-            return Ok(());
-        };
-        let mut split = self.split_vcard(state, user.clone(), Some(stored.to_string()));
-        if split.vcard.rest.as_ref() == Some(stored) {
-            return Ok(());
-        }
-        split.vcard.expected = Some(digest(stored));
-        if state.pubsub.avatar(user).is_some() {
-            Arc::make_mut(&mut split.vcard.revision).changes.clear();
-        }
-        let command = Command::Vcards(Vcard::Split(split));
-        self.backend.execute_as_node(command).await.map(drop)
-    }
 }
 
 /// Extracts the photo from a vCard, unless it is too large to be published.

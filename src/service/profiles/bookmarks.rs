@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use hearth_base::jid::Localpart;
 use hearth_state::private::{Command as Private, SplitElement};
 use hearth_state::pubsub::config::BOOKMARKS;
-use hearth_state::pubsub::{Address, Change, Item, Revision, Split, digest};
+use hearth_state::pubsub::{Address, Change, Item, Revision, Split};
 use hearth_state::{Command, Refusal, State};
 
 use super::ProfileManager;
@@ -139,24 +139,6 @@ impl ProfileManager {
             limits: self.pubsub.limits(&address.host),
         };
         split(user, old.rest, revision)
-    }
-
-    /// Migrates the bookmarks that a user stored in format 1 to PEP items.
-    pub(super) async fn migrate_bookmarks(
-        &self,
-        state: &State,
-        user: &Localpart,
-    ) -> Result<(), ServiceError> {
-        let Some(stored) = state.private.get(user, BOOKMARK_LIST) else {
-            return Ok(());
-        };
-        if list::split_list(stored).rooms.is_empty() {
-            return Ok(());
-        }
-        let mut split = self.split_bookmarks(state, user, stored);
-        split.element.expected = Some(digest(stored));
-        let command = Command::Private(Private::Split(split));
-        self.backend.execute_as_node(command).await.map(drop)
     }
 }
 

@@ -6,14 +6,14 @@
 //! vcard4                     vCard4 (XEP-0292)
 //! mapped_vcards              vCards that are mapped from an LDAP entry
 //! bookmarks, bookmark_list   bookmarks in PEP (XEP-0402) and in private storage (XEP-0048)
-//! migration                  moves stored photos and bookmarks to PEP
+//! legacy_formats             moves photos and bookmarks of format 1 to PEP
 //! ```
 
 mod avatars;
 pub mod bookmark_list;
 mod bookmarks;
+mod legacy_formats;
 mod mapped_vcards;
-mod migration;
 mod photo;
 mod room_vcards;
 pub mod user_vcards;
@@ -22,7 +22,7 @@ pub mod vcard4;
 use std::sync::Arc;
 
 pub use bookmarks::{BOOKMARK_LIST, BookmarkReader};
-pub(crate) use migration::start_migration;
+pub(crate) use legacy_formats::start_migration;
 pub use photo::Photo;
 pub use room_vcards::{has_vcards, room_avatar_hashes};
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
 
+use super::legacy_formats::send_unarchived;
 use super::{FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
 use crate::{Context, Effect, Event, IndexKey, Output, ReadSet, Refusal};
@@ -26,7 +27,7 @@ pub fn room_index_key(room: &BareJid, since: u64, by: Option<&str>) -> IndexKey 
     IndexKey(*hash.first_chunk().unwrap_or(&[0; 16]))
 }
 
-fn occupant_jid(address: &Address, occupant: &Occupant) -> Jid {
+pub(super) fn occupant_jid(address: &Address, occupant: &Occupant) -> Jid {
     Jid::new(address.jid(), Some(occupant.nick.clone()))
 }
 
@@ -223,36 +224,4 @@ impl Messages {
             ..Output::with_event(Event::Message(Arc::new(sent)))
         }
     }
-}
-
-/// In format 1, private messages are not archived.
-fn send_unarchived(
-    address: &Address,
-    room: &Room,
-    serial: u64,
-    new: &NewMessage,
-) -> Result<Output, Refusal> {
-    let speaker = room.private_sender(serial)?;
-    let nick = new.to.resource.as_ref().ok_or(Refusal::NotAnOccupant)?;
-    let message = |to: &Arc<Occupant>| Message {
-        from: occupant_jid(address, speaker),
-        to: to.session.clone(),
-        stanza: Arc::clone(&new.stanza),
-        handling: Handling {
-            is_transient: true,
-            is_private: true,
-            ..new.handling
-        },
-    };
-    let messages = room.with_nick(nick).map(message);
-    let effects: Vec<_> = messages
-        .map(|one| Effect::MessageArrived(Arc::new(one)))
-        .collect();
-    if effects.is_empty() {
-        return Err(Refusal::NotAnOccupant);
-    }
-    Ok(Output {
-        effects,
-        ..Output::default()
-    })
 }

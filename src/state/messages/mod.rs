@@ -12,6 +12,7 @@ mod delivery;
 mod erased;
 mod erasure;
 mod groupchat;
+mod legacy_formats;
 mod message;
 mod metering;
 mod post;

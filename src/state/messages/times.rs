@@ -70,13 +70,6 @@ impl ArchiveClock {
         self.last
     }
 
-    /// The rule of format 1: timestamps never go back, whatever the clocks say.
-    pub(super) fn next_in_order(&mut self, at: Timestamp) -> Timestamp {
-        self.last = self.last.max(at);
-        self.trusted = self.last;
-        self.last
-    }
-
     /// Drops the data about messages before this number.
     pub(super) fn forget_before(&mut self, before: u64) {
         while self

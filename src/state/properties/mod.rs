@@ -9,6 +9,7 @@ pub mod arbitrary;
 pub mod boolean;
 mod edit;
 mod group_references;
+mod legacy_formats;
 #[cfg(test)]
 mod tests;
 
@@ -427,20 +428,7 @@ impl Collection for Properties {
                 output
             }
             Effect::FormatRaised { from, to } => {
-                if to.normalizes_welcome_switch() {
-                    self.normalize_welcome();
-                }
-                // Until now, any caller who could change properties could have stored these.
-                if to.guards_security_properties() && !from.guards_security_properties() {
-                    for key in self.subtree(OIDC) {
-                        self.stored.remove(&key);
-                    }
-                    // Until now it had no effect.
-                    self.stored.remove(GUESTS_ENABLED);
-                }
-                if let Some(stored) = self.stored.remove(CLUSTER_KEY) {
-                    self.adopt_cluster_key(CLUSTER_KEY, &stored.value);
-                }
+                self.migrate(from, to);
                 Output::default()
             }
             Effect::GroupChanged { name, joined, left }

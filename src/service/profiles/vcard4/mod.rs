@@ -5,8 +5,8 @@
 //! item merged with the vcard-temp fields, and the node's access model applies to both formats.
 
 mod field;
+mod legacy_formats;
 mod merge;
-mod migration;
 mod write;
 
 use std::sync::Arc;
@@ -16,8 +16,8 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
 use hearth_state::pubsub::{AccessModel, Address, Config, Host, Item, Node, Setting};
 use hearth_xml::{Element, ns};
+pub(crate) use legacy_formats::start_migration;
 pub use merge::to_legacy;
-pub(crate) use migration::start_migration;
 pub(crate) use write::prune_item;
 
 use super::ProfileManager;

@@ -9,10 +9,13 @@ use std::time::Duration;
 
 use hearth_base::jid::Localpart;
 use hearth_base::worker::{Next, Worker};
-use hearth_state::State;
+use hearth_state::private::Command as Private;
+use hearth_state::pubsub::digest;
+use hearth_state::vcards::Command as Vcard;
+use hearth_state::{Command, State};
 
-use super::ProfileManager;
 use super::bookmarks::BOOKMARK_LIST;
+use super::{ProfileManager, bookmark_list};
 use crate::ServiceError;
 use crate::pubsub::is_pubsub_available;
 
@@ -75,6 +78,38 @@ impl ProfileManager {
                 moved += 1;
             }
         }
+    }
+
+    /// Migrates the bookmarks that a user stored in format 1 to PEP items.
+    async fn migrate_bookmarks(&self, state: &State, user: &Localpart) -> Result<(), ServiceError> {
+        let Some(stored) = state.private.get(user, BOOKMARK_LIST) else {
+            return Ok(());
+        };
+        if bookmark_list::split_list(stored).rooms.is_empty() {
+            return Ok(());
+        }
+        let mut split = self.split_bookmarks(state, user, stored);
+        split.element.expected = Some(digest(stored));
+        let command = Command::Private(Private::Split(split));
+        self.backend.execute_as_node(command).await.map(drop)
+    }
+
+    /// Publishes a vCard photo stored in format 1 as the avatar, unless the user has published a
+    /// newer one.
+    async fn migrate_photo(&self, state: &State, user: &Localpart) -> Result<(), ServiceError> {
+        let Some(stored) = state.vcards.get(user) else {
+            return Ok(());
+        };
+        let mut split = self.split_vcard(state, user.clone(), Some(stored.to_string()));
+        if split.vcard.rest.as_ref() == Some(stored) {
+            return Ok(());
+        }
+        split.vcard.expected = Some(digest(stored));
+        if state.pubsub.avatar(user).is_some() {
+            Arc::make_mut(&mut split.vcard.revision).changes.clear();
+        }
+        let command = Command::Vcards(Vcard::Split(split));
+        self.backend.execute_as_node(command).await.map(drop)
     }
 }
 
