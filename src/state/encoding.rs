@@ -1,6 +1,8 @@
 //! The encoding of log entries, snapshot records and table entries: a format number, then postcard.
 //! See [`formats`] for what a format is.
 
+use std::any::type_name;
+
 use hearth_base::formats::{self, NEWEST, OLDEST};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -52,16 +54,42 @@ fn encode_with_capacity<T: Serialize>(
 
 /// Encodes a record, in the format of the log entry that is being applied or of the snapshot that
 /// is being written.
+///
+/// # Panics
+/// See `unencodable`.
 pub fn record<T: Serialize>(value: &T) -> Vec<u8> {
     record_with_capacity(value, INITIAL_CAPACITY)
 }
 
 /// As [`record`], for a value whose approximate size is known.
 pub(crate) fn record_with_capacity<T: Serialize>(value: &T, capacity: usize) -> Vec<u8> {
-    // Postcard fails only for types of unknown length, and there are none. A value that the format
-    // cannot represent cannot result from log entries in that format. `decode` would reject the
-    // empty record.
-    encode_with_capacity(formats::current(), value, capacity).unwrap_or_default()
+    let format = formats::current();
+    encode_with_capacity(format, value, capacity)
+        .unwrap_or_else(|error| unencodable(type_name::<T>(), format, &error))
+}
+
+/// Stops the node: the panic hook logs the message and aborts the process.
+///
+/// Postcard fails only for types of unknown length, and there are none. A value that a format cannot
+/// represent results only from a rule that ignores the format of its entry. Going on would store a
+/// record that no node can read.
+#[cold]
+#[allow(clippy::panic, reason = "a violated invariant stops the process")]
+fn unencodable(what: &str, format: u8, error: &DecodeError) -> ! {
+    panic!("cannot encode a record of type {what} in store format {format}: {error}")
+}
+
+/// Encodes the input of an entity tag.
+///
+/// An entry that was proposed just before the format was raised can refer to an item that its own
+/// format cannot represent. The input is then empty on every node, and matches no tag that was issued.
+pub(crate) fn tag_content<T: Serialize>(value: &T) -> Vec<u8> {
+    let format = formats::current();
+    match encode(format, value) {
+        Ok(content) => content,
+        Err(DecodeError::NeedsFormat(_)) => Vec::new(),
+        Err(error) => unencodable(type_name::<T>(), format, &error),
+    }
 }
 
 /// Decodes what [`encode`] wrote.

@@ -200,7 +200,7 @@ impl Collection for Keys {
         match item {
             Item::Key(name) => self
                 .get(name)
-                .map(|key| encoding::record(&key.without_last_used())),
+                .map(|key| encoding::tag_content(&key.without_last_used())),
             _ => None,
         }
     }

@@ -124,8 +124,8 @@ impl Collection for Vcards {
         match item {
             Item::Vcard(owner) => match (self.get(owner), self.photo(owner)) {
                 (None, None) => None,
-                (Some(text), None) => Some(encoding::record(text)),
-                both => Some(encoding::record(&both)),
+                (Some(text), None) => Some(encoding::tag_content(text)),
+                both => Some(encoding::tag_content(&both)),
             },
             _ => None,
         }

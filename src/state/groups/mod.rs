@@ -229,16 +229,16 @@ struct Record<Members> {
     entry: Option<Entry>,
 }
 
-fn record((name, group): (&Arc<str>, &Arc<Group>)) -> Vec<u8> {
+fn record<'g>((name, group): (&Arc<str>, &'g Arc<Group>)) -> impl Serialize + use<'g> {
     let members: Vec<(&BareJid, &Role)> = group.members.iter().collect();
-    encoding::record(&Record {
+    Record {
         name: Arc::clone(name),
         description: group.description.clone(),
         shared: group.shared,
         members,
         sharing: group.sharing.clone(),
         entry: group.entry.clone(),
-    })
+    }
 }
 
 impl Collection for Groups {
@@ -266,7 +266,10 @@ impl Collection for Groups {
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
-            Item::Group(name) => Some(record(self.by_name.get_key_value(name.as_str())?)),
+            Item::Group(name) => {
+                let group = self.by_name.get_key_value(name.as_str())?;
+                Some(encoding::tag_content(&record(group)))
+            }
             _ => None,
         }
     }
@@ -312,7 +315,11 @@ impl Collection for Groups {
     }
 
     fn records(&self) -> Records<'_> {
-        Box::new(self.by_name.iter().map(record))
+        Box::new(
+            self.by_name
+                .iter()
+                .map(|group| encoding::record(&record(group))),
+        )
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {

@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use hearth_base::formats;
+
 use super::{Chunk, Failure, Job, Line, Request};
 use crate::{Authority, Outcome, Refusal, encoding};
 
@@ -24,6 +26,8 @@ pub struct Batch {
     pub authority: Authority,
     stops_at_failure: bool,
     lines: VecDeque<Line>,
+    /// The format that the lines were stored in.
+    format: u8,
     /// The line that is being executed.
     line: Option<u64>,
     /// The remaining requests of that line.
@@ -32,11 +36,12 @@ pub struct Batch {
 }
 
 impl Batch {
-    pub fn new(number: u64, job: &Job, lines: Vec<Line>) -> Self {
+    pub fn new(number: u64, job: &Job, lines: Vec<Line>, format: u8) -> Self {
         Self {
             authority: job.authority.clone(),
             stops_at_failure: job.stops_at_failure,
             lines: lines.into(),
+            format,
             line: None,
             requests: VecDeque::new(),
             progress: Progress {
@@ -84,12 +89,11 @@ impl Batch {
 
     pub(crate) fn into_progress(self, format: u8) -> Progress {
         let has_rest = !self.progress.is_stopped && !self.lines.is_empty();
-        // The lines were decoded from this format or an older one, so they can be encoded.
+        // The entry is older than its lines if it was proposed just before the format was raised.
+        let format = format.max(self.format);
         let rest = has_rest.then(|| Chunk {
             count: self.lines.len() as u64,
-            lines: encoding::encode(format, &self.lines)
-                .unwrap_or_default()
-                .into(),
+            lines: formats::with_format(format, || encoding::record(&self.lines)).into(),
         });
         Progress {
             rest,

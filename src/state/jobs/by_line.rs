@@ -6,7 +6,7 @@ use hearth_base::formats;
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::encoding;
+use crate::{FormatRules, encoding};
 
 #[derive(Clone, Debug)]
 pub(crate) struct ByLine<T> {
@@ -23,8 +23,13 @@ impl<T> Default for ByLine<T> {
     }
 }
 
+/// The size counts towards limits, so it must be the same in every release. It is therefore measured
+/// in the oldest format that has those limits and can represent the value.
 fn size<T: Serialize>(value: &T) -> usize {
-    encoding::encode(formats::NEWEST, value).map_or(0, |encoded| encoded.len())
+    let first = FormatRules::first_format(FormatRules::limits_job_failure_bytes);
+    let older = (first..formats::NEWEST).find_map(|format| encoding::encode(format, value).ok());
+    let newest = || formats::with_format(formats::NEWEST, || encoding::record(value));
+    older.unwrap_or_else(newest).len()
 }
 
 impl<T: Serialize> ByLine<T> {

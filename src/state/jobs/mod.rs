@@ -224,8 +224,9 @@ impl Jobs {
         self.pending_bytes = self.pending_bytes.saturating_sub(chunk.lines.len());
         // The state only accepts chunks that can be decoded.
         let lines: Vec<Line> = encoding::decode(&chunk.lines).unwrap_or_default();
+        let format = encoding::format_of(&chunk.lines).unwrap_or_default();
         Ok(Output {
-            batch: Some(Box::new(Batch::new(number, &job, lines))),
+            batch: Some(Box::new(Batch::new(number, &job, lines, format))),
             ..Output::default()
         })
     }

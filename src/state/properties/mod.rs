@@ -381,7 +381,7 @@ impl Collection for Properties {
     /// Many properties exist without being stored, so all of them have a tag.
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
-            Item::Property(key) => Some(encoding::record(&self.get(key))),
+            Item::Property(key) => Some(encoding::tag_content(&self.get(key))),
             _ => None,
         }
     }

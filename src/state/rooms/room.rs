@@ -140,7 +140,7 @@ impl Room {
     pub fn content(&self) -> Vec<u8> {
         let affiliations = self.affiliations.in_order();
         let times = (self.created, self.modified, self.since);
-        encoding::record(&(&self.settings, &self.subject, times, affiliations))
+        encoding::tag_content(&(&self.settings, &self.subject, times, affiliations))
     }
 
     /// Whether the room is publicly discoverable.

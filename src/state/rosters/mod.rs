@@ -329,7 +329,7 @@ impl Collection for Rosters {
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
-            Item::Roster(owner) => Some(encoding::record(&self.of(owner).collect::<Vec<_>>())),
+            Item::Roster(owner) => Some(encoding::tag_content(&self.of(owner).collect::<Vec<_>>())),
             _ => None,
         }
     }

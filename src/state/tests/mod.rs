@@ -3,12 +3,13 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod authority;
+mod formats;
 mod golden;
 mod limits;
 mod preconditions;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::formats;
+use hearth_base::formats::NEWEST;
 use hearth_base::jid::Domain;
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -38,7 +39,7 @@ proptest! {
 
     #[test]
     fn a_proposal_round_trips_through_the_log_encoding(proposal in arbitrary::proposal(), proposed_after in any::<u64>()) {
-        let entry = LogEntry { format: formats::NEWEST, proposed_after, proposal };
+        let entry = LogEntry { format: NEWEST, proposed_after, proposal };
         prop_assert_eq!(&LogEntry::decode(&entry.encode().unwrap()).unwrap(), &entry);
     }
 
@@ -140,7 +141,7 @@ proptest! {
     fn only_followers_react_to_an_effect(proposals in arbitrary::proposals(60), effect in arbitrary::effect()) {
         let _limits = crate::limit::reduce();
         let mut state = applied(&proposals);
-        let cx = Context { index: 1000, at: Timestamp(0), domain: Domain::parse("example.org").unwrap(), format: formats::NEWEST };
+        let cx = Context { index: 1000, at: Timestamp(0), domain: Domain::parse("example.org").unwrap(), format: NEWEST };
         let others = CollectionId::ALL.iter().filter(|collection| !effect.followers().contains(collection));
         for collection in others {
             let before = records(&state);
@@ -164,7 +165,7 @@ proptest! {
 fn a_retry_that_comes_too_late_is_refused() {
     let mut state = empty();
     let entry = |id: u64| LogEntry {
-        format: formats::NEWEST,
+        format: NEWEST,
         proposed_after: 1,
         proposal: Proposal {
             id: Some(RequestId(Uuid::from_u128(id.into()))),

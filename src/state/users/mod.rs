@@ -407,8 +407,8 @@ impl Collection for Users {
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::User(name) => self.get(name).map(|user| match user.entry {
-                Some(_) => encoding::record(&user.etag_content()),
-                None => encoding::record(user),
+                Some(_) => encoding::tag_content(&user.etag_content()),
+                None => encoding::tag_content(user),
             }),
             _ => None,
         }
