@@ -16,7 +16,8 @@
 //! }
 //! ```
 //!
-//! docs/formats.md lists all formats and says how to add one.
+//! Changes in behaviour are listed in `hearth_state::FormatRules`. docs/formats.md lists all formats
+//! and says how to add one.
 
 use std::cell::Cell;
 
@@ -27,7 +28,7 @@ use serde::ser::{Serialize, Serializer};
 pub const OLDEST: u8 = 1;
 
 /// The newest format that is read and written.
-pub const NEWEST: u8 = 3;
+pub const NEWEST: u8 = 4;
 
 thread_local! {
     /// The format that this thread is currently encoding or decoding.

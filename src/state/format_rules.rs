@@ -217,6 +217,13 @@ since! {
     has_node_history,
 }
 
+since! {
+    format 4:
+
+    /// Raising the format expires no position of a change feed that exists but is still empty.
+    keeps_empty_feed_on_raise,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -426,10 +426,10 @@ fn released(format: &str) -> PathBuf {
     folder.join(format).join("backup")
 }
 
-/// There is one backup for each format, with the data from [`sample`].
+/// There is one backup for each released format, with the data from [`sample`].
 #[test]
 fn backups_of_every_format_are_restored() {
-    for format in ["1", "2"] {
+    for format in ["1", "2", "3"] {
         let dir = tempfile::tempdir().unwrap();
         let file = released(format);
         assert_eq!(verify(&file)["format"].to_string(), format);
@@ -455,7 +455,7 @@ fn backups_of_every_format_are_restored() {
     }
 }
 
-/// Run this whenever an unreleased format grows. `HEARTH_FORMAT` names the format.
+/// Run this after a release. `HEARTH_FORMAT` names the format.
 #[test]
 #[ignore = "writes a file of the repository"]
 fn write_backup() {

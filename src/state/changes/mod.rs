@@ -153,9 +153,11 @@ impl Collection for Changes {
                 self.append(cx, *touched, &mut output.table);
                 output
             }
-            Effect::FormatRaised { .. } if self.newest.number == 0 => {
-                // The feed has no record of earlier log entries.
-                self.expired.index = cx.index;
+            Effect::FormatRaised { from, to } if self.newest.number == 0 => {
+                // The feed has no record of the log entries before it existed.
+                if !(from.has_change_feed() && to.keeps_empty_feed_on_raise()) {
+                    self.expired.index = cx.index;
+                }
                 Output::default()
             }
             _ => Output::default(),

@@ -3,9 +3,11 @@
 use hearth_base::formats::{self, NEWEST, OLDEST};
 use proptest::prelude::*;
 
+use crate::properties::{GUESTS_ENABLED, OIDC_ISSUER};
 use crate::testing::{World, arbitrary, empty, empty_with_format, name};
 use crate::{
-    Item, LogEntry, Precondition, Proposal, Refusal, State, TagKey, Tags, encoding, users,
+    Item, LogEntry, Precondition, Proposal, Refusal, State, TagKey, Tags, encoding, nodes,
+    properties, users,
 };
 
 fn entry(format: u8, proposal: Proposal) -> LogEntry {
@@ -91,4 +93,59 @@ fn a_tag_does_not_match_if_the_format_of_the_entry_cannot_represent_the_item() {
     };
     assert_eq!(outcome(1), Err(Refusal::PreconditionFailed));
     assert_eq!(outcome(NEWEST), Ok(()));
+}
+
+fn apply(state: &mut State, format: u8, command: impl Into<crate::Command>) {
+    let proposal = Proposal {
+        id: None,
+        ..arbitrary::command(command.into())
+    };
+    let applied = state.apply(state.index + 1, entry(format, proposal));
+    applied.outcome.unwrap();
+}
+
+/// Every upgrade, including those that skip formats.
+fn raises() -> impl Iterator<Item = (u8, u8)> {
+    (OLDEST..NEWEST).flat_map(|from| (from + 1..=NEWEST).map(move |to| (from, to)))
+}
+
+#[test]
+fn settings_that_were_unguarded_are_dropped_by_the_raise_that_reaches_or_passes_format_3() {
+    for (from, to) in raises() {
+        for key in [OIDC_ISSUER, GUESTS_ENABLED] {
+            let mut state = empty_with_format(from);
+            let set = properties::Command::Set {
+                key: key.into(),
+                value: "true".into(),
+            };
+            apply(&mut state, from, set);
+            apply(&mut state, to, nodes::Command::Raise(to));
+            let is_dropped = state.properties.value(key).is_none();
+            assert_eq!(is_dropped, from < 3 && to >= 3, "{key}, {from} to {to}");
+        }
+    }
+}
+
+#[test]
+fn a_raise_expires_an_empty_feed_only_if_it_starts_the_feed_or_is_to_format_3() {
+    for (from, to) in raises() {
+        let mut state = empty_with_format(from);
+        apply(&mut state, to, nodes::Command::Raise(to));
+        let has_expired = state.changes != crate::changes::Changes::default();
+        assert_eq!(has_expired, from == 1 || to == 3, "{from} to {to}");
+    }
+}
+
+#[test]
+fn the_golden_states_can_be_raised_to_the_newest_format() {
+    for mut state in super::golden::released_states() {
+        let users = state.users.len();
+        apply(&mut state, NEWEST, nodes::Command::Raise(NEWEST));
+        let restored = restored(&state);
+        assert_eq!(
+            (restored.nodes.format(), restored.users.len()),
+            (NEWEST, users)
+        );
+        assert_eq!(restored.checksum(), state.checksum());
+    }
 }

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use hearth_base::formats::NEWEST;
 use hearth_base::jid::{BareJid, Domain, Jid, Resource};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
@@ -36,10 +37,10 @@ macro_rules! golden {
     };
 }
 
-const ALL: [Golden; 3] = [golden!(1), golden!(2), golden!(3)];
+const ALL: [Golden; NEWEST as usize] = [golden!(1), golden!(2), golden!(3), golden!(4)];
 
 /// The format whose files [`write_golden`] writes.
-const UNRELEASED: u8 = 3;
+const UNRELEASED: u8 = 4;
 
 fn bytes(file: &str) -> Vec<Vec<u8>> {
     let hex = file.lines().map(|line| line.split(' ').next().unwrap());
@@ -62,6 +63,12 @@ fn replay(format: u8, log: &[Vec<u8>]) -> (State, Vec<Vec<u8>>) {
         audit.extend(puts.map(|put| put.value));
     }
     (state, audit)
+}
+
+/// The state after the log of each released format.
+pub(super) fn released_states() -> impl Iterator<Item = State> {
+    let released = ALL.into_iter().filter(|golden| golden.format < UNRELEASED);
+    released.map(|golden| replay(golden.format, &bytes(golden.log)).0)
 }
 
 fn records(format: u8, state: &State) -> Vec<Vec<u8>> {

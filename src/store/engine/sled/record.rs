@@ -274,9 +274,10 @@ mod tests {
     }
 
     #[test]
-    fn only_archived_messages_of_format_3_are_compressed() {
+    fn only_archived_messages_from_format_3_on_are_compressed() {
         for (space, format, kind) in [
             (Keyspace::Archive, 3, KIND_COMPRESSED_BLOCK),
+            (Keyspace::Archive, 4, KIND_COMPRESSED_BLOCK),
             (Keyspace::Archive, 2, KIND_BLOCK),
             (Keyspace::Log, 3, KIND_BLOCK),
         ] {
