@@ -153,6 +153,7 @@ pub struct WebhookRef {
 pub enum Command {
     /// Replies with the webhook's id ([`Reply::Number`]).
     Create {
+        #[serde(serialize_with = "Since::<2>::variant")]
         settings: Settings,
         owner: Owner,
         key: SigningKey,
@@ -160,6 +161,7 @@ pub enum Command {
     },
     /// Also re-enables a disabled webhook.
     Update {
+        #[serde(serialize_with = "Since::<2>::variant")]
         target: WebhookRef,
         settings: Settings,
         /// Moves the cursor, to skip or replay changes.
@@ -167,12 +169,15 @@ pub enum Command {
     },
     /// Deliveries are also signed with the old key until `until`.
     Rotate {
+        #[serde(serialize_with = "Since::<2>::variant")]
         target: WebhookRef,
         key: SigningKey,
         until: Timestamp,
     },
+    #[serde(serialize_with = "Since::<2>::variant")]
     Delete(WebhookRef),
     /// Delivery progress, reported by the leader at most once a second.
+    #[serde(serialize_with = "Since::<2>::variant")]
     Advance(Vec<Progress>),
 }
 

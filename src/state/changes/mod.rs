@@ -81,6 +81,7 @@ pub struct FeedEntryId {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Expires all entries up to and including this one.
+    #[serde(serialize_with = "Since::<2>::variant")]
     Expire(FeedEntryId),
 }
 
