@@ -157,8 +157,13 @@ clients-slow: server venv otelcol
 # The commit of the last release. Set OLD to use an existing binary instead.
 RELEASE := a744702
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
-upgrade-test clients-slow: export OLD := $(abspath $(OLD))
+upgrade-test: export OLD := $(abspath $(OLD))
 test-one: export OLD := $(wildcard $(abspath $(OLD)))
+# A few slow tests check what differs in release 0.2.0.
+OLD_0_2 ?= $(TARGET)/released/9f64f86/hearth
+clients-slow: $(OLD_0_2)
+clients-slow: export OLD_0_2 := $(abspath $(OLD_0_2))
+test-one: export OLD_0_2 := $(wildcard $(abspath $(OLD_0_2)))
 
 release-binary: $(OLD)
 
@@ -166,7 +171,7 @@ $(TARGET)/released/%/hearth:
 	CARGO='$(CARGO)' .ci/build-release $* $(TARGET) $@
 
 upgrade-test: server venv release-binary ## Test a rolling upgrade from the last release under load (OLD names its binary)
-	$(PYTEST) -q cluster-tests/clients -m 'upgrade and not slow'
+	$(PYTEST) -q cluster-tests/clients -m upgrade
 
 otelcol:
 	$(GO) build -C cluster-tests/otelcol -o $(TARGET)/tools/bin/otelcol .

@@ -19,7 +19,7 @@ OWN = "/hearth/v1"
 def start():
     nodes = []
 
-    def start_node(store_format=3, is_cluster=False):
+    def start_node(store_format=0, is_cluster=False):
         config = f"[cluster]\nformat = {store_format}\n"
         node = start_cluster(1, config=config)[0] if is_cluster else Node(config).serving()
         nodes.append(node)

@@ -1,6 +1,6 @@
 """Uploaded files survive membership changes and corrupt copies, and every loss is reported.
 
-The mixed-version test needs OLD, the binary of a release that has uploads.
+The mixed-version test needs OLD_0_2, the binary of a release that has uploads.
 """
 
 import hashlib
@@ -13,7 +13,7 @@ import pytest
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.metrics import metric
-from harness.node import OLD, Node, free_ports
+from harness.node import OLD_0_2, Node, free_ports
 from harness.rest import create_user
 from harness.uploads import LISTENER, People, https, put
 from harness.waiting import eventually
@@ -235,9 +235,10 @@ def test_a_backup_that_lacks_files_fails_and_keeps_older_backups(nodes, tmp_path
     eventually(lambda: run_cli(node, "cluster", "status").returncode == 0, "a healthy node")
 
 
-@pytest.mark.needs("release")
+@pytest.mark.slow
+@pytest.mark.needs("release-0.2")
 def test_files_are_protected_in_a_cluster_with_an_old_leader(nodes):
-    leader, other, holder = cluster = start(nodes, binary=OLD)
+    leader, other, holder = cluster = start(nodes, binary=OLD_0_2)
     only, flipped = upload(cluster, count=2).values()
     flip_bit(leader, flipped)
     flip_bit(holder, flipped)

@@ -16,7 +16,7 @@ import requests
 
 from harness.cli import run_cli
 from harness.cluster import start_cluster
-from harness.node import CLUSTER_SECRET, OLD, PASSWORD, SECRET, Node
+from harness.node import CLUSTER_SECRET, OLD_0_2, PASSWORD, SECRET, Node
 from harness.rest import node_id
 from harness.waiting import TIMEOUT, eventually
 
@@ -178,9 +178,10 @@ def test_the_file_is_private_and_replaced_only_on_request(node, tmp_path):
     assert len(list(tmp_path.iterdir())) == 2
 
 
-@pytest.mark.needs("release")
+@pytest.mark.slow
+@pytest.mark.needs("release-0.2")
 def test_older_nodes_contribute_what_they_have(cleanup):
-    nodes = started(cleanup, *start_cluster(config=UNMASKED, binary=OLD))
+    nodes = started(cleanup, *start_cluster(config=UNMASKED, binary=OLD_0_2))
     eventually(lambda: nodes[0].api("GET", "/users").status_code == 200, "a leader")
     set_properties(nodes[0], PROPERTIES)
     files, missing = report(nodes[0])

@@ -25,7 +25,7 @@ from harness.contents import SERVICE
 from harness.contents.queries import answers
 from harness.contents.run import KEEPING, Contents, unpack
 from harness.fuzzing import throw_requests
-from harness.node import Node
+from harness.node import OLD_0_2, Node
 from harness.pagination import NAMES, PEOPLE, column, get, post
 from harness.paths import RELEASED
 from harness.released import differences, expected
@@ -34,7 +34,6 @@ from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.conversation import Talker, check, check_archives, check_room, check_seats
 
 OLD, NEW = os.environ.get("OLD"), os.environ.get("HEARTH_BIN")
-pytestmark = pytest.mark.needs("release")
 
 # Between two messages or writes of one client, in seconds: it must not matter how fast the machine is.
 PAUSE = 0.2
@@ -273,6 +272,7 @@ def end(nodes):
             node.stop()
 
 
+@pytest.mark.needs("release")
 def test_old_nodes_become_new_ones_while_people_talk():
     nodes = start_cluster(config=CONFIG, binary=OLD)
     try:
@@ -286,6 +286,7 @@ def test_old_nodes_become_new_ones_while_people_talk():
         end(nodes)
 
 
+@pytest.mark.needs("release")
 def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_path):
     nodes = start_cluster(config=CALM, binary=OLD, founder=NEW)
     try:
@@ -305,13 +306,15 @@ def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_p
         end(nodes)
 
 
+@pytest.mark.slow
+@pytest.mark.needs("release-0.2")
 def test_old_and_new_nodes_continue_the_sorted_lists_of_each_other():
-    nodes = start_cluster(config=CALM, binary=OLD)
+    nodes = start_cluster(config=CALM, binary=OLD_0_2)
     try:
         create_user(nodes[0], "ann")
         for number, name in enumerate(NAMES):
             post(nodes[0], "/users", {"username": f"person{number}", "password": "secret", "name": name})
-        cluster = Upgrade(nodes, newest_format(OLD))
+        cluster = Upgrade(nodes, newest_format(OLD_0_2))
         path, by_code_point = f"{PEOPLE}&limit=1", sorted(NAMES)
         old_link = get(nodes[0], path).links["next"]["url"]
         for node in nodes:
@@ -326,6 +329,7 @@ def test_old_and_new_nodes_continue_the_sorted_lists_of_each_other():
         end(nodes)
 
 
+@pytest.mark.needs("release")
 def test_a_node_goes_back_as_long_as_it_writes_the_old_format():
     old = newest_format(OLD)
     node = Node(KEEPING + f"[cluster]\nformat = {old}\n", start=False)

@@ -11,7 +11,7 @@ from harness import uploads
 from harness.chat_api import account, archived, block, bodies, bot_account, call, online, post, ready, received, send
 from harness.cluster import start_cluster
 from harness.metrics import metric
-from harness.node import DOMAIN, OLD, Node, jid
+from harness.node import DOMAIN, OLD_0_2, Node, jid
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp import component
 from harness.xmpp.client import HEADER, Client, Raw
@@ -439,9 +439,10 @@ def test_a_value_stored_in_format_2_admits_no_guest_until_it_is_set_again(cleanu
     assert_must_be_set_again(node)
 
 
-@pytest.mark.needs("release")
+@pytest.mark.slow
+@pytest.mark.needs("release-0.2")
 def test_upgrade_admits_no_guest_until_the_value_of_a_release_is_set_again(cleanup):
-    node = Node(binary=OLD).serving()
+    node = Node(binary=OLD_0_2).serving()
     cleanup.callback(node.kill)
     use(node, {ENABLED: "true"})
     node.halt()
