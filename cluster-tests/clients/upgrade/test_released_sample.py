@@ -1,7 +1,8 @@
-"""A data directory and a backup of the release 9f64f86 give the answers that the release gave.
+"""A data directory and a backup of each release since 0.2.0 give the answers that the release gave.
 
 Unlike the stores of `test_released.py`, the sample has an uploaded file, a job and a delegated administrator. In `answers.json`,
-`key` is an API key, `file` is the path of the upload, and every other entry is a path with its status and body.
+`key` is an API key, `file` is the path of the upload, `login` is a login token of jörg, and every other entry is a path
+with its status and body.
 """
 
 import hashlib
@@ -17,18 +18,18 @@ from harness.paths import RELEASED
 from harness.released import differences
 from harness.uploads import LISTENER, https
 from harness.waiting import TIMEOUT
+from harness.xmpp.client import Raw
 
-SAMPLE = RELEASED / "2" / "sample"
 PROPERTIES, AUDIT_LOG = "/system/properties", "/logs/security?limit=1000"
 FILE_SHA256 = "c978508c732958bab419215f00a9186b0ead186679c664624c4ed6fd0ba3b68f"
 
 
-def open_store(node):
-    unpack(SAMPLE / "store.tar.xz", node.folder.name)
+def open_store(node, sample):
+    unpack(sample / "store.tar.xz", node.folder.name)
 
 
-def restore_backup(node):
-    run_cli(node, "restore", SAMPLE / "backup", via="data-dir", check=True)
+def restore_backup(node, sample):
+    run_cli(node, "restore", sample / "backup", via="data-dir", check=True)
 
 
 def get(node, path):
@@ -44,12 +45,14 @@ def entries(answer):
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("load", [open_store, restore_backup])
-def test_the_sample_gives_the_answers_of_its_release(load):
-    recorded = json.loads((SAMPLE / "answers.json").read_text())
+@pytest.mark.parametrize("sample", sorted(RELEASED.glob("*/sample")), ids=lambda folder: f"format {folder.parent.name}")
+def test_the_sample_gives_the_answers_of_its_release(sample, load):
+    recorded = json.loads((sample / "answers.json").read_text())
     key, file = recorded.pop("key"), recorded.pop("file")
+    login = recorded.pop("login", None)
     # The sample has an API secret of its own, which this option replaces with the one of the tests.
     node = Node(KEEPING + LISTENER, ["--restore-access"], start=False)
-    load(node)
+    load(node, sample)
     node.resume()
     try:
         found = {path: get(node, path) for path in recorded}
@@ -59,6 +62,7 @@ def test_the_sample_gives_the_answers_of_its_release(load):
             assert [entry for entry in entries(recorded.pop(path)) if entry not in current] == []
         assert differences(recorded, found) == {}
         assert requests.get(f"{node.url}/plugins/restapi/v1/users/ann", headers={"Authorization": f"Bearer {key}"}, timeout=TIMEOUT).ok
+        assert login is None or "<success" in Raw(node, "tls").plain("jörg", login)
         download = https(node, "GET", f"https://{DOMAIN}{file}")
         assert download.status == 200
         assert hashlib.sha256(download.data).hexdigest() == FILE_SHA256

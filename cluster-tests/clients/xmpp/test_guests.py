@@ -439,6 +439,17 @@ def test_a_value_stored_in_format_2_admits_no_guest_until_it_is_set_again(cleanu
     assert_must_be_set_again(node)
 
 
+def test_a_value_stored_in_format_3_survives_the_upgrade(cleanup):
+    node = Node("[cluster]\nformat = 3\n").serving()
+    cleanup.callback(node.kill)
+    use(node, {ENABLED: "true"})
+    node.halt()
+    (node.data.parent / "hearth.toml").write_text("")
+    node.resume()
+    eventually(lambda: node.api("GET", "/cluster", own=True).json()["format"] > 3, "the next format")
+    assert Guest(node).refusal is None
+
+
 @pytest.mark.slow
 @pytest.mark.needs("release-0.2")
 def test_upgrade_admits_no_guest_until_the_value_of_a_release_is_set_again(cleanup):
