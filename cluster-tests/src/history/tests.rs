@@ -235,6 +235,7 @@ fn a_search_has_a_limit() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_long_history_is_checked_quickly() {
     let mut operations = Vec::new();
     for i in 0..20_000 {

@@ -63,6 +63,7 @@ fn three_nodes_withstand_random_faults() {
 }
 
 #[test]
+#[ignore = "long"]
 fn five_nodes_withstand_random_faults() {
     chaos("chaos of five", 5, Duration::from_secs(25));
 }

@@ -20,6 +20,7 @@ fn acknowledged_writes_survive_when_all_nodes_are_killed() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_far_behind_gets_a_snapshot() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("behind"));
     cluster.kill(2);

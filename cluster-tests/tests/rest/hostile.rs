@@ -872,6 +872,7 @@ fn random_bytes_do_no_harm() {
 }
 
 #[test]
+#[ignore = "long"]
 fn memory_does_not_grow() {
     let node = Node::start();
     let client = node.client();

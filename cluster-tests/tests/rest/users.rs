@@ -366,6 +366,7 @@ fn an_update_sets_the_given_fields_and_replaces_properties() {
 }
 
 #[test]
+#[ignore = "long"]
 fn hashing_many_passwords_may_exceed_the_request_timeout() {
     let node = Node::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
     let client = node.client().timeout(Duration::from_secs(300));

@@ -213,6 +213,12 @@ fn damaged(rounds: u32) {
 }
 
 #[test]
+fn a_sample_of_damage_is_refused_or_harmless() {
+    damaged(8);
+}
+
+#[test]
+#[ignore = "long"]
 fn damage_is_refused_or_harmless() {
     damaged(40);
 }

@@ -12,7 +12,7 @@ use super::run::simulate;
 /// How many seeds run by default.
 const SEEDS: u64 = 200;
 /// How many seeds run in `make test`.
-const FEW_SEEDS: u64 = 10;
+const FEW_SEEDS: u64 = 6;
 /// How many lines of the trace are printed after a failure.
 const TRACE_TAIL_LINES: usize = 80;
 

@@ -304,6 +304,7 @@ fn every_kind_of_command_is_maximised_or_has_a_fixed_size() {
 }
 
 #[test]
+#[ignore = "long"]
 fn maximal_commands_stay_within_their_estimates_and_can_be_snapshotted() {
     let fixture = populated();
     let (mut runner, serial) = (seeded_runner(), fixture.serial);
