@@ -106,11 +106,22 @@ impl Cluster {
             .collect()
     }
 
-    /// Waits until all running nodes agree on the leader, the members and the last applied entry.
+    /// Waits until all running nodes agree on the leader and the members, and each has applied what any
+    /// had applied by then. Under traffic, they may never report the same last entry.
     pub fn wait_until_settled(&self) {
-        let running = self.running();
+        let (running, mut target) = (self.running(), None);
         wait_for("the running nodes to agree", WAIT_TIMEOUT, || {
-            self.check_agreement(&running)
+            let applied = self
+                .check_agreement(&running)
+                .inspect_err(|_| target = None)?;
+            let newest = *target.get_or_insert(applied.iter().copied().max().unwrap_or(0));
+            if applied.iter().all(|index| *index >= newest) {
+                Ok(())
+            } else {
+                Err(format!(
+                    "applied of {running:?} is {applied:?}, not {newest}"
+                ))
+            }
         });
     }
 
@@ -131,22 +142,14 @@ impl Cluster {
 
     /// The same as [`Cluster::wait_until_settled`] for these nodes, without waiting.
     ///
-    /// # Errors
-    /// What they do not agree on.
-    pub fn check_agreement(&self, nodes: &[usize]) -> Result<(), String> {
+    /// Returns the last entry that each has applied, or what they do not agree on.
+    fn check_agreement(&self, nodes: &[usize]) -> Result<Vec<u64>, String> {
         let statuses = nodes
             .iter()
             .map(|node| self.status(*node))
             .collect::<Result<Vec<_>, _>>()?;
         nodes.iter().try_for_each(|node| self.is_ready(*node))?;
-        for field in [
-            "clusterId",
-            "leader",
-            "voters",
-            "learners",
-            "senior",
-            "applied",
-        ] {
+        for field in ["clusterId", "leader", "voters", "learners", "senior"] {
             let values: Vec<_> = statuses.iter().map(|status| &status[field]).collect();
             if values
                 .iter()
@@ -168,7 +171,8 @@ impl Cluster {
         let whole = voters == all.min(MAX_VOTERS)
             && statuses.iter().all(|status| up(status) == nodes.len());
         if whole && all >= nodes.len() {
-            Ok(())
+            let applied = |status: &Value| status["applied"].as_u64().ok_or(status.to_string());
+            statuses.iter().map(applied).collect()
         } else {
             Err(format!(
                 "{voters} voters of {all} members, not all up: {}",
