@@ -24,7 +24,7 @@ def nodes():
 
 
 @contextlib.contextmanager
-def lagging_read(nodes, path, headers, change):
+def lagging_read(nodes, path, headers, change, method="GET"):
     """The response of a follower that was frozen while `change` ran at the leader and the request arrived."""
     first = leader(nodes)
     follower = next(node for node in nodes if node is not first)
@@ -35,7 +35,7 @@ def lagging_read(nodes, path, headers, change):
         follower.process.send_signal(signal.SIGSTOP)
         try:
             change(first)
-            connection.request("GET", path, headers=headers)
+            connection.request(method, path, headers=headers)
         finally:
             follower.process.send_signal(signal.SIGCONT)
         yield connection.getresponse()
@@ -43,11 +43,16 @@ def lagging_read(nodes, path, headers, change):
 
 @pytest.mark.smoke
 @pytest.mark.parametrize(
-    ("path", "accept"),
-    [("/messages", "text/event-stream"), ("/messages", "application/json"), ("/users/{}/messages", "application/json")],
-    ids=["stream", "poll", "archive"],
+    ("method", "path", "accept"),
+    [
+        ("GET", "/messages", "text/event-stream"),
+        ("GET", "/messages", "application/json"),
+        ("GET", "/users/{}/messages", "application/json"),
+        ("HEAD", "/users/{}/messages", "application/json"),
+    ],
+    ids=["stream", "poll", "archive", "head"],
 )
-def test_a_deleted_key_reads_nothing_on_a_lagging_follower(nodes, path, accept):
+def test_a_deleted_key_reads_nothing_on_a_lagging_follower(nodes, method, path, accept):
     ann = account(nodes[0])
     for _ in range(ATTEMPTS):
         name, key = create_key(nodes[0], "archive:read")
@@ -56,7 +61,7 @@ def test_a_deleted_key_reads_nothing_on_a_lagging_follower(nodes, path, accept):
             assert call(node, "DELETE", f"/keys/{name}").ok
             send(node, ann, "confidential")
 
-        with lagging_read(nodes, "/hearth/v1" + path.format(ann), bearer(key) | {"Accept": accept}, revoke) as response:
+        with lagging_read(nodes, "/hearth/v1" + path.format(ann), bearer(key) | {"Accept": accept}, revoke, method) as response:
             # Repeated failures are throttled.
             assert response.status in (401, 429)
 
