@@ -5,6 +5,16 @@ use std::sync::LazyLock;
 
 use ipnet::IpNet;
 
+/// The address by which a client's use of a limit is counted. One client usually has a whole IPv6 /64.
+///
+/// The state machine counts guests by it, so a change needs a new store format.
+pub fn client_network(address: IpAddr) -> IpAddr {
+    match address {
+        IpAddr::V4(_) => address,
+        IpAddr::V6(address) => (address.to_bits() >> 64 << 64).to_be_bytes().into(),
+    }
+}
+
 /// A list of addresses and ranges, as in `plugin.restapi.allowedIPs`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AddressList {

@@ -1,19 +1,29 @@
-//! Limits the bytes that unfinished request bodies hold, in total and for each client address.
+//! Limits the bytes that unfinished requests hold, in total and for each client address.
 //!
 //! A limit for each body does not bound their sum, and a client needs no login to begin one.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
+use actix_web::HttpRequest;
 use actix_web::error::PayloadError;
+use actix_web::web::Payload;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
+use hearth_base::addresses::client_network;
 use hearth_base::telemetry::metrics::Bound;
+use tokio::time::sleep;
 
-/// This much of each body is not counted, so that ordinary requests succeed while the budget is used
-/// up. The connection limit bounds the sum.
+use super::reading::{self, BodyError};
+
+/// A body of this size that arrives within this time is not counted, so that ordinary requests succeed
+/// while the budget is used up.
 const FREE_BYTES: usize = 4 << 10;
+const FREE_TIME: Duration = Duration::from_millis(500);
+/// The buffers of a connection with a small request.
+const CONNECTION_BYTES: usize = 32 << 10;
 
 #[derive(Debug)]
 pub struct BodyBudget {
@@ -37,33 +47,73 @@ impl BodyBudget {
         }
     }
 
+    /// Like [`reading::read`], within the budget. A request that exceeds it is [`BodyError::Broken`].
+    ///
+    /// # Errors
+    /// See [`BodyError`].
+    pub async fn read(
+        &self,
+        address: IpAddr,
+        request: &HttpRequest,
+        payload: Payload,
+        max_bytes: usize,
+        time_limit: Duration,
+    ) -> Result<Bytes, BodyError> {
+        let payload = self.meter(address, payload);
+        let overhead = async {
+            sleep(FREE_TIME).await;
+            let mut reservation = self.reservation(address);
+            if reservation.grow_to(overhead(request)) {
+                std::future::pending().await
+            }
+        };
+        tokio::select! {
+            biased;
+            body = reading::read(request, payload, max_bytes, time_limit) => body,
+            () = overhead => Err(BodyError::Broken),
+        }
+    }
+
     /// Counts the chunks of a body until the returned stream is dropped. A chunk that exceeds the
     /// budget becomes an error.
-    pub fn meter(
+    fn meter(
         &self,
         address: IpAddr,
         body: impl Stream<Item = Result<Bytes, PayloadError>> + Unpin,
     ) -> impl Stream<Item = Result<Bytes, PayloadError>> + Unpin {
-        let mut reservation = Reservation {
-            budget: self,
-            address,
-            bytes: 0,
-        };
+        let mut reservation = self.reservation(address);
         let mut received = 0;
         body.map(move |chunk| {
             let chunk = chunk?;
             received += chunk.len();
             if received > FREE_BYTES && !reservation.grow_to(received - FREE_BYTES) {
-                Bound::Body.hit();
                 return Err(PayloadError::Overflow);
             }
             Ok(chunk)
         })
     }
 
+    fn reservation(&self, address: IpAddr) -> Reservation<'_> {
+        Reservation {
+            budget: self,
+            address: client_network(address),
+            bytes: 0,
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, Usage> {
         self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// What an unfinished request holds beside its counted body. Its head stays in a buffer that may be
+/// twice as large.
+fn overhead(request: &HttpRequest) -> usize {
+    let headers = request.headers().iter();
+    let headers: usize = headers
+        .map(|(name, value)| name.as_str().len() + value.len())
+        .sum();
+    CONNECTION_BYTES + 2 * (request.path().len() + request.query_string().len() + headers)
 }
 
 /// The share of one body. Dropping it releases it.
@@ -78,6 +128,7 @@ impl Reservation<'_> {
         let (mut usage, more) = (self.budget.lock(), bytes - self.bytes);
         let of_address = usage.by_address.get(&self.address).unwrap_or(&0) + more;
         if usage.total + more > self.budget.max_total || of_address > self.budget.max_per_address {
+            Bound::Body.hit();
             return false;
         }
         usage.total += more;

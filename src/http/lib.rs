@@ -12,7 +12,7 @@
 //! local           the Unix socket, authenticated by peer credentials
 //! connections     closes idle connections
 //! body, reading   request and response bodies; reading one within size and time limits
-//! body_budget     limits the sum of the bodies that are being read
+//! body_budget     limits the memory of the requests whose bodies are being read
 //! stream          rewrites bytes between the socket and the HTTP parser
 //! target          percent-encodes what clients leave unescaped in the request target
 //! refusal         explains the error responses that actix-http sends on its own

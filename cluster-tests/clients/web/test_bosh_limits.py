@@ -5,6 +5,7 @@ import socket
 
 import pytest
 
+from harness.metrics import metric
 from harness.node import DOMAIN, Node
 from harness.process import memory
 from harness.rest import create_user
@@ -38,5 +39,19 @@ def test_unfinished_requests_hold_bounded_memory_and_spare_other_clients():
                 return Request(node, large).http().status == 200
 
         eventually(is_accepted, "the release of the address's share")
+    finally:
+        node.kill()
+
+
+def test_small_unfinished_requests_are_charged_for_their_headers():
+    node = Node(CONFIG).serving()
+    request = f"POST /http-bind/ HTTP/1.1\r\nHost: {DOMAIN}\r\nCookie: {'a' * 50_000}\r\nContent-Length: 100\r\n\r\n<body".encode()
+    try:
+        with contextlib.ExitStack() as stack:
+            connections = [stack.enter_context(socket.create_connection(("127.0.0.1", port_of(node, "http")), TIMEOUT)) for _ in range(200)]
+            for connection in connections:
+                connection.sendall(request)
+            # The share of an address has room for 63 of them, which are held until their timeout.
+            eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="body"}') == 200 - 63, "the refusals")
     finally:
         node.kill()

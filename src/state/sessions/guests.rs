@@ -23,12 +23,8 @@ pub(super) struct GuestCounts {
     by_network: OrdMap<Option<IpAddr>, u32>,
 }
 
-/// One client usually has a whole IPv6 /64.
 fn network(address: Option<IpAddr>) -> Option<IpAddr> {
-    address.map(|address| match address {
-        IpAddr::V4(_) => address,
-        IpAddr::V6(address) => (address.to_bits() >> 64 << 64).to_be_bytes().into(),
-    })
+    address.map(hearth_base::addresses::client_network)
 }
 
 impl GuestCounts {

@@ -7,7 +7,7 @@ use actix_web::http::{Method, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
-use hearth_http::reading::{self, BodyError};
+use hearth_http::reading::BodyError;
 use hearth_service::properties::{
     CORS_ENABLED, CORS_HEADERS, CORS_MAX_AGE, CORS_METHODS, CORS_ORIGINS,
 };
@@ -36,8 +36,9 @@ pub(super) async fn handle(
                 .body("This is the BOSH endpoint of an XMPP server. Clients use POST.");
         }
     }
-    let payload = server.bosh_bodies.meter(origin.address(), payload);
-    let body = match reading::read(request, payload, MAX_BODY_BYTES, BODY_TIMEOUT).await {
+    let (budget, address) = (&server.bosh_bodies, origin.address());
+    let read = budget.read(address, request, payload, MAX_BODY_BYTES, BODY_TIMEOUT);
+    let body = match read.await {
         Ok(body) => {
             let connect = |channels| {
                 let wire = ClientSocket::Bosh(Box::new(channels));
@@ -58,6 +59,7 @@ pub(super) async fn handle(
     let Some(body) = body else {
         return with_cors(HttpResponse::ServiceUnavailable())
             .insert_header((header::RETRY_AFTER, "1"))
+            .force_close()
             .body("The request has not reached its session. Repeat it.");
     };
     with_cors(HttpResponse::Ok())
