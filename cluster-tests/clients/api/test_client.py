@@ -9,6 +9,9 @@ from openfire_restapi import exceptions
 
 from harness.node import DOMAIN, PASSWORD, SECRET, jid
 
+# The last test needs the calls of all others, so they are in one tier.
+pytestmark = pytest.mark.smoke
+
 RESOURCES = ["users", "rooms", "system", "groups", "sessions", "messages", "security", "clustering"]
 
 CALLED: set[str] = set()
@@ -112,7 +115,6 @@ class TestUsers:
         with pytest.raises(exceptions.UserAlreadyExistsException, match="Could not create new user"):
             api.users.add_user("MIRA", "secret")
 
-    @pytest.mark.smoke
     def test_search(self, api, user):
         user("tobias", props={"shift": "day"})
         user("tobit", props={"shift": "night"})
@@ -210,7 +212,6 @@ class TestUsers:
 
 
 class TestGroups:
-    @pytest.mark.smoke
     def test_create_read_update_delete(self, api, user, group):
         user("ann"), user("bob")
         group("Crew", description="All hands", admins=["ann"], members=["bob", "carl@elsewhere.example"])

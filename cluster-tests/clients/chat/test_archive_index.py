@@ -9,12 +9,14 @@ from harness.cluster import start_cluster
 from harness.health import finding
 from harness.metrics import metric
 from harness.snapshots import COMPACTING
-from harness.waiting import eventually
+from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.stanzas import ask_with_results
 from harness.xmpp.user import User
 
 # Together, enough messages to fill the index's write buffer, which then becomes a table file.
 MEMBERS, MESSAGES = 200, 600
+# An unoptimised node needs up to a minute to index them on a busy machine.
+REBUILD_TIMEOUT = 3 * TIMEOUT
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +42,7 @@ def assert_recovers(nodes, path):
         assert answer.status_code in (200, 503), answer.text
         return answer.ok and answer.json()
 
-    assert eventually(answered, "the index") == get(nodes[0], path)
+    assert eventually(answered, "the index", REBUILD_TIMEOUT) == get(nodes[0], path)
 
 
 @pytest.mark.parametrize("resource", ["messages", "conversations"])
