@@ -64,7 +64,9 @@ down: ## Stop the containers and keep their data
 
 # Lints. They are separate from the tests, so that a warning keeps no test from running.
 
-SUITES = @MAKE='$(MAKE)' .ci/suites $(TARGET)/test-output/$@
+# In a variable, so that `make --dry-run` does not run the recipe.
+WITH_MAKE = MAKE='$(MAKE)'
+SUITES = @$(WITH_MAKE) .ci/suites $(TARGET)/test-output/$@
 
 lint: ## Check formatting, clippy, rustdoc, licences, and the Python and shell files
 	$(SUITES) lint
@@ -115,7 +117,7 @@ test-all: ## Run all three tiers
 	$(SUITES) quick extended slow
 
 test-one: ## Build what has changed and run one test, file or directory (T)
-	@MAKE='$(MAKE)' CARGO_TEST='$(CARGO_TEST)' PYTEST='$(PYTEST)' .ci/test-one "$${T:-}"
+	@$(WITH_MAKE) CARGO_TEST='$(CARGO_TEST)' PYTEST='$(PYTEST)' .ci/test-one "$${T:-}"
 
 # A variable in the environment must not make the tests start another binary than the one that was just built.
 WITH_SERVER := test-one crate-tests smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
