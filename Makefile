@@ -173,7 +173,7 @@ $(TARGET)/released/%/hearth:
 	CARGO='$(CARGO)' .ci/build-release $* $(TARGET) $@
 
 upgrade-test: server venv release-binary ## Test a rolling upgrade from the last release under load (OLD names its binary)
-	$(PYTEST) -q cluster-tests/clients -m upgrade
+	$(PYTEST) -q -n 2 cluster-tests/clients -m upgrade
 
 otelcol:
 	$(GO) build -C cluster-tests/otelcol -o $(TARGET)/tools/bin/otelcol .
