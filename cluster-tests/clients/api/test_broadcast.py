@@ -6,7 +6,6 @@ from harness.rest import create_user
 from harness.xmpp.client import Raw
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("field", ["to", "jid", "username", "group", "room", "userName"])
 def test_a_body_that_names_a_recipient_is_refused(node, field):
     create_user(node, "bystander")

@@ -95,7 +95,6 @@ def test_a_damaged_list_deletes_nobody(node):
     assert imported(node, 'username,notes,groups\nann,"Main St 1,\nSpringfield","Day\nNight"\n')["newGroups"] == ["Day", "Night"]
 
 
-@pytest.mark.smoke
 def test_inactive_users_are_locked_and_locked_users_are_reported(node, cli):
     table = "username,status,Enabled\nann,Deactivated,\nbob,Member,False\ncy,Member,True\nleo,Deactivated,\nadmin,Disabled,\n"
     assert post(node, table, "most=1").status_code == 400

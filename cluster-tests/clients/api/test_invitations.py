@@ -40,7 +40,6 @@ def invite(node, path, json):
     assert node.api("POST", f"/chatrooms/tea/invite{path}", json=json).status_code == 200
 
 
-@pytest.mark.smoke
 def test_one_user_or_a_group_is_invited(own):
     invite(own, "/ann", {"reason": "Tea is served"})
     invite(own, f"/ann@{DOMAIN}%2Fdesk", {"jidsToInvite": ["bob"]})

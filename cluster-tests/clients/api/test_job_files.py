@@ -79,7 +79,6 @@ def test_a_csv_job_reports_what_the_direct_import_reports(node):
         assert (job["locked"], job["skipped"]) == (["ann"], ["leo"])
 
 
-@pytest.mark.smoke
 @pytest.mark.usefixtures("with_locked_user")
 def test_the_command_line_shows_the_locked_and_skipped_users_of_a_job(node):
     def create(*options):

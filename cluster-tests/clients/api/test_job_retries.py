@@ -37,7 +37,6 @@ def upload_partly(node, lines):
     return connection
 
 
-@pytest.mark.smoke
 def test_an_interrupted_upload_can_be_retried(node):
     lines = new_groups(2)
     for _ in range(2):

@@ -131,7 +131,6 @@ def test_a_syntax_error_names_the_problem(nodes, query, problem):
     assert answer.status_code == 400 and problem in answer.json()["message"], answer.text
 
 
-@pytest.mark.smoke
 def test_the_offset_of_the_audit_log_applies_to_the_first_page_only(nodes):
     whole = column(nodes, f"{API}/logs/security?offset=2", "logId")
     assert column(nodes, f"{API}/logs/security?offset=2&after=&limit=3", "logId") == whole

@@ -86,7 +86,6 @@ def test_a_sorted_list_has_both_sessions_of_an_occupant(filled, order):
     assert len({one["userAddress"] for one in found}) == len(found) == 3
 
 
-@pytest.mark.smoke
 def test_the_command_line_follows_all_pages():
     node = Node().serving()
     assert failures(node, submit(node, new_groups(2100))) == {}

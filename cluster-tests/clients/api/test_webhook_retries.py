@@ -79,7 +79,6 @@ def test_the_command_line_never_takes_the_receiver_for_the_cluster(receiver):
     assert node.stop() == 0
 
 
-@pytest.mark.smoke
 def test_the_authorization_header_is_sent_and_never_shown(receiver):
     node = Node(allowing(receiver)).serving()
     path = subscribe(node, receiver, authorization="Bearer hunter2")

@@ -77,7 +77,6 @@ def finding(node) -> str:
     return "".join(one["message"] for one in findings if one["check"] == "certificate")
 
 
-@pytest.mark.smoke
 def test_https_serves_what_http_does(cluster, authority, installed):
     for path in (f"{API}/users/ann", f"{API}/system/liveness", "/metrics", "/console/login"):
         assert https(cluster[1], authority, "GET", path, headers={"Authorization": SECRET}).status_code == 200, path
@@ -221,7 +220,6 @@ def test_deleting_returns_to_the_self_signed_certificates(cluster, installed):
     assert run_cli(cluster[0], "certificate", "delete", "--yes", via="data-dir").returncode == 3
 
 
-@pytest.mark.smoke
 def test_it_works_as_a_hook_without_arguments(cluster, authority, tmp_path):
     assert run_cli(cluster[0], "certificate", "set", via="data-dir").returncode == 2
     certbot, lego = authority.issue(key=["rsa:2048"]), authority.issue()

@@ -105,7 +105,6 @@ def delivered(receiver):
     return [event for payload in deliveries.values() for event in json.loads(payload)["events"]]
 
 
-@pytest.mark.smoke
 def test_an_event_has_the_archived_message_and_is_the_same_on_every_node(nodes):
     ann, bot = User(nodes[0]), account(nodes[0])
     send(nodes[0], bot, "before the position")

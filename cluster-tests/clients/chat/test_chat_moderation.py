@@ -102,7 +102,6 @@ def test_presence_changes_entity_tags_but_does_not_fail_a_conditional_write(node
     finish(client)
 
 
-@pytest.mark.smoke
 def test_a_kicked_occupant_gets_the_reason_and_can_join_again(nodes):
     room, owner, author = meet(nodes)
     audit = Audit(nodes[0])
@@ -231,7 +230,6 @@ def test_servicename_selects_a_room_of_another_chat_service(nodes):
     ann.expect("presence", type="unavailable", code=307)
 
 
-@pytest.mark.smoke
 def test_the_command_line_removes_messages_changes_a_role_and_kicks(nodes):
     room, owner, author = meet(nodes)
     ids = [author.say(room, body("spam"), id) for id in ("first", "second")]

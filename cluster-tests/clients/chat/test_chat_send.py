@@ -291,7 +291,6 @@ def test_a_dry_run_has_the_status_of_the_request_and_delivers_nothing(nodes):
     assert (bodies(archived(nodes[0], ann.user)), archived(nodes[0], room)) == (["real"], [])
 
 
-@pytest.mark.smoke
 def test_every_node_answers_a_retry_with_the_first_response(nodes):
     ann, bob = account(nodes[0]), account(nodes[0])
     room, group = create_room(nodes[0], jid(ann)), create_group(nodes[0], ann, bob)

@@ -98,7 +98,6 @@ def test_the_visitor_is_logged_in_notified_and_answered(strophe, browser, node, 
         assert "stream error: not-authorized" in complaint
 
 
-@pytest.mark.smoke
 def test_a_restarted_bot_answers_each_message_once(node, run, tmp_path):
     cursor = tmp_path / "data/helpbot.cursor"
     with run("portal.py", "--port", "0"):

@@ -148,7 +148,6 @@ EXIT
 """
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(("script", "codec", "prefix"), [(SQL_SERVER, "utf-16", "ms"), (ORACLE, "utf-8", "ora")], ids=["sql-server", "oracle"])
 def test_scripts_of_sql_server_and_oracle_are_imported(target, load, script, codec, prefix):
     status, output = load(script.replace("\n", "\r\n").encode(codec))

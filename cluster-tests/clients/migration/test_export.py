@@ -3,8 +3,6 @@
 import re
 import stat
 
-import pytest
-
 from harness.cli import cli_output
 from harness.contents.queries import answers, arrivals
 from harness.contents.run import KEEPING, Contents
@@ -46,7 +44,6 @@ def test_another_server_gives_the_same_answers_after_an_export(tmp_path):
         assert node.stop() == 0, "".join(node.log)
 
 
-@pytest.mark.smoke
 def test_an_export_needs_the_rights_of_a_backup(node):
     def asked(scope):
         key = {"name": f"export-{scope.split(':')[0]}", "scopes": [scope], "expires": "2099-01-01T00:00:00Z"}

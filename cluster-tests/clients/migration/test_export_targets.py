@@ -172,7 +172,6 @@ def test_everyone_logs_in_to_prosody(source, tmp_path):
         assert "see you" in ann.send("<iq type='set' id='mam'><query xmlns='urn:xmpp:mam:2'/></iq>").expect("message", child="result")
 
 
-@pytest.mark.smoke
 def test_an_export_for_prosody_needs_an_empty_directory(source, tmp_path):
     assert export(source, "--for", "prosody").returncode == 2
     (tmp_path / "notes").write_text("mine")

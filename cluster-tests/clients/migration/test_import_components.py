@@ -66,7 +66,6 @@ def counts(kinds):
     return {outcome: count for outcome, count in kinds["components"].items() if count}
 
 
-@pytest.mark.smoke
 def test_allowed_components_keep_their_secret_or_the_default(node, tmp_path):
     rows = [row("irc", "its own"), row("sms.eu"), row("spam", "its own", "blocked"), row("bot%", "its own", wildcard=1), row("a b")]
     dump = dump_of(tmp_path, DEFAULT_SECRET, *rows)
@@ -136,7 +135,6 @@ def test_a_guests_name_and_a_components_domain_are_refused_with_their_reasons(no
     assert "reserved for guests" in kinds["users"]["reasons"][0][1] and "belongs to a component" in kinds["services"]["reasons"][0][1]
 
 
-@pytest.mark.smoke
 def test_the_command_line_manages_components(node, tmp_path):
     def component(*arguments, stdin=""):
         return run_cli(node, "component", *arguments, stdin=stdin)

@@ -105,7 +105,6 @@ def test_an_export_carries_the_rules(node, tmp_path):
     assert rules(node) == {"push.example": ("push", True)}
 
 
-@pytest.mark.smoke
 def test_the_command_line_manages_rules(node):
     def domain(*arguments):
         return run_cli(node, "federation", "domain", *arguments)
@@ -122,7 +121,6 @@ def test_the_command_line_manages_rules(node):
     assert run_cli(node, "federation", "links").stdout == "DOMAIN\tFROM\tSTATE\tSINCE\tQUEUED\tSTEP\tERROR\n"
 
 
-@pytest.mark.smoke
 def test_a_failed_check_prints_its_steps_and_exits_with_1(node):
     text, as_json = (run_cli(node, "federation", "check", "partner.example", *options) for options in ([], ["--json"]))
     assert (text.returncode, as_json.returncode) == (1, 1)

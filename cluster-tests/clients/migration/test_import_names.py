@@ -47,7 +47,6 @@ def data_of(name):
     }
 
 
-@pytest.mark.smoke
 def test_a_missing_account_gets_no_rights_until_the_next_import(empty, tmp_path):
     (judy,) = jids("judy")
     dump = write_dump(

@@ -89,7 +89,6 @@ def test_groups_of_the_database_are_not_replaced_by_those_of_the_directory(slapd
     assert trusting.api("GET", "/groups/Sales").json()["members"] == [f"bob@{DOMAIN}"]
 
 
-@pytest.mark.smoke
 def test_passwords_that_openfire_never_checked_are_not_imported(empty, tmp_path):
     properties = {"provider.auth.className": "org.jivesoftware.openfire.auth.JDBCAuthProvider"}
     run(empty, write_dump(tmp_path, properties, ofuser=[{"username": "ann", "plainpassword": "unused"}]), "--yes")

@@ -42,7 +42,6 @@ def test_an_unusable_recipient_is_refused_with_the_reason(node, tmp_path, recipi
     assert "QQQQ" not in done.stderr and not any(tmp_path.iterdir())
 
 
-@pytest.mark.smoke
 def test_a_post_quantum_identity_is_refused_with_the_reason(tmp_path):
     (tmp_path / "backup").write_text("age-encryption.org/v1\n")
     (tmp_path / "key").write_text("# created today\nAGE-SECRET-KEY-PQ-1QQQQ\n")

@@ -3,12 +3,9 @@
 import os
 import subprocess
 
-import pytest
-
 from harness.cli import cli_environment, run_cli
 
 
-@pytest.mark.smoke
 def test_watch_prints_the_people_that_a_list_brings(node, tmp_path):
     begin = node.api("GET", "/changes?wait=0", own=True).json()["next"]
     people = tmp_path / "people.csv"
@@ -30,7 +27,6 @@ def test_watch_prints_the_people_that_a_list_brings(node, tmp_path):
             watch.kill()
 
 
-@pytest.mark.smoke
 def test_a_username_can_be_typed_without_its_escapes(node):
     def user(*arguments):
         run_cli(node, "user", *arguments, stdin="secret", check=True)

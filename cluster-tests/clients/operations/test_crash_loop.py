@@ -169,7 +169,6 @@ def test_a_node_that_has_not_skipped_the_entry_is_refused(nodes):
     assert groups(forgotten) == set()
 
 
-@pytest.mark.smoke
 def test_the_log_shows_commands_and_authors_but_no_secrets_or_texts(nodes):
     nodes.append(node := Node().serving())
     for name in ("ann", "bob"):

@@ -53,7 +53,6 @@ def nodes():
         node.kill()
 
 
-@pytest.mark.smoke
 def test_any_node_returns_thirty_days_of_all_nodes(nodes):
     def complete():
         answer = get(nodes[1], range="30d", series="memory").json()
@@ -99,7 +98,6 @@ def test_a_bad_query_is_refused(nodes, parameters, status, message):
     assert answer.status_code == status and message in answer.json()["message"]
 
 
-@pytest.mark.smoke
 def test_the_command_prints_summaries_events_and_points(nodes):
     eventually(lambda: samples(nodes[0], "memory"), "a sample")
     assert "MiB" in run_history(nodes[0], "--series", "memory").stdout

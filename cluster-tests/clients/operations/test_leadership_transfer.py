@@ -13,7 +13,7 @@ def status(node):
     return node.api("GET", "/cluster", own=True).json()
 
 
-@pytest.mark.parametrize("victim", [pytest.param(0, marks=pytest.mark.smoke), 1])
+@pytest.mark.parametrize("victim", [0, 1])
 def test_a_transfer_to_a_dead_node_is_refused_and_the_leader_stays(victim):
     nodes = start_cluster(config=CONFIG)
     try:

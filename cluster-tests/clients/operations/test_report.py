@@ -160,7 +160,6 @@ def test_a_report_contains_no_secret(cleanup, closed_port):
     assert any("lacks the scope backup:read" in line for line in missing), missing
 
 
-@pytest.mark.smoke
 def test_the_file_is_private_and_replaced_only_on_request(node, tmp_path):
     file = tmp_path / "report.tar.gz"
     assert run_report(node, file, secret="wrong").returncode == 4

@@ -19,8 +19,6 @@ from harness.faults import GIB, MIB, Clock, Disk, MemoryCap, Operation, memory_u
 from harness.node import Node
 from harness.waiting import TIMEOUT, eventually
 
-pytestmark = pytest.mark.smoke
-
 
 @pytest.fixture
 def cleanup():

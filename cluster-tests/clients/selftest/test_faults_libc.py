@@ -18,8 +18,6 @@ import pytest
 from harness.faults import Clock, Disk, Operation
 from harness.waiting import TIMEOUT, eventually
 
-pytestmark = pytest.mark.smoke
-
 # Evaluates each line of its input, and prints the result.
 INTERPRETER = """
 import ctypes, os, select, sys, time

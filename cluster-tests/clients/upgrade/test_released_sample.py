@@ -43,7 +43,6 @@ def entries(answer):
     return listed
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("load", [open_store, restore_backup])
 @pytest.mark.parametrize("sample", sorted(RELEASED.glob("*/sample")), ids=lambda folder: f"format {folder.parent.name}")
 def test_the_sample_gives_the_answers_of_its_release(sample, load):

@@ -190,7 +190,6 @@ def test_a_message_from_a_page_that_unloads_is_sent(nodes, ann, user, at):
 # Repeated and reordered requests
 
 
-@pytest.mark.smoke
 def test_a_repeated_request_gets_the_same_response_and_has_no_second_effect(nodes, ann, user):
     session = online(nodes, user)
     text = session.next_body(to_ann("once") + barrier("first"))
@@ -214,7 +213,6 @@ def test_a_repeated_request_replaces_the_held_one(nodes, ann, user):
     assert received_by_ann(ann, session) == ["once"]
 
 
-@pytest.mark.smoke
 def test_requests_are_processed_and_answered_in_the_order_of_their_rids(nodes, ann, user):
     session = online(nodes, user)
     first, second = session.next_body(to_ann("first")), session.next_body(to_ann("second"))

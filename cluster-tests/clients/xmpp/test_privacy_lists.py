@@ -361,7 +361,6 @@ async def test_each_session_filters_messages_carbons_and_iqs_by_its_own_list(sce
     assert await desk.say(ben.bare, "outgoing") is None
 
 
-@pytest.mark.smoke
 @asynchronous
 async def test_the_default_list_guards_offline_storage_and_the_archive(scene):
     amy, ben = await scene.contacts()

@@ -71,7 +71,6 @@ def write_to(node, user):
     exchange(Raw(node, "tls").login("bob").send(f"<message to='{user}@{DOMAIN}' type='chat'><body>once</body></message>"))
 
 
-@pytest.mark.smoke
 def test_a_session_that_already_has_the_message_does_not_get_it_again(server, user):
     _idle = fill(server, user, SESSION_LIMIT - 3)
     Tab(server, user, "first").detach()

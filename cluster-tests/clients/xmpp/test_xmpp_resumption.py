@@ -63,7 +63,6 @@ async def goes_on(ann, bob, node):
     assert sessions[PHONE]["node"] == "Local", sessions
 
 
-@pytest.mark.smoke
 def test_a_session_goes_on_at_another_node(nodes):
     async def run():
         ann, bob = await together(nodes, 0)

@@ -83,6 +83,7 @@ fn run(name: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn ldap_parsers_survive_mutations() {
     ["ldap-message", "ldap-filter", "ldap-dn"]
         .into_iter()
@@ -90,21 +91,25 @@ fn ldap_parsers_survive_mutations() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_sql_reader_survives_mutations() {
     run("sql");
 }
 
 #[test]
+#[ignore = "long"]
 fn the_hsqldb_reader_survives_mutations() {
     run("hsqldb");
 }
 
 #[test]
+#[ignore = "long"]
 fn the_csv_reader_survives_mutations() {
     run("csv");
 }
 
 #[test]
+#[ignore = "long"]
 fn the_proxy_header_parser_survives_mutations() {
     run("proxy");
 }

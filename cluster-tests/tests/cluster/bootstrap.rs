@@ -135,6 +135,7 @@ fn a_cluster_forms_once_in_any_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn nodes_that_start_at_once_form_one_cluster() {
     let cluster = Cluster::start(3, CONFIG, SeededRng::new("at once"));
     assert_eq!(bootstrap_count(&cluster), 1);

@@ -27,6 +27,7 @@ fn await_members(cluster: &Cluster, asked: usize, expected: (usize, usize)) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_first_five_nodes_vote_and_the_sixth_is_a_learner() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("joining"));
     put(&cluster, 0, "before", "1");

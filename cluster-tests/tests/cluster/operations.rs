@@ -9,6 +9,7 @@ use cluster_tests::{Cluster, Node, SeededRng, wait_for};
 use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
 
 #[test]
+#[ignore = "long"]
 fn a_standalone_node_becomes_the_first_of_a_cluster() {
     let mut cluster = Cluster::planned(3, CONFIG, SeededRng::new("alone before"));
     let first = cluster.founder();
@@ -61,6 +62,7 @@ fn number(cluster: &Cluster, node: usize) -> String {
 
 /// A drained node gets no requests from load balancers and will stop soon, so it must not lead.
 #[test]
+#[ignore = "long"]
 fn a_drained_senior_member_does_not_lead_again() {
     let config = CONFIG.replace("transfer_after_ms = 4000", "transfer_after_ms = 500");
     let cluster = Cluster::start(3, &config, SeededRng::new("drained"));
@@ -116,6 +118,7 @@ fn leading_senior(cluster: &Cluster) -> usize {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_commands_show_and_change_the_cluster() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("commands"));
     let leader = leading_senior(&cluster);

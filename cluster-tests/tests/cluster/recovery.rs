@@ -94,6 +94,7 @@ fn a_survivor_can_be_recovered_as_a_new_cluster() {
 
 /// The two other nodes still have a quorum. The recovered one must not rejoin them.
 #[test]
+#[ignore = "long"]
 fn a_node_that_was_recovered_too_early_does_not_rejoin() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("too soon"));
     put(&cluster, 0, "k", "1");

@@ -61,6 +61,7 @@ fn a_short_or_missing_secret_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn data_of_another_cluster_is_refused() {
     let mut other = Cluster::start(1, CONFIG, SeededRng::new("other"));
     put(&other, 0, "k", "theirs");
@@ -155,6 +156,7 @@ fn a_copy_of_a_members_data_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_removed_node_cannot_come_back() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("taken out"));
     put(&cluster, 0, "k", "1");

@@ -48,6 +48,7 @@ fn a_node_far_behind_gets_a_snapshot() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wiped_node_is_a_new_one() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("wiped"));
     put(&cluster, 0, "k", "1");
@@ -86,6 +87,7 @@ fn a_wiped_node_is_a_new_one() {
 
 /// This must also work if a REST API worker was the first to connect to the leader.
 #[test]
+#[ignore = "long"]
 fn a_node_that_stops_announces_it_in_the_log() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("leaving"));
     let asked: Vec<_> = (0..3).map(|node| cluster.status(node).unwrap()).collect();

@@ -108,6 +108,7 @@ fn a_dead_senior_member_is_succeeded_by_the_next_and_rejoins_last() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_paused_node_is_declared_down_and_comes_back_as_junior() {
     let cluster = Cluster::start(3, CONFIG, SeededRng::new("paused"));
     let first = seniority_order(&cluster, 0).unwrap();
@@ -123,6 +124,7 @@ fn a_paused_node_is_declared_down_and_comes_back_as_junior() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_status_says_senior_junior_only_member_or_disabled() {
     let mut cluster = Cluster::planned(1, CONFIG, SeededRng::new("texts"));
     cluster.start_all();

@@ -7,6 +7,7 @@ use cluster_tests::node::serve_at;
 use cluster_tests::{Node, Plan, SeededRng, Traffic};
 
 #[test]
+#[ignore = "long"]
 fn a_standalone_node_executes_each_write_once_whatever_fails() {
     let mut rng = SeededRng::new("alone");
     let dir = tempfile::tempdir().unwrap();

@@ -55,6 +55,7 @@ impl Writer {
 
 /// Left alone, sled's file grows without bound, by more than half of all bytes written.
 #[test]
+#[ignore = "long"]
 fn the_space_of_purged_entries_is_reclaimed() {
     let dir = tempfile::tempdir().unwrap();
     let (mut writer, node) = Writer::new(&dir.path().join("data"));
