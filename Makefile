@@ -144,6 +144,9 @@ black-box-extended: server
 simulation:
 	$(CARGO_TEST) --package hearth-cluster --lib -- --ignored $(SIMULATION)
 
+# Two of these are measurements, whose figures need a release build. Here they only have to keep working.
+rust-slow: export HEARTH_LOG_MIB ?= 32
+rust-slow: export HEARTH_ARCHIVE_MESSAGES ?= 20000
 rust-slow: server
 	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow)
 
