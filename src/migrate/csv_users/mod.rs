@@ -54,6 +54,10 @@ pub enum CsvError {
         "line {0}: a quote is not closed in this line, so the following rows would become part of one cell"
     )]
     OpenQuote(u64),
+    #[error(
+        "line {0}: the column {1:?} contains a line break: remove it, or close the quote if that is the cause"
+    )]
+    LineBreak(u64, String),
     #[error("line {0} is another header with different columns: put each table in its own file")]
     SecondHeader(u64),
     #[error("line {0}: the column {1:?} must be true or false")]

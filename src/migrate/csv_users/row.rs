@@ -129,7 +129,7 @@ pub(crate) fn parse_user(
     for (column, header, cell) in columns.cells(row) {
         let cell = clean(cell);
         if column != Column::Groups && cell.contains('\n') {
-            return Err(CsvError::OpenQuote(line));
+            return Err(CsvError::LineBreak(line, header.to_owned()));
         }
         is_inactive |= marks_inactive(column, cell, findings)
             .ok_or_else(|| CsvError::NotBoolean(line, header.to_owned()))?;

@@ -74,6 +74,10 @@ fn ambiguous_input_is_an_error() {
         CsvError::OpenQuote(2)
     );
     assert_eq!(
+        fails(b"user,name\nmira,\"Mira\nHolt\"\n"),
+        CsvError::LineBreak(2, "name".into())
+    );
+    assert_eq!(
         fails(
             "user,name\nmüller,M\n"
                 .as_bytes()
