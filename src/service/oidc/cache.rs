@@ -16,8 +16,10 @@ use super::jwt::KeySet;
 use super::provider::{Client, Metadata};
 use crate::properties::OIDC_ISSUER;
 
-/// The age at which a copy is refreshed in the background, so that withdrawn keys stop working.
-const REFRESH_AFTER: Duration = Duration::from_secs(10 * 60);
+/// The age at which a copy that is in use is refreshed in the background.
+const REFRESH_AFTER: Duration = Duration::from_secs(5 * 60);
+/// The age from which callers wait for a new copy, so that withdrawn keys stop working.
+const STALE_AFTER: Duration = Duration::from_secs(10 * 60);
 /// The age up to which a copy is used while the provider cannot be reached.
 const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 /// The pause after a failed fetch.
@@ -99,6 +101,15 @@ impl Fetches {
         (at.elapsed() < age).then(|| Arc::clone(provider))
     }
 
+    /// The copy, unless it is stale and the provider may be reachable.
+    fn usable(&self) -> Option<Arc<Provider>> {
+        self.younger_than(if self.failure.is_some() {
+            MAX_AGE
+        } else {
+            STALE_AFTER
+        })
+    }
+
     fn recent_failure(&self) -> Option<String> {
         let (at, error) = self.failure.as_ref()?;
         (at.elapsed() < RETRY_INTERVAL).then(|| error.clone())
@@ -120,7 +131,7 @@ impl CachedProvider {
 
     /// Waits for the provider only if there is no usable copy.
     pub(super) async fn get(self: &Arc<Self>) -> Result<Arc<Provider>, String> {
-        let usable = self.fetches().younger_than(MAX_AGE);
+        let usable = self.fetches().usable();
         if let Some(provider) = usable {
             self.refresh_if_due();
             return Ok(provider);
@@ -129,15 +140,16 @@ impl CachedProvider {
         let known = {
             let fetches = self.fetches();
             let failure = || fetches.recent_failure().map(Err);
-            fetches.younger_than(MAX_AGE).map(Ok).or_else(failure)
+            fetches.usable().map(Ok).or_else(failure)
         };
-        match known {
+        let fetched = match known {
             Some(result) => result,
             None => self
                 .start_fetch(turn)
                 .await
                 .map_err(|error| error.to_string())?,
-        }
+        };
+        fetched.or_else(|error| self.fetches().usable().ok_or(error))
     }
 
     /// The newest copy, fetched again unless an unknown key has caused that within the last minute.
