@@ -99,6 +99,7 @@ fn later_entries_of_a_batch_see_the_appends_of_earlier_ones() {
             summary: "a change".into(),
             details: None,
             changes: None,
+            personal: None,
         }),
         ..arbitrary::command(command)
     };

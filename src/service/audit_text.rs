@@ -1,6 +1,8 @@
 //! The text of an audit log entry.
 
+use hearth_base::jid::Localpart;
 use hearth_base::single_line::one_line;
+use hearth_state::audit::{Field, Span};
 
 /// A one-line summary and optional lines of details.
 ///
@@ -9,13 +11,15 @@ use hearth_base::single_line::one_line;
 pub(crate) struct AuditText {
     pub(crate) summary: String,
     pub(crate) details: Option<String>,
+    /// The parts that are erased with an account.
+    pub(crate) personal: Vec<Span>,
 }
 
 impl AuditText {
     pub(crate) fn new(summary: impl Into<String>) -> Self {
         Self {
             summary: one_line(summary.into()),
-            details: None,
+            ..Self::default()
         }
     }
 
@@ -26,6 +30,48 @@ impl AuditText {
             details: Some(lines.join("\n")),
             ..Self::new(summary)
         }
+    }
+
+    /// Marks `value` as a personal detail of these accounts, which must exist once the command is
+    /// executed. It follows `label` in the details, after the values that are already marked.
+    #[must_use]
+    pub(crate) fn personal(self, accounts: &[&Localpart], label: &str, value: &str) -> Self {
+        self.mark(Field::Details, accounts, label, value)
+    }
+
+    /// Like [`Self::personal`], for the summary.
+    #[must_use]
+    pub(crate) fn personal_in_summary(self, account: &Localpart, label: &str, value: &str) -> Self {
+        self.mark(Field::Summary, &[account], label, value)
+    }
+
+    fn mark(mut self, field: Field, accounts: &[&Localpart], label: &str, value: &str) -> Self {
+        if value.is_empty() {
+            return self;
+        }
+        let text = match field {
+            Field::Summary => &self.summary,
+            _ => self.details.as_deref().unwrap_or_default(),
+        };
+        let last = self.personal.last().filter(|span| span.field == field);
+        let (from, value) = (
+            last.map_or(0, |span| span.range.end),
+            one_line(value.to_owned()),
+        );
+        let found = text
+            .get(from..)
+            .and_then(|rest| rest.find(&[label, &value].concat()));
+        debug_assert!(found.is_some(), "the text has no {label}");
+        self.personal.extend(found.map(|at| {
+            let start = from + at + label.len();
+            let accounts = accounts.iter().copied().cloned().collect();
+            Span {
+                accounts,
+                field,
+                range: start..start + value.len(),
+            }
+        }));
+        self
     }
 }
 

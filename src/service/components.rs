@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hearth_base::jid::{Domain, Jid};
 use hearth_base::secrets::Secret;
 use hearth_state::budget::affordable_inbound;
+use hearth_state::components::CancellationId;
 use hearth_state::components::{Command as Change, Credentials, Endpoint, SharedSecret};
 use hearth_state::directed_presence::Directed;
 use hearth_state::messages::{self, Inbound, NewMessage};
@@ -138,6 +139,19 @@ impl ComponentManager {
     /// This node has stopped.
     pub async fn dequeue(&self, domain: Domain, last: u64) -> Result<(), ServiceError> {
         let command = Command::Components(Change::Dequeue((domain, last)));
+        self.backend.execute_until_applied(command).await
+    }
+
+    /// Removes the cancellations that a component has confirmed.
+    ///
+    /// # Errors
+    /// The component was deleted, or this node has stopped.
+    pub async fn confirm_cancellations(
+        &self,
+        domain: Domain,
+        last: CancellationId,
+    ) -> Result<(), ServiceError> {
+        let command = Command::Components(Change::ConfirmCancellations((domain, last)));
         self.backend.execute_until_applied(command).await
     }
 

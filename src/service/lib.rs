@@ -31,6 +31,7 @@
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties
 //! property_manager             changes to system properties
+//! reach                        who may address whom
 //! quotas, audit, retention     per-account quotas; the audit log; the schedule for expiring old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
@@ -75,6 +76,7 @@ mod property_manager;
 pub mod pubsub;
 pub mod push;
 pub mod quotas;
+mod reach;
 mod retention;
 pub mod rooms;
 pub mod rosters;

@@ -88,6 +88,11 @@ impl LoginTokenManager {
             None => format!("issued a login token for {user}"),
         };
         let text = AuditText::with_details(summary, format!("seconds = {}", lifetime.as_secs()));
+        let text = text.personal_in_summary(
+            &user,
+            "password ",
+            request.name.as_deref().unwrap_or_default(),
+        );
         let command = Command::LoginTokens(Change::Issue(Box::new(new)));
         let issued = self
             .backend

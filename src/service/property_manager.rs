@@ -46,7 +46,7 @@ impl PropertyManager {
     ) -> Result<(), ServiceError> {
         let canonical = canonical_key(key);
         Invalid::check_xml_chars(canonical, "The property key")?;
-        let value = self.with_implied_admin(canonical, self.validated_property(canonical, value)?);
+        let value = self.with_first_admin(canonical, self.validated_property(canonical, value)?);
         let text = AuditText::new(format!("Updated server property {canonical}"));
         let key = key.to_owned(); // the state makes it canonical
         let command = Command::Properties(Change::Set { key, value });
@@ -71,7 +71,7 @@ impl PropertyManager {
             .backend
             .prefer_refusal(caller, self.validated_property(key, value), exists)
             .await?;
-        let value = self.with_implied_admin(key, value);
+        let value = self.with_first_admin(key, value);
         let text = AuditText::new(format!("Updated server property {key}"));
         let update = Change::Update {
             key: key.into(),
@@ -136,18 +136,18 @@ impl PropertyManager {
         Ok(value)
     }
 
-    /// While no list of administrators is stored, `admin` is the only one. Setting the first list
-    /// is meant to add administrators, so `admin` is kept in it.
-    fn with_implied_admin(&self, key: &str, value: String) -> String {
+    /// Setting the list of administrators for the first time is meant to add some, so the first
+    /// administrator is kept in it.
+    fn with_first_admin(&self, key: &str, value: String) -> String {
         if key != ADMINS.key || value.trim().is_empty() {
             return value;
         }
-        let implied = self
+        let first = self
             .backend
             .local()
             .properties
-            .implied_admin(self.backend.domain());
-        match implied.filter(|admin| !contains_jid(&value, admin)) {
+            .first_admin(self.backend.domain());
+        match first.filter(|admin| !contains_jid(&value, admin)) {
             Some(admin) => format!("{value},{admin}"),
             None => value,
         }

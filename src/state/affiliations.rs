@@ -11,6 +11,8 @@ use imbl::ordmap::DiffItem;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::Context;
+
 /// How many users and groups can have an affiliation with one room.
 pub(crate) const MAX_AFFILIATES: usize = 20_000;
 
@@ -46,7 +48,7 @@ impl Affiliation {
 /// The holder of an affiliation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Affiliate {
-    /// A user or service.
+    /// A user, a service, or with [`Affiliations::covers_domains`] all users of a domain.
     User(BareJid),
     /// All members of this group.
     Group(String),
@@ -79,6 +81,8 @@ pub struct Affiliations {
     nicks: OrdMap<Resource, BareJid>,
     owners: usize,
     next: u64,
+    /// Whether the affiliation of a domain applies to its users. It does not before format 4.
+    pub(crate) covers_domains: bool,
 }
 
 /// The numbers themselves do not matter, only their order: a snapshot leaves out those that are no
@@ -112,7 +116,22 @@ impl Affiliations {
             .map(|granted| granted.affiliation)
     }
 
-    /// The affiliation of a user who is in these groups.
+    /// The affiliation that a user has through their domain (XEP-0045 §9.2). Guests are only banned that way.
+    pub(crate) fn of_domain(&self, user: &BareJid) -> Option<Affiliation> {
+        let domain = self
+            .covers_domains
+            .then(|| BareJid::new(None, &user.to_domain()))?;
+        let affiliation = self.of(&Affiliate::User(domain))?;
+        (affiliation == Affiliation::Outcast || !user.is_guest()).then_some(affiliation)
+    }
+
+    /// Call it before a command grants affiliations.
+    pub(crate) fn follow_rules(&mut self, cx: &Context) {
+        self.covers_domains |= cx.rules().has_domain_affiliations();
+    }
+
+    /// The affiliation of a user who is in these groups. That of their domain counts only if they have
+    /// no other.
     pub fn effective<'a>(
         &self,
         user: &BareJid,
@@ -122,7 +141,10 @@ impl Affiliations {
         let theirs = groups
             .into_iter()
             .filter_map(|group| self.of(&Affiliate::Group(group.to_string())));
-        own.into_iter().chain(theirs).min()
+        own.into_iter()
+            .chain(theirs)
+            .min()
+            .or_else(|| self.of_domain(user))
     }
 
     /// The users and groups with this affiliation.

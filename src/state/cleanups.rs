@@ -1,15 +1,17 @@
-//! Deleted accounts whose data is not all removed yet.
+//! Deleted accounts whose data is not all removed yet, and revoked API keys whose login tokens are not.
 //!
 //! An account can be in a million rosters and rooms, too many for one log entry. Its deletion is still
 //! atomic: the first entry removes the account and one slice of its data, and records it here. Further
 //! entries remove the rest. Until they have, the name cannot be used again, so nobody inherits anything.
 
+use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::Localpart;
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
+use super::issuer::KeyId;
 use super::{
     Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, users,
 };
@@ -22,17 +24,34 @@ pub enum Command {
     /// Removes the next slice of an account's data. It does nothing if none is left.
     #[serde(serialize_with = "Since::<3>::variant")]
     Continue(Localpart),
+    /// Ends the next slice of the login tokens and sessions from a revoked API key.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    ContinueRevocation(KeyId),
+}
+
+/// An account, or with `key_created` an API key.
+#[derive(Serialize, Deserialize)]
+struct Record<Name> {
+    name: Name,
+    #[serde(with = "Since::<4>")]
+    key_created: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct Cleanups {
     pending: OrdSet<Localpart>,
+    revocations: OrdSet<KeyId>,
 }
 
 impl Cleanups {
-    /// An account that still has data.
-    pub fn next(&self) -> Option<&Localpart> {
-        self.pending.get_min()
+    /// The command that continues an unfinished cleanup.
+    pub fn next(&self) -> Option<Command> {
+        let revocation = self
+            .revocations
+            .get_min()
+            .cloned()
+            .map(Command::ContinueRevocation);
+        revocation.or_else(|| self.pending.get_min().cloned().map(Command::Continue))
     }
 }
 
@@ -87,10 +106,12 @@ impl Slice {
     }
 
     /// Requests another entry if items remain.
-    pub(super) fn finish(self, account: &Localpart, mut output: Output) -> Output {
-        if self.is_cut_short {
-            output.effects.push(Effect::CleanupPending(account.clone()));
-        }
+    pub(super) fn finish(self, account: &Localpart, output: Output) -> Output {
+        self.finish_with(Effect::CleanupPending(account.clone()), output)
+    }
+
+    pub(super) fn finish_with(self, pending: Effect, mut output: Output) -> Output {
+        output.effects.extend(self.is_cut_short.then_some(pending));
         output
     }
 }
@@ -134,26 +155,46 @@ impl Collection for Cleanups {
     }
 
     fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
-        let Command::Continue(account) = command;
-        let pending = self.pending.remove(&account);
-        Ok(pending.map_or_else(Output::default, |account| {
-            Output::with_effect(Effect::CleanupContinued(account))
-        }))
+        let effect = match command {
+            Command::Continue(account) => {
+                self.pending.remove(&account).map(Effect::CleanupContinued)
+            }
+            Command::ContinueRevocation(key) => self
+                .revocations
+                .remove(&key)
+                .map(Effect::IssuedTokensRevoked),
+        };
+        Ok(effect.map_or_else(Output::default, Output::with_effect))
     }
 
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
-        if let Effect::CleanupPending(account) = effect {
-            self.pending.insert(account);
+        match effect {
+            Effect::CleanupPending(account) => drop(self.pending.insert(account)),
+            Effect::RevocationPending(key) => drop(self.revocations.insert(key)),
+            _ => {}
         }
         Output::default()
     }
 
     fn records(&self) -> Records<'_> {
-        Box::new(self.pending.iter().map(encoding::record))
+        let accounts = self.pending.iter().map(|name| (name.as_str(), None));
+        let keys = self
+            .revocations
+            .iter()
+            .map(|key| (&*key.name, Some(key.created)));
+        let record = |(name, key_created)| encoding::record(&Record { name, key_created });
+        Box::new(accounts.chain(keys).map(record))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        self.pending.insert(encoding::decode(record)?);
+        let Record::<Localpart> { name, key_created } = encoding::decode(record)?;
+        match key_created {
+            None => drop(self.pending.insert(name)),
+            Some(created) => {
+                let name = name.as_str().into();
+                self.revocations.insert(KeyId { name, created });
+            }
+        }
         Ok(())
     }
 }

@@ -222,6 +222,39 @@ since! {
 
     /// Raising the format expires no position of a change feed that exists but is still empty.
     keeps_empty_feed_on_raise,
+
+    // Accounts and permissions
+
+    /// The first administrator is listed like any other, and an empty list names nobody.
+    lists_first_administrator,
+    /// Every property that lists accounts follows their renames and deletions, in any spelling.
+    account_lists_follow_accounts,
+    /// Commands name the administrator who proposed them. API keys, webhooks, jobs and login tokens
+    /// record their issuer, and follow its rename or deletion.
+    records_issuers,
+    /// A caller can change or delete only the API keys whose permissions they have.
+    protects_stronger_keys,
+    /// Login tokens and messages in the name of a delegated administrator need none of their scopes.
+    treats_delegated_admins_as_chat_users,
+    /// A session opens only for the account that its client authenticated as.
+    binds_authenticated_account,
+
+    // Contacts and rooms
+
+    /// Deleting or renaming an account cancels its subscriptions at other servers and components.
+    cancels_subscriptions_of_ended_accounts,
+    /// The affiliation of a domain with a room applies to its users.
+    has_domain_affiliations,
+    /// A room remembers the invitations of its occupants, and forwards only their declines.
+    records_invitations,
+
+    // Personal data
+
+    /// Personal details in audit entries are encrypted with a key that is erased with their account.
+    seals_personal_details,
+    /// Every message that a user writes is indexed by its author, also an invitation or one without a
+    /// body, and a room's history and subject name their author's archive.
+    tracks_all_authors,
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@
 //! budget, quotas       the cost limit of one entry; per-account quotas
 //! limit                limits that unit tests can reduce
 //! permissions          what a delegated administrator or an API key can do
+//! issuer               who owns API keys, webhooks, jobs and login tokens
 //! affiliations         affiliations with a room
 //! directed_presence    who at other domains has the directed presence of a session
 //! diff, util           old and new values for the audit log; shared data structures
@@ -28,7 +29,7 @@
 //!
 //! ```text
 //! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
-//!                  (of deleted accounts)
+//!                  (of deleted accounts and revoked keys)
 //! contacts         groups, rosters, blocks (privacy lists and blocklists)
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
 //!                  federation
@@ -93,6 +94,7 @@ pub mod files;
 mod format_rules;
 pub mod groups;
 pub mod identities;
+pub mod issuer;
 pub mod jobs;
 pub mod keys;
 mod limit;

@@ -44,8 +44,8 @@ impl Permissions {
         self.expires = Some(self.expires.map_or(at, |expire| expire.min(at)));
     }
 
-    /// Reduces them to what `to` also allows. If nothing is left, they expire.
-    pub(crate) fn restrict_to(&mut self, to: &Self, at: Timestamp) {
+    /// Reduces the scopes to those that `to` allows. If none is left, the permissions expire.
+    pub(crate) fn restrict_scopes(&mut self, to: &Self, at: Timestamp) {
         let kept = |scope: &Scope| {
             let reading = Scope {
                 writes: false,
@@ -56,6 +56,13 @@ impl Permissions {
                 .find(|scope| to.allows(*scope))
         };
         self.scopes = self.scopes.iter().filter_map(kept).collect();
+        if self.scopes.is_empty() {
+            self.expire(at);
+        }
+    }
+
+    /// Reduces them to what `to` also allows. If nothing is left, they expire.
+    pub(crate) fn restrict_to(&mut self, to: &Self, at: Timestamp) {
         self.expires = self.expires.into_iter().chain(to.expires).min();
         let [own, theirs] = [&self.addresses, &to.addresses].map(|list| AddressList::parse(list));
         if own.covers(&theirs) {
@@ -63,16 +70,19 @@ impl Permissions {
         } else if !theirs.covers(&own) {
             self.scopes.clear();
         }
-        if self.scopes.is_empty() {
-            self.expire(at);
-        }
+        self.restrict_scopes(to, at);
+    }
+
+    /// Whether these permissions include all scopes of `other`.
+    pub(crate) fn has_scopes_of(&self, other: &Self) -> bool {
+        other.scopes.iter().all(|scope| self.allows(*scope))
     }
 
     /// Whether these permissions include all of `other`. Rate limits are not compared, because a
     /// key that grants permissions has none.
     pub fn covers(&self, other: &Self) -> bool {
         let ends_before = |expire: Timestamp| other.expires.is_some_and(|other| other <= expire);
-        other.scopes.iter().all(|scope| self.allows(*scope))
+        self.has_scopes_of(other)
             && self.expires.is_none_or(ends_before)
             && AddressList::parse(&self.addresses).covers(&AddressList::parse(&other.addresses))
     }

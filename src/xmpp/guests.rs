@@ -60,10 +60,13 @@ impl Session {
                     .children()
                     .all(|payload| allowed.contains(&payload.namespace()))
             }
+            // The server answers for an occupant's vCard.
+            (DomainOwner::Rooms, "iq", "get" | "set") => stanza.child("vCard", ns::VCARD).is_none(),
             (DomainOwner::Accounts, "presence", _) => matches!(kind, "" | "unavailable" | "error"),
-            (DomainOwner::Accounts | DomainOwner::Rooms, ..) => true,
-            _ => false,
+            _ => true,
         };
+        let is_allowed =
+            is_allowed && to.is_none_or(|to| self.service().may_reach(&self.jid.bare, &to.bare));
         let error =
             || StanzaError::new(StanzaCondition::NotAllowed).with_text("this needs an account");
         is_allowed.then_some(()).ok_or_else(error)

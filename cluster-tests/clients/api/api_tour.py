@@ -315,7 +315,7 @@ def keys(api, own):
     assert "www-authenticate" in api("GET /groups", headers=bearer, status=[403]).headers
     eventually(lambda: "ratelimit" in api("GET /users", headers=bearer, status=[200, 429]).headers, "the rate limit")
     own("GET /keys")
-    own("DELETE /keys/{name}", "portal")
+    own("DELETE /keys/{name}", "portal", params={"revokeIssued": "true"})
     own("PUT /users/{username}/rights", "bob", json={"scopes": ["users:read"], "expires": FUTURE, "addresses": ["127.0.0.0/8"]})
     own("GET /rights")
     own("DELETE /users/{username}/rights", "bob")
@@ -440,6 +440,7 @@ def webhooks(own, receiver):
     webhook = own("POST /webhooks", json=settings).body["id"]
     own("PUT /webhooks/{webhook}", webhook, json=settings)
     own("POST /webhooks/{webhook}/rotate", webhook, json={"overlap": 60})
+    own("POST /webhooks/{webhook}/takeover", webhook)
     own("GET /webhooks")
     receiver.answers = [500] * 100
     own("POST /groups", json={"name": "Announced"})

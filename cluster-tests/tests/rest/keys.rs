@@ -103,9 +103,12 @@ fn every_endpoint_needs_its_scope() {
         "/webhooks",
         "/webhooks/nobody",
         "/webhooks/nobody/rotate",
+        "/webhooks/nobody/takeover",
         "/jobs",
         "/jobs/nobody",
         "/jobs/nobody/failures",
+        // No scope is enough for this one.
+        "/certificate",
     ];
     let endpoints = endpoints(&node);
     for (area, name) in Area::ALL {

@@ -9,6 +9,7 @@ use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use hearth_service::oidc::{SELF_SERVICE_PAGE, Settings};
+use hearth_service::properties::OIDC_REQUIRED_FOR_ADMINS;
 use hearth_service::{Caller, Operator, Service, ServiceError};
 use maud::{Markup, html};
 
@@ -203,8 +204,14 @@ impl Console {
                         PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
                     }
                     None => {
-                        let text =
-                            "Invalid username or password, or this user is not an administrator.";
+                        let text = match OIDC_REQUIRED_FOR_ADMINS.get(&service.local()) {
+                            true => {
+                                "Invalid username or password, or this user must use single sign-on."
+                            }
+                            false => {
+                                "Invalid username or password, or this user is not an administrator."
+                            }
+                        };
                         PageError::new(StatusCode::UNAUTHORIZED, text)
                     }
                 },

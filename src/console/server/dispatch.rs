@@ -59,6 +59,30 @@ impl Call {
             is_uncertain: std::cell::Cell::new(false),
         })
     }
+
+    /// Whether the viewer still has the same permissions. Call it after reading: this node's state is at
+    /// least as new as any that a page has read.
+    pub(crate) fn may_read_now(&self) -> bool {
+        let (
+            state,
+            Viewer {
+                token,
+                address,
+                operator,
+                ..
+            },
+        ) = (self.service().local(), &self.viewer);
+        let now = self.console.viewer(&state, token.clone(), *address);
+        now.is_some_and(|now| now.operator == *operator)
+            && self.service().auth.allows_address(&state, *address)
+    }
+}
+
+fn permissions_changed() -> HttpResponse {
+    error_page(
+        StatusCode::FORBIDDEN,
+        "Your permissions have just changed. Reload the page.",
+    )
 }
 
 /// The result of a linearizable read, or this node's local state if it has no quorum.
@@ -87,6 +111,9 @@ pub(crate) async fn show(
         format!("{path}?{query}")
     };
     let (call, shown) = render_pinned(call, page).await;
+    if !call.may_read_now() {
+        return permissions_changed();
+    }
     let (status, shown) = match shown {
         Ok(shown) => (StatusCode::OK, shown),
         Err(fault) => (fault.status, error_content(&fault)),
@@ -145,6 +172,10 @@ pub(crate) async fn read_form(
     let form = Fields::read(payload, max_bytes, timeout).await;
     let form =
         form.ok_or_else(|| error_page(StatusCode::BAD_REQUEST, "This form cannot be read."))?;
+    // The client decides how long the form takes to arrive.
+    if !call.may_read_now() {
+        return Err(permissions_changed());
+    }
     let is_own = origin::is_same_origin(call.service(), request);
     if is_own && is_signed(&call.viewer.token, CSRF_PURPOSE, "", form.get("token")) {
         return Ok(Call { form, ..call });
@@ -217,6 +248,9 @@ async fn respond(
         ..call
     };
     let shown = page.show(&call).await;
+    if !call.may_read_now() {
+        return permissions_changed();
+    }
     let shown = shown.unwrap_or_else(|fault| error_content(&fault));
     let message = Some(Message::Failed(fault.text));
     html(

@@ -152,7 +152,7 @@ impl LiveStream {
             };
             layout::quorum_notice(&call);
             let started = Instant::now();
-            let is_shown = self.page.show(&call).await.is_ok();
+            let is_shown = self.page.show(&call).await.is_ok() && call.may_read_now();
             self.due =
                 Instant::now() + MIN_UPDATE_INTERVAL.max(started.elapsed() * RENDER_PAUSE_FACTOR);
             let event = is_shown.then(|| self.diff_event(call.live.into_inner()));

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
+use hearth_base::secrets::Verifier;
 use hearth_service::auth::console_logins::{self, hash};
 use hearth_service::{Operator, ServiceError};
 use hearth_state::State;
@@ -21,6 +22,18 @@ const MAX_LOCAL_LOGINS: usize = 100;
 const NO_QUORUM_REASON: &str = "Nothing can be changed: this node cannot reach a quorum.";
 const LOCAL_LOGIN_REASON: &str =
     "This session is read-only because it started while the node had no quorum.";
+
+/// A read-only login that began without a quorum.
+pub(super) struct LocalLogin {
+    since: Instant,
+    name: Localpart,
+    /// Ends the login with the password, and keeps it from a later account of that name.
+    verifier: Option<Verifier>,
+}
+
+fn verifier(state: &State, name: &str) -> Option<Verifier> {
+    state.users.get(name).map(|user| user.verifier.clone())
+}
 
 /// The logged-in user.
 #[derive(Clone, Debug)]
@@ -46,21 +59,31 @@ impl Console {
             .local_logins
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        local_logins.retain(|_, (since, _)| since.elapsed() < LOCAL_LOGIN_LIFETIME);
+        local_logins.retain(|_, login| login.since.elapsed() < LOCAL_LOGIN_LIFETIME);
         if local_logins.len() >= MAX_LOCAL_LOGINS {
             return Err(ServiceError::Overloaded);
         }
-        local_logins.insert(hash(&token), (Instant::now(), name));
+        let (since, verifier) = (Instant::now(), verifier(&self.service.local(), &name));
+        local_logins.insert(
+            hash(&token),
+            LocalLogin {
+                since,
+                name,
+                verifier,
+            },
+        );
         Ok(token)
     }
 
     /// The user and expiry time of a local login.
-    pub(crate) fn local_login(&self, token: &str) -> Option<(Localpart, Timestamp)> {
+    fn local_login(&self, state: &State, token: &str) -> Option<(Localpart, Timestamp)> {
         let local_logins = self
             .local_logins
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let (since, name) = local_logins.get(&hash(token))?;
+        let login = local_logins.get(&hash(token));
+        let LocalLogin { since, name, .. } =
+            login.filter(|login| login.verifier == verifier(state, &login.name))?;
         let left = LOCAL_LOGIN_LIFETIME.checked_sub(since.elapsed())?;
         let left = i64::try_from(left.as_millis()).ok()?;
         Some((name.clone(), Timestamp(Timestamp::now().0 + left)))
@@ -80,7 +103,7 @@ impl Console {
                 read_only_reason: is_cut_off.then_some(NO_QUORUM_REASON),
             });
         }
-        let (name, ends) = self.local_login(&token)?;
+        let (name, ends) = self.local_login(state, &token)?;
         Some(Viewer {
             operator: self.service.auth.operator(state, &name, address)?,
             token,

@@ -18,9 +18,7 @@ pub(crate) mod overview;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
 
-use hearth_base::jid::Localpart;
 use hearth_service::Service;
 use hearth_state::logins::TokenHash;
 use tokio::sync::watch;
@@ -45,7 +43,7 @@ pub struct Console {
     /// The last known host name of each member.
     hosts: Mutex<HashMap<Uuid, String>>,
     /// Logins that began while this node had no quorum.
-    local_logins: Mutex<HashMap<TokenHash, (Instant, Localpart)>>,
+    local_logins: Mutex<HashMap<TokenHash, logins::LocalLogin>>,
 }
 
 impl Console {

@@ -5,6 +5,7 @@ use hearth_base::escape::{escape_node, unescape_node};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
+use hearth_state::issuer::Issuer;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
@@ -63,6 +64,18 @@ pub(crate) fn stored(call: &Call, typed: &str) -> String {
         _ => None,
     };
     escaped.unwrap_or_else(|| typed.to_owned())
+}
+
+/// Who issued an API key, a webhook or a login token.
+pub(crate) fn issued_by(issuer: Option<&Issuer>) -> Markup {
+    html! {
+        span.quiet {
+            @match issuer {
+                Some(issuer) => { "issued by " (shown(&issuer.name)) }
+                None => "issuer not recorded",
+            }
+        }
+    }
 }
 
 #[cfg(test)]

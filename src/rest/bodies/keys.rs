@@ -77,6 +77,8 @@ pub(crate) struct ApiKey {
     pub rate: Option<RateLimit>,
     /// When the key was created.
     pub created: DateTime,
+    /// Who created the key, or last rotated it or gave it further scopes; null if a release before 0.4 did.
+    pub issued_by: Option<String>,
     /// When it was last used, to within five minutes.
     pub used: Option<DateTime>,
     /// The delegated administrator who owns the key; null if an administrator does.

@@ -37,6 +37,7 @@ pub(crate) struct LoginTokens {
 
 /// A login token or an app password.
 #[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct LoginToken {
     /// The id of the token.
     pub id: u64,
@@ -44,6 +45,8 @@ pub(crate) struct LoginToken {
     pub name: Option<String>,
     /// When it was issued.
     pub created: DateTime,
+    /// Who issued it, by their name at that time; null if a release before 0.4 did.
+    pub issued_by: Option<String>,
     /// Until when clients can log in with it.
     pub expires: DateTime,
     /// The full JIDs of the sessions that have logged in with it.

@@ -15,6 +15,8 @@ pub(crate) struct PersonalDataCounts {
     pub rooms: u64,
     /// Elements in private XML storage (XEP-0049).
     pub private_elements: u64,
+    /// PubSub items in the nodes of others. They are erased with the messages.
+    pub published_items: u64,
     /// Blocked addresses.
     pub blocked: u64,
     /// Uploaded files.

@@ -112,12 +112,12 @@ pub(crate) async fn update(call: Call) -> Result<Response> {
 
 /// `DELETE /hearth/v1/keys/{name}`
 pub(crate) async fn delete(call: Call) -> Result<Response> {
-    let deleted = call
-        .service
-        .api_keys
-        .delete_key(&call.caller, call.param(0))
-        .await;
-    deleted.map_err(|error| api_error(error, call.param(0)))?;
+    let (keys, name) = (&call.service.api_keys, call.param(0));
+    let deleted = match call.query.boolean("revokeIssued")? {
+        true => keys.delete_key_and_issued(&call.caller, name).await,
+        false => keys.delete_key(&call.caller, name).await,
+    };
+    deleted.map_err(|error| api_error(error, name))?;
     Ok(DONE)
 }
 
@@ -152,6 +152,7 @@ fn entity(name: &str, key: &Key) -> ApiKey {
         grant: Grant::from(&key.permissions),
         rate: rate.map(|Rate { requests, seconds }| RateLimit { requests, seconds }),
         created: DateTime(key.created),
+        issued_by: key.issuer().map(|issuer| issuer.name.clone()),
         used: key.last_used.map(DateTime),
         assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
         paused: key.is_paused,
@@ -188,6 +189,9 @@ fn key_not_found(name: &str) -> ApiError {
 fn api_error(error: ServiceError, name: &str) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(key_not_found(name)),
+        ServiceError::Refused(refusal @ Refusal::TooMany(what)) if what != "keys" => Some(
+            ApiError::conflict("TooManyException", refusal.to_string(), name),
+        ),
         ServiceError::Refused(Refusal::KeyExists(_) | Refusal::TooMany(_)) => {
             let message = "The API key exists already, or there are too many";
             Some(ApiError::conflict(

@@ -26,6 +26,7 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
             id: token.id,
             name: token.name.as_deref().map(str::to_owned),
             created: DateTime(token.created),
+            issued_by: token.provenance.as_ref().map(|one| one.issuer.name.clone()),
             expires: DateTime(token.expires),
             sessions: sessions.map(|session| session.jid.to_string()).collect(),
         }

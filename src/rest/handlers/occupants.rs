@@ -115,6 +115,7 @@ mod tests {
         };
         let from = Jid::parse("ann@example.org/phone").unwrap();
         let entry = GroupchatMessage {
+            author: None,
             id: 1,
             nick: Resource::parse("Ann").unwrap(),
             from,

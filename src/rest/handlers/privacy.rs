@@ -53,6 +53,7 @@ fn counts_response(data: &UserDataCounts) -> Response {
         groups: data.groups,
         rooms: data.rooms,
         private_elements: data.private_elements,
+        published_items: data.published,
         blocked: data.blocked,
         files: data.files,
         own_messages: data.messages.own,

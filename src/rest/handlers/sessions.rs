@@ -149,6 +149,7 @@ mod tests {
         let local_node = Uuid::from_u128(1);
         let mut session = Stored {
             login_token: None,
+            issuing_keys: Default::default(),
             jid: Jid::parse("ann@corp.example/phone-7").unwrap(),
             serial: 5,
             node: local_node,

@@ -80,6 +80,17 @@ pub(crate) async fn delete(call: Call) -> Result<Response> {
     Ok(DONE)
 }
 
+/// `POST /hearth/v1/webhooks/{webhook}/takeover`
+pub(crate) async fn take_over(call: Call) -> Result<Response> {
+    let taken = call
+        .service
+        .webhooks
+        .take_over_webhook(&call.caller, id(&call)?)
+        .await;
+    taken.map_err(|error| map_error(error, &call))?;
+    Ok(DONE)
+}
+
 /// `POST /hearth/v1/webhooks/{webhook}/rotate`
 pub(crate) async fn rotate(call: Call) -> Result<Response> {
     let (id, SecretRotation { overlap }) = (id(&call)?, call.read_json()?);
@@ -112,7 +123,7 @@ async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
             }
             let (state, feed) = (call.state().await?, &call.service.feed);
             Some(
-                feed.message_filter(&state, to, room, *offline)
+                feed.message_filter(&state, to, room, *offline, false)
                     .map_err(chat_error)?,
             )
         }
@@ -150,7 +161,8 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body:
             offline: filter.offline,
         }),
         has_authorization: settings.authorization.is_some(),
-        owner: webhook.owner.name.clone(),
+        owner: webhook.owner.issuer.name.clone(),
+        issued_by: webhook.owner.recorded().map(|issuer| issuer.name.clone()),
         created: DateTime(webhook.created),
         state: activity,
         at: status.position.to_string(),

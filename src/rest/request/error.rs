@@ -142,6 +142,7 @@ impl From<ServiceError> for ApiError {
                 refusal @ (Refusal::AdministratorsOnly
                 | Refusal::KeyRevoked
                 | Refusal::DelegationRevoked
+                | Refusal::AdministratorRevoked
                 | Refusal::LacksScope(_)
                 | Refusal::ExceedsOwnPermissions),
             ) => Self {

@@ -2,7 +2,7 @@
 
 use hearth_base::scopes::Area;
 
-use super::endpoint::{delete, get, handler, post, put, section};
+use super::endpoint::{boolean, delete, get, handler, post, put, section};
 use super::{Route, Section};
 use crate::bodies;
 use crate::handlers::api_keys;
@@ -51,7 +51,12 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             )
             .takes_json::<bodies::keys::ApiKeyRequest>()
             .refusals(&[404, 412, 428]),
-            delete(KEYS, "Delete an API key", handler!(api_keys::delete)).refusals(&[404]),
+            delete(KEYS, "Delete an API key", handler!(api_keys::delete))
+                .refusals(&[404])
+                .query(&[boolean(
+                    "revokeIssued",
+                    "Also revoke the keys, webhooks, jobs and login tokens that the key has issued",
+                )]),
         ],
     },
     Route {

@@ -1,14 +1,15 @@
 //! The routes of the cluster certificate.
 
-use hearth_base::scopes::Area;
-
-use super::endpoint::{boolean, delete, get, handler, put, section};
+use super::endpoint::{boolean, delete, get, handler, put};
 use super::{Route, Section};
 use crate::bodies::certificate::{CertificateRequest, CertificateStatus};
 use crate::handlers::certificate;
 
-/// The scope is not enough: the service layer admits only administrators.
-const CERTIFICATE: Section = section("Certificate", Area::Cluster);
+/// No scope is enough: the service layer admits only administrators.
+const CERTIFICATE: Section = Section {
+    heading: "Certificate",
+    area: None,
+};
 
 pub(crate) static OWN_ROUTES: &[Route] = &[Route {
     path: "/certificate",

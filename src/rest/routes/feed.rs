@@ -65,6 +65,16 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         ],
     },
     Route {
+        path: "/webhooks/{webhook}/takeover",
+        endpoints: &[post(
+            WEBHOOKS,
+            "Take over a webhook as an administrator",
+            handler!(webhooks::take_over),
+        )
+        .success(200)
+        .refusals(&[404])],
+    },
+    Route {
         path: "/webhooks/{webhook}/rotate",
         endpoints: &[post(
             WEBHOOKS,

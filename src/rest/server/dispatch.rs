@@ -119,6 +119,19 @@ impl Target {
     pub(super) fn access(&self) -> Access {
         self.access
     }
+
+    /// Whether the request changes nothing: a read with any method, or a dry run.
+    pub(super) fn only_reads(&self, method: &Method, query: &str) -> bool {
+        let endpoint = self
+            .route
+            .as_ref()
+            .and_then(|(route, _)| route.endpoint(method));
+        endpoint.is_some_and(|endpoint| {
+            endpoint.is_read()
+                || endpoint.scope().is_some_and(|scope| !scope.writes)
+                || matches!(dry_run::applies(endpoint, &Query::parse(query)), Ok(true))
+        })
+    }
 }
 
 /// Checks a request and calls its handler. Without a `deadline`, one starts when the body is read.

@@ -14,7 +14,6 @@ use futures_util::future::LocalBoxFuture;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::reading::{self, BodyError};
 use hearth_http::{HttpService, HttpSpan};
-use hearth_service::feed::AuthSnapshot;
 use hearth_service::oidc::JwtKey;
 use hearth_service::{Caller, IdempotencyKey, Service};
 
@@ -86,7 +85,7 @@ impl Api {
     ) -> Result<HttpResponse> {
         let path = &heads.path;
         let target = target?;
-        let (caller, snapshot) = self.admit(request, path, target.access()).await?;
+        let caller = self.admit(request, path, target.access()).await?;
         if let Some((route, _)) = &target.route
             && *request.method() == Method::OPTIONS
         {
@@ -96,13 +95,11 @@ impl Api {
         }
         let incoming = self.incoming(request, heads, Some(payload));
         // A write is authorised again when its log entry is applied.
-        let reader = snapshot
-            .filter(|_| matches!(*request.method(), Method::GET | Method::HEAD))
-            .map(|snapshot| (caller.clone(), snapshot));
+        let reader = target
+            .only_reads(request.method(), request.query_string())
+            .then(|| caller.clone());
         let mut handled = dispatch(&self.service, target, caller, incoming, None).await;
-        if let Some((caller, snapshot)) = reader
-            && self.has_changed(&caller, &snapshot)
-        {
+        if let Some(caller) = reader.filter(|caller| !self.service.auth.may_read_now(caller)) {
             handled = Box::pin(self.reauthorize(request, heads, &caller, handled)).await;
         }
         let handled = handled?;
@@ -137,13 +134,6 @@ impl Api {
         }
     }
 
-    /// Whether the caller's access may have changed since they were authenticated. This node's state
-    /// is at least as new as any that a handler has read.
-    fn has_changed(&self, caller: &Caller, snapshot: &AuthSnapshot) -> bool {
-        let state = self.service.local();
-        self.service.feed.auth_snapshot(caller, &state) != *snapshot
-    }
-
     /// Authenticates a reader again, because the read may reflect a revocation that a lagging node had
     /// not applied when the request arrived. With other permissions, the read is repeated.
     async fn reauthorize(
@@ -156,32 +146,30 @@ impl Api {
         let path = &heads.path;
         let not_found = || ApiError::plain(StatusCode::NOT_FOUND, path);
         let target = Target::of(path).ok_or_else(not_found)??;
-        let (caller, snapshot) = self.admit(request, path, target.access()).await?;
+        let caller = self.admit(request, path, target.access()).await?;
         if caller.permissions() == before.permissions() {
             return handled;
         }
         drop(handled);
+        let retry = || Err(ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1));
+        if has_body(request) {
+            return retry();
+        }
         let incoming = self.incoming(request, heads, None);
         let handled = dispatch(&self.service, target, caller.clone(), incoming, None).await;
-        if snapshot.is_some_and(|snapshot| self.has_changed(&caller, &snapshot)) {
-            return Err(ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1));
+        match self.service.auth.may_read_now(&caller) {
+            true => handled,
+            false => retry(),
         }
-        handled
     }
 
-    /// Authenticates the request. Returns its caller and, if it needs credentials, the state that
-    /// made them valid.
-    async fn admit(
-        &self,
-        request: &HttpRequest,
-        path: &str,
-        access: Access,
-    ) -> Result<(Caller, Option<AuthSnapshot>)> {
+    /// Authenticates the request.
+    async fn admit(&self, request: &HttpRequest, path: &str, access: Access) -> Result<Caller> {
         if let Some(caller) = auth::local_caller(request)? {
-            return Ok((caller, None));
+            return Ok(caller);
         }
         let address = client_address(&self.service, request);
-        let anonymous = || (Caller::new("", address, auth::VIA), None);
+        let anonymous = || Caller::new("", address, auth::VIA);
         let is_open = match access {
             Access::Admin => false,
             Access::Public => true,
@@ -205,9 +193,10 @@ impl Api {
         if let Identity::Key(key) | Identity::Jwt(JwtKey { key, .. }) = &identity {
             self.service.api_keys.record_key_use(key);
         }
-        let caller = identity.caller(address);
-        let snapshot = self.service.feed.auth_snapshot(&caller, &state);
-        Ok((caller, Some(snapshot)))
+        Ok(self
+            .service
+            .auth
+            .authenticated(identity.caller(address), &state))
     }
 }
 

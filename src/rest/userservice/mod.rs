@@ -141,11 +141,19 @@ impl UserService {
                 },
             );
         }
+        // This node may not have applied a change of the secret yet.
+        let state = self.service.read().await?;
+        if !self.service.auth.verify_secret(&state, secret)
+            || !allows_address(&self.service, &state, address)
+        {
+            return Err(Code::NotAuthorised.into());
+        }
         drop(authentication);
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
         if parameters.is_dry_run().map_err(|_| Code::Illegal)? {
-            caller = caller.into_dry_run(&*self.service.read().await?);
+            caller = caller.into_dry_run(&state);
         }
+        drop(state);
         operations::run(&self.service, &caller, &parameters).await
     }
 

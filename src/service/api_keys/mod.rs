@@ -164,6 +164,22 @@ impl ApiKeyManager {
         self.backend.execute_audited(caller, text, delete).await
     }
 
+    /// Deletes a key, and revokes the keys, webhooks, jobs and login tokens that it has issued, also through
+    /// other keys. The sessions that logged in with those tokens end.
+    ///
+    /// # Errors
+    /// There is no such key, one of the keys has permissions that the caller lacks, or not all nodes
+    /// record issuers yet.
+    pub async fn delete_key_and_issued(
+        &self,
+        caller: &Caller,
+        name: &str,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("deleted API key {name} and revoked what it issued"));
+        let delete = Command::Keys(Change::DeleteWithIssued(name.to_owned()));
+        self.backend.execute_audited(caller, text, delete).await
+    }
+
     /// The key with this secret, if it can be used now and from this address.
     pub fn verify_key(&self, state: &State, offered: &str, from: IpAddr) -> Option<NamedKey> {
         let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;

@@ -4,22 +4,24 @@ use std::io;
 use std::ops::Range;
 
 use hearth_base::jid::BareJid;
-use hearth_state::messages::room_index_key;
 
 use super::by_user::{Archive, IndexedMessage};
 
 impl Archive {
-    /// A user's messages to rooms. They can only be found per room, by the sender's JID.
+    /// A user's messages to rooms. The index has them only per room, and those rooms may be gone, so all
+    /// messages of that time are read.
     pub(super) fn room_messages_of_format_1(
         &self,
         jid: &BareJid,
         ids: Range<u64>,
     ) -> impl Iterator<Item = io::Result<IndexedMessage>> {
-        let has_any = !ids.is_empty();
-        let rooms = self.state.rooms.iter().filter(move |_| has_any);
-        rooms.flat_map(move |(address, room)| {
-            let index_key = room_index_key(&address.jid(), room.since, Some(jid));
-            self.by_index_key(index_key, ids.clone())
-        })
+        let is_own = |found: &IndexedMessage| {
+            found
+                .archived
+                .publisher
+                .as_ref()
+                .is_some_and(|one| one.bare == *jid)
+        };
+        ids.filter_map(move |id| self.get(id).map(|found| found.filter(is_own)).transpose())
     }
 }

@@ -80,7 +80,12 @@ impl AuditManager {
         let (_pin, mut ids) = self.pin_entries(state);
         ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
         let table = Arc::clone(&self.backend.tables);
-        let read = trace::spawn_blocking(move || read(table.as_ref(), ids, &query));
+        let audit = state.audit.clone();
+        let read = trace::spawn_blocking(move || {
+            let mut entries = read(table.as_ref(), ids, &query)?;
+            entries.iter_mut().for_each(|entry| audit.reveal(entry));
+            Ok(entries)
+        });
         read.await.map_err(ServiceError::internal)
     }
 
@@ -97,7 +102,8 @@ impl AuditManager {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, ids) = self.pin_entries(state);
         let table = Arc::clone(&self.backend.tables);
-        let search = move || search(table.as_ref(), ids, &wanted, limit);
+        let audit = state.audit.clone();
+        let search = move || search(table.as_ref(), &audit, ids, &wanted, limit);
         let found = trace::spawn_blocking(search).await;
         found
             .map_err(ServiceError::internal)?
@@ -192,7 +198,7 @@ fn mentions(text: &str, name: &str) -> bool {
 /// The log cannot be read, or `visit` fails.
 pub(crate) fn each_about(
     table: &dyn TableReader,
-    ids: Range<u64>,
+    audit: &Audit,
     username: &str,
     mut visit: impl FnMut(&Entry) -> io::Result<()>,
 ) -> io::Result<()> {
@@ -201,11 +207,13 @@ pub(crate) fn each_about(
         about: username.to_owned(),
         ..Search::default()
     };
-    each_entry(table, ids, |entry| {
-        match is_by(entry) || about.matches(entry) {
-            true => visit(entry),
-            false => Ok(()),
+    each_entry(table, audit.first()..audit.last() + 1, |entry| {
+        if !is_by(entry) && !about.matches(entry) {
+            return Ok(());
         }
+        let mut entry = entry.clone();
+        audit.reveal(&mut entry);
+        visit(&entry)
     })
 }
 
@@ -229,6 +237,7 @@ fn each_entry(
 /// The newest matching entries, and the id of the last entry examined.
 fn search(
     table: &dyn TableReader,
+    audit: &Audit,
     ids: Range<u64>,
     search: &Search,
     limit: usize,
@@ -241,7 +250,8 @@ fn search(
     let end = next.saturating_sub(MAX_SEARCHED).max(ids.start - 1);
     let mut found = Vec::new();
     while next > end {
-        for entry in chunk(table, end + 1, next)? {
+        for mut entry in chunk(table, end + 1, next)? {
+            audit.reveal(&mut entry);
             next = entry.id - 1;
             if search.matches(&entry) {
                 found.push(entry);

@@ -53,6 +53,7 @@ pub(crate) fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
             summary: format!("act {index}"),
             details: None,
             changes: None,
+            personal: None,
         };
         let audited = Effect::Audited(Box::new(entry));
         for put in audit.on_effect(&cx, audited).table {

@@ -21,9 +21,8 @@ use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
 use super::AuthManager;
-use crate::Operator;
-use crate::ServiceError;
 use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
+use crate::{Operator, ServiceError, oidc};
 
 type Digest = [u8; 32];
 
@@ -83,7 +82,7 @@ impl CredentialCache {
 struct Login<'s> {
     name: Localpart,
     verifier: &'s Verifier,
-    /// `None` if the user has no administrative access.
+    /// `None` if the password gives no administrative access.
     operator: Option<Operator>,
 }
 
@@ -91,27 +90,19 @@ impl AuthManager {
     /// The operator with this name, if the account is not locked and has administrative access from
     /// this address.
     pub fn operator(&self, state: &State, name: &Localpart, from: IpAddr) -> Option<Operator> {
-        let user = state.users.get(name)?;
-        if state.lockouts.contains(name) {
-            return None;
-        }
-        let operator = |permissions| Operator {
-            name: name.clone(),
-            permissions,
-        };
-        if state.properties.is_admin(name, self.backend.domain()) {
-            return Some(operator(None));
-        }
-        let permissions = user.permissions.clone()?;
-        let is_valid = permissions.is_valid(Timestamp::now(), from);
-        is_valid.then(|| operator(Some(permissions)))
+        let operator = Operator::named(name, state, self.backend.domain())?;
+        let permissions = operator.permissions.as_deref();
+        let is_valid = permissions.is_none_or(|own| own.is_valid(Timestamp::now(), from));
+        is_valid.then_some(operator)
     }
 
     fn login<'s>(&self, state: &'s State, name: &str, from: IpAddr) -> Option<Login<'s>> {
         let name = Localpart::parse(name).ok()?;
         let user = state.users.get(&name)?;
         Some(Login {
-            operator: self.operator(state, &name, from),
+            operator: self
+                .operator(state, &name, from)
+                .filter(|_| !oidc::Settings::is_required_for(state, &name)),
             name,
             verifier: &user.verifier,
         })

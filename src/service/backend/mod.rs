@@ -26,7 +26,8 @@ use hearth_base::worker::{RunResult, Worker, Workers};
 use hearth_cluster::{Cluster, Gauges, MajorityLease, Proposer, Reads};
 use hearth_raft::backup::Backups;
 use hearth_state::TagKey;
-use hearth_state::audit::NewEntry;
+use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
+use hearth_state::issuer::Issuer;
 use hearth_state::quotas::QuotaLimits;
 use hearth_state::{Authority, Command, Precondition, Proposal, Refusal, Reply, RequestId, State};
 use hearth_store::{ArchiveIndex, TableReader};
@@ -103,6 +104,19 @@ impl Backend {
         checked
     }
 
+    /// The caller's authority, as the format that the cluster writes can state it.
+    pub(crate) fn authority(&self, caller: &Caller) -> Authority {
+        caller.authority.under(self.local().rules())
+    }
+
+    /// The caller as the issuer of a webhook or a job.
+    pub(crate) fn issuer(&self, caller: &Caller) -> Issuer {
+        Issuer {
+            name: caller.name.clone(),
+            authority: self.authority(caller),
+        }
+    }
+
     /// The key for computing ETags, which is the same on every node.
     pub(crate) fn tag_key(&self) -> TagKey {
         TagKey::new(self.local().properties.cluster_key())
@@ -119,7 +133,7 @@ impl Backend {
         text: AuditText,
         command: Command,
     ) -> Result<(), ServiceError> {
-        let proposal = self.audited_proposal(caller, text, command);
+        let proposal = self.audited_proposal(caller, text, command)?;
         self.write(caller, proposal).await??;
         Ok(())
     }
@@ -134,7 +148,7 @@ impl Backend {
         text: AuditText,
         command: Command,
     ) -> Result<Reply, ServiceError> {
-        let proposal = self.audited_proposal(caller, text, command);
+        let proposal = self.audited_proposal(caller, text, command)?;
         Ok(self.write(caller, proposal).await??)
     }
 
@@ -149,7 +163,7 @@ impl Backend {
         command: Command,
     ) -> Result<Reply, ServiceError> {
         let proposal = Proposal {
-            authority: caller.authority.clone(),
+            authority: self.authority(caller),
             ..self.tracked_proposal(caller.idempotency_key, None, command)
         };
         Ok(self.write(caller, proposal).await??)
@@ -167,7 +181,7 @@ impl Backend {
         command: Command,
     ) -> Result<Reply, ServiceError> {
         let proposal = Proposal {
-            authority: caller.authority.clone(),
+            authority: self.authority(caller),
             quotas: QuotaLimits::default(),
             ..self.tracked_proposal(None, None, command)
         };
@@ -285,24 +299,37 @@ impl Backend {
     }
 
     /// A proposal with an audit entry and the caller's authority, precondition and idempotency key.
-    fn audited_proposal(&self, caller: &Caller, text: AuditText, command: Command) -> Proposal {
+    fn audited_proposal(
+        &self,
+        caller: &Caller,
+        text: AuditText,
+        command: Command,
+    ) -> Result<Proposal, ServiceError> {
         let mut details = text.details.map(|lines| lines + "\n").unwrap_or_default();
         details.reserve(ORIGIN_BYTES);
         details.extend(["via ", caller.via, " from "]);
         let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
+        let personal = match self.local().rules().seals_personal_details() {
+            true => Some(PersonalDetails {
+                seed: KeyBytes(random_bytes().map_err(ServiceError::internal)?),
+                spans: text.personal,
+            }),
+            false => None,
+        };
         let entry = NewEntry {
             username: caller.name.clone(),
             node: self.host.clone(),
             summary: text.summary,
             details: Some(details),
             changes: None,
+            personal,
         };
-        Proposal {
+        Ok(Proposal {
             precondition: caller.condition.as_deref().map(Condition::propose),
-            authority: caller.authority.clone(),
+            authority: self.authority(caller),
             quotas: QuotaLimits::default(),
             ..self.tracked_proposal(caller.idempotency_key, Some(entry), command)
-        }
+        })
     }
 
     /// A proposal with a request id, under which its outcome is recorded for retries.

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use hearth_state::budget::{Budget, Cost};
-use hearth_state::{Command, Outcome, Proposal, Reply, State, cleanups, users};
+use hearth_state::{Command, Outcome, Proposal, Reply, State, keys, users};
 
 use super::Backend;
 use crate::{Caller, ServiceError};
@@ -47,23 +47,26 @@ impl Backend {
             budget.check(Cost::of(&proposal, &dry_run.state()))?;
             return dry_run.apply(proposal);
         }
-        let deletes_user = matches!(proposal.command, Command::Users(users::Command::Delete(_)));
+        let needs_cleanup = matches!(
+            proposal.command,
+            Command::Users(users::Command::Delete(_))
+                | Command::Keys(keys::Command::DeleteWithIssued(_))
+        );
         let outcome = self.proposer.propose_within(budget, proposal).await?;
         // Boxed, because it would make the future of every write larger.
-        if deletes_user && let Err(error) = Box::pin(self.finish_cleanups()).await {
-            tracing::debug!(%error, "the leader will remove the rest of a deleted user's data");
+        if needs_cleanup && let Err(error) = Box::pin(self.finish_cleanups()).await {
+            tracing::debug!(%error, "the leader will finish the cleanup");
         }
         Ok(outcome)
     }
 
-    /// Removes the remaining data of deleted accounts.
+    /// Removes the remaining data of deleted accounts, and the login tokens of revoked keys.
     ///
     /// # Errors
     /// The cluster is unavailable.
     pub(crate) async fn finish_cleanups(&self) -> Result<(), ServiceError> {
-        while let Some(account) = self.local().cleanups.next().cloned() {
-            let next = Command::Cleanups(cleanups::Command::Continue(account));
-            self.execute_untracked(next).await?;
+        while let Some(next) = self.local().cleanups.next() {
+            self.execute_untracked(Command::Cleanups(next)).await?;
         }
         Ok(())
     }

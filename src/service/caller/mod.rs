@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{Domain, Localpart};
 use hearth_base::scopes::Scope;
 use hearth_state::keys::Key;
 use hearth_state::permissions::Permissions;
@@ -16,6 +16,7 @@ use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
 use self::intercept::DryRun;
+use crate::auth::AuthSnapshot;
 
 #[derive(Clone, Debug)]
 pub struct Caller {
@@ -37,6 +38,8 @@ pub struct Caller {
     /// the log entry is applied.
     pub delegated_permissions: Option<Arc<Permissions>>,
     pub authority: Authority,
+    /// What made the caller's credentials valid. `None` if they do not depend on the state.
+    pub authenticated: Option<Arc<AuthSnapshot>>,
     /// For a dry run, the scratch state that commands are applied to.
     pub dry_run: Option<Arc<DryRun>>,
     /// For a job, the recorder that collects the caller's commands instead of proposing them.
@@ -103,6 +106,7 @@ impl Caller {
             token_expires: None,
             delegated_permissions: None,
             authority: Authority::Full,
+            authenticated: None,
             dry_run: None,
             recorder: None,
         }
@@ -113,7 +117,7 @@ impl Caller {
         Self {
             authority: match permissions {
                 Some(_) => Authority::DelegatedAdmin(name.clone()),
-                None => Authority::Full,
+                None => Authority::Administrator(name.clone()),
             },
             delegated_permissions: permissions.clone(),
             ..Self::new(name, address, via)
@@ -156,7 +160,7 @@ impl Caller {
 pub type NamedKey = (String, Arc<Key>);
 
 /// An administrator or delegated administrator of this server.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Operator {
     pub name: Localpart,
     /// The permissions of a delegated administrator; `None` for an administrator, who can do
@@ -165,6 +169,23 @@ pub struct Operator {
 }
 
 impl Operator {
+    /// The account with this name, unless it is locked or has no administrative permissions. Those of a
+    /// delegated administrator may have expired, or exclude the caller's address.
+    pub(crate) fn named(name: &Localpart, state: &State, domain: &Domain) -> Option<Self> {
+        let user = state
+            .users
+            .get(name)
+            .filter(|_| !state.lockouts.contains(name))?;
+        let permissions = match state.properties.is_admin(name, domain) {
+            true => None,
+            false => Some(user.permissions.clone()?),
+        };
+        Some(Self {
+            name: name.clone(),
+            permissions,
+        })
+    }
+
     pub fn has_scope(&self, scope: Scope) -> bool {
         self.permissions
             .as_ref()

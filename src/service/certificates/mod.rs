@@ -153,7 +153,7 @@ impl CertificateManager {
 /// Whoever chooses the certificate can impersonate the server, so no scope allows it.
 fn check_administrator(caller: &Caller) -> Result<(), Refusal> {
     match caller.authority {
-        Authority::Full => Ok(()),
+        Authority::Full | Authority::Administrator(_) => Ok(()),
         _ => Err(Refusal::AdministratorsOnly),
     }
 }

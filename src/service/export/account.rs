@@ -119,18 +119,27 @@ impl<'s> Account<'s> {
 
     /// Pending inbound subscription requests.
     fn subscription_requests(&self, xml: &mut XmlWriter) -> io::Result<()> {
-        for (from, children) in self.state().rosters.requests(self.username) {
-            let attributes = [
-                ("xmlns", "jabber:client"),
-                ("type", "subscribe"),
-                ("from", from.as_str()),
-                ("to", self.jid.as_str()),
-            ];
-            xml.open("presence", &attributes)?;
-            xml.raw(&self.redacted(children))?;
-            xml.close("presence")?;
-        }
-        Ok(())
+        let mut requests = self.state().rosters.requests(self.username);
+        requests.try_for_each(|(from, children)| {
+            self.subscription_request(xml, (from, &self.jid), children)
+        })
+    }
+
+    pub(super) fn subscription_request(
+        &self,
+        xml: &mut XmlWriter,
+        (from, to): (&BareJid, &BareJid),
+        children: &str,
+    ) -> io::Result<()> {
+        let attributes = [
+            ("xmlns", "jabber:client"),
+            ("type", "subscribe"),
+            ("from", from.as_str()),
+            ("to", to.as_str()),
+        ];
+        xml.open("presence", &attributes)?;
+        xml.raw(&self.redacted(children))?;
+        xml.close("presence")
     }
 
     fn private(&self, xml: &mut XmlWriter) -> io::Result<()> {

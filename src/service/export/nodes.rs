@@ -5,7 +5,7 @@
 use std::io;
 use std::sync::Arc;
 
-use hearth_state::pubsub::{Host, Node};
+use hearth_state::pubsub::{Host, Item, Node};
 use hearth_xml::{XmlWriter, forms, ns};
 
 use super::account::Account;
@@ -23,20 +23,9 @@ impl Account<'_> {
         xml.open("pubsub", &[("xmlns", "http://jabber.org/protocol/pubsub")])?;
         for (name, node) in nodes {
             xml.open("items", &[("node", name)])?;
-            for item in node.items() {
-                let tables = &*self.source.tables;
-                let read = read(tables, Arc::clone(item)).map_err(io::Error::other)?;
-                if let Some((item, payload)) = read {
-                    let attributes = [
-                        ("id", &*item.id),
-                        ("publisher", item.publisher.as_deref().unwrap_or_default()),
-                        (PUBLISHED_AT_ATTRIBUTE, &*item.at.to_stamp()),
-                    ];
-                    xml.open("item", &attributes)?;
-                    xml.raw(&self.redacted(&payload))?;
-                    xml.close("item")?;
-                }
-            }
+            node.items()
+                .iter()
+                .try_for_each(|item| self.item(xml, item))?;
             xml.close("items")?;
         }
         xml.close("pubsub")?;
@@ -44,6 +33,44 @@ impl Account<'_> {
             true => self.configurations(xml),
             false => Ok(()),
         }
+    }
+
+    /// Writes the items that the user has published in the nodes of others.
+    pub(super) fn items_elsewhere(&self, xml: &mut XmlWriter) -> io::Result<()> {
+        for (address, items) in self
+            .state()
+            .pubsub
+            .published_elsewhere(&self.jid, &self.source.domain)
+        {
+            let host = address.host.jid(&self.source.domain);
+            xml.open(
+                "published",
+                &[
+                    ("jid", host.as_deref().unwrap_or_default()),
+                    ("node", &address.node),
+                ],
+            )?;
+            items
+                .into_iter()
+                .try_for_each(|item| self.item(xml, item))?;
+            xml.close("published")?;
+        }
+        Ok(())
+    }
+
+    fn item(&self, xml: &mut XmlWriter, item: &Arc<Item>) -> io::Result<()> {
+        let read = read(&*self.source.tables, Arc::clone(item)).map_err(io::Error::other)?;
+        let Some((item, payload)) = read else {
+            return Ok(());
+        };
+        let attributes = [
+            ("id", &*item.id),
+            ("publisher", item.publisher.as_deref().unwrap_or_default()),
+            (PUBLISHED_AT_ATTRIBUTE, &*item.at.to_stamp()),
+        ];
+        xml.open("item", &attributes)?;
+        xml.raw(&self.redacted(&payload))?;
+        xml.close("item")
     }
 
     /// Writes node configurations, affiliations and subscriptions, for import into another server.

@@ -3,10 +3,11 @@
 use std::io;
 
 use hearth_base::clock::Timestamp;
-use hearth_state::Table;
+use hearth_base::jid::BareJid;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::audit::Entry;
 use hearth_state::groups::Role;
+use hearth_state::messages::MessageLocation;
 use hearth_state::sessions::Session;
 use hearth_xml::XmlWriter;
 
@@ -124,9 +125,37 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
         account.result(xml, &found?)?;
     }
     xml.close("written-elsewhere")?;
-    let (tables, ids) = (&*account.source.tables, state.table_keys(Table::Audit));
-    each_about(tables, ids, account.username, |one| entry(xml, one))?;
+    for (owner, children) in state.rosters.requests_from(&account.jid) {
+        let to = BareJid::new(Some(&owner), &account.source.domain);
+        account.subscription_request(xml, (&account.jid, &to), children)?;
+    }
+    write_room_texts(account, xml)?;
+    account.items_elsewhere(xml)?;
+    let tables = &*account.source.tables;
+    each_about(tables, &state.audit, account.username, |one| {
+        entry(xml, one)
+    })?;
     xml.close("person")
+}
+
+/// Writes the user's messages in the histories of rooms, and the subjects that they have set. Both outlive
+/// the archive.
+fn write_room_texts(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
+    for text in account
+        .state()
+        .room_texts_by(account.username, &account.jid)
+    {
+        let name = match text.location {
+            MessageLocation::Subject(..) => "room-subject",
+            _ => "room-message",
+        };
+        xml.text(
+            name,
+            &[("room", &text.room.jid()), ("time", &text.at.to_stamp())],
+            text.text,
+        )?;
+    }
+    Ok(())
 }
 
 /// Writes group memberships and room affiliations.

@@ -10,7 +10,7 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::position::{Epoch, Position};
 use hearth_base::telemetry::trace;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::messages::Archived;
+use hearth_state::messages::{Archived, room_index_key};
 use hearth_state::rooms::{Address, Room};
 use hearth_state::webhooks::MessageFilter;
 use hearth_state::{IndexKey, State, encoding};
@@ -212,7 +212,7 @@ impl Selector<'_> {
         let has_received = |user| archives.is_recipient(user, &archived.message, index_keys);
         let is_selected = is_for_all
             || match archived.publisher {
-                Some(_) => filter.rooms.contains(to),
+                Some(_) => filter.rooms.contains(to) && !self.is_of_earlier_room(to, index_keys),
                 None => filter.users.iter().any(has_received),
             };
         let offline: Vec<String> = match &archived.publisher {
@@ -253,6 +253,12 @@ impl Selector<'_> {
             },
         };
         Some((FeedEvent::Message(Box::new(event)), archived.at))
+    }
+
+    /// Whether a message is from a destroyed room whose name another room has now.
+    fn is_of_earlier_room(&self, jid: &BareJid, index_keys: &[IndexKey]) -> bool {
+        let room = Address::of(jid).and_then(|at| self.state.rooms.get(&at.service, &at.room));
+        room.is_some_and(|room| !index_keys.contains(&room_index_key(jid, room.since, None)))
     }
 
     fn absent_from(&mut self, jid: &BareJid) -> &BTreeSet<BareJid> {

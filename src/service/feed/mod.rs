@@ -9,7 +9,6 @@
 //! reader can resume on any of them. The message feed (`messages`) reads the archive in the same way,
 //! and a [`Subscription`] follows either.
 
-mod auth_snapshot;
 mod batch;
 mod event;
 mod expiry;
@@ -26,7 +25,6 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use auth_snapshot::AuthSnapshot;
 pub use batch::Batch;
 pub use event::{ChangeEvent, ChangesLostEvent, FeedEvent, Gap};
 pub use filter::Filter;

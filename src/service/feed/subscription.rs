@@ -73,13 +73,14 @@ impl Feed {
     ///
     /// # Errors
     /// The filter could never match, because a user or a room does not exist or a room is not
-    /// logged; or it is too long.
+    /// logged; or it is too long. A reader who `resumes` is not stopped by a room that no longer logs.
     pub fn message_filter(
         &self,
         state: &State,
         users: &[String],
         rooms: &[String],
         offline: bool,
+        resumes: bool,
     ) -> Result<MessageFilter, ServiceError> {
         if users.len() + rooms.len() > FILTER_MAX {
             let rule = format!("a filter can name at most {FILTER_MAX} users and rooms");
@@ -90,7 +91,9 @@ impl Feed {
             let user = user.filter(|user| state.users.contains(user));
             user.ok_or_else(|| Refusal::UserNotFound(name.clone()))
         };
-        let rooms = rooms.iter().map(|name| self.logged_room(state, name));
+        let rooms = rooms
+            .iter()
+            .map(|name| self.logged_room(state, name, resumes));
         Ok(MessageFilter {
             users: users.iter().map(user).collect::<Result<_, _>>()?,
             rooms: rooms.collect::<Result<_, _>>()?,
@@ -98,7 +101,12 @@ impl Feed {
         })
     }
 
-    fn logged_room(&self, state: &State, name: &str) -> Result<BareJid, ServiceError> {
+    fn logged_room(
+        &self,
+        state: &State,
+        name: &str,
+        resumes: bool,
+    ) -> Result<BareJid, ServiceError> {
         let address = match name.contains('@') {
             true => BareJid::parse(name).ok().and_then(|jid| Address::of(&jid)),
             false => NamedRoom::new(services::DEFAULT, name, self.backend.domain()).address(),
@@ -106,7 +114,7 @@ impl Feed {
         let missing = || Refusal::RoomNotFound(name.to_owned());
         let address = address.ok_or_else(missing)?;
         let room = state.rooms.get(&address.service, &address.room);
-        if !room.ok_or_else(missing)?.settings.log_enabled {
+        if !room.ok_or_else(missing)?.settings.log_enabled && !resumes {
             let rule = format!("the room {name} does not log its messages; set its logEnabled");
             return Err(Invalid::Request(rule).into());
         }

@@ -164,7 +164,8 @@ impl FileManager {
         let text = AuditText::with_details(
             format!("removed file {number} of user {owner}"),
             format!("name = {name}"),
-        );
+        )
+        .personal(&[owner], "name = ", name);
         let remove = Command::Files(Change::Remove(vec![number]));
         match self
             .backend

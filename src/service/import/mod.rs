@@ -132,9 +132,14 @@ impl Importer {
         on_progress: impl Fn(),
     ) -> Result<ImportResult, ServiceError> {
         // An import may set an administrator's password.
-        if caller.authority != Authority::Full {
+        if !caller.authority.is_administrator() {
             return Err(Refusal::AdministratorsOnly.into());
         }
+        // It may also lock the caller's own account, and must not stop halfway then.
+        let caller = &Caller {
+            authority: Authority::Full,
+            ..caller.clone()
+        };
         let mut done = ImportResult::default();
         let mut lines = lines.into_iter().peekable();
         while let Some(first) = lines.next() {

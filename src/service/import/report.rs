@@ -225,8 +225,10 @@ mod tests {
                 summary: summary.into(),
                 details: Some(format!("{details}\nvia admin console from 127.0.0.1")),
                 changes: None,
+                personal: None,
             },
             hash: [0; 32],
+            sealed: Vec::new(),
         }
     }
 

@@ -23,8 +23,9 @@ use crate::api_keys::ApiKeyManager;
 /// Whether the caller may see a job. Full administrators see all jobs, other callers only their
 /// own.
 pub fn is_visible(job: &Job, caller: &Caller) -> bool {
-    let sees_all = caller.api_key.is_none() && caller.delegated_permissions.is_none();
-    sees_all || job.by == caller.name
+    job.issuer.is_managed_by(&caller.authority)
+        // Before format 4, only the name shows that the account was deleted.
+        && (caller.authority.is_administrator() || job.issuer.name == caller.name)
 }
 
 /// Accepts, runs and stops bulk jobs.

@@ -36,7 +36,7 @@ impl Pacer {
         job: u64,
     ) -> Option<Duration> {
         let (lines, job) = (state.jobs.pending(job).next()?.count, state.jobs.get(job)?);
-        let Authority::Key(name) = &job.authority else {
+        let Authority::Key(name) = &job.issuer.authority else {
             return None;
         };
         let key = state.keys.get(name)?;

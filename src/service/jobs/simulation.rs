@@ -64,7 +64,7 @@ impl<'s> Simulation<'s> {
                 audit: None,
                 command: request.command,
                 precondition: request.precondition,
-                authority: self.caller.authority.clone(),
+                authority: self.backend.authority(&self.caller),
                 quotas: Default::default(),
             };
             if let Ok(Err(refusal)) = self.backend.write(&self.caller, proposal).await {

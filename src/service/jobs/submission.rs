@@ -55,8 +55,7 @@ impl<'s> JobUpload<'s> {
         stops_at_failure: bool,
     ) -> Result<Self, ServiceError> {
         let begin = Command::Jobs(Change::Begin(NewJob {
-            by: caller.name.clone(),
-            authority: caller.authority.clone(),
+            issuer: manager.backend.issuer(caller),
             stops_at_failure,
         }));
         let mut attempt = 0;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_state::{Authority, Refusal, State};
+use hearth_state::{Refusal, State};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -70,7 +70,7 @@ impl OidcManager {
         token: Option<Secret>,
     ) -> Result<Check, ServiceError> {
         // The steps describe the internal network and name API keys.
-        if caller.authority != Authority::Full {
+        if !caller.authority.is_administrator() {
             return Err(Refusal::AdministratorsOnly.into());
         }
         let state = self.backend.read().await?;

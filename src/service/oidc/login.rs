@@ -156,9 +156,11 @@ impl OidcManager {
         let state = self.backend.read().await?;
         let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
         let (flow, cookie) = take_flow(callback, &state, &settings)?;
-        check_response(callback, &settings)?;
+        let cached = self.providers.of(&state, &settings.issuer);
+        let provider = cached.get().await.map_err(LoginError::Provider)?;
+        check_response(callback, &settings, &provider.metadata)?;
         let (identity, claims) = self
-            .identify(&state, &settings, &flow, callback.code)
+            .identify(&state, &settings, &provider.metadata, &flow, callback.code)
             .await?;
         let (username, may_bind) = match state.identities.user(&identity) {
             Some(username) => (username.clone(), false),
@@ -179,7 +181,8 @@ impl OidcManager {
                 format!("issuer = {}", identity.issuer),
                 format!("subject = {}", identity.subject),
             ],
-        );
+        )
+        .personal(&[&username], "subject = ", &identity.subject);
         let token = new_token()?;
         let login = Command::Identities(Change::LogIn(Login {
             username: username.clone(),
@@ -209,14 +212,11 @@ impl OidcManager {
         &self,
         state: &State,
         settings: &Settings,
+        metadata: &Metadata,
         flow: &Flow,
         code: &str,
     ) -> Result<(Identity, Claims), LoginError> {
-        let cached = self.providers.of(state, &settings.issuer);
-        let provider = cached.get().await.map_err(LoginError::Provider)?;
-        let redeemed = self
-            .client
-            .redeem(&provider.metadata, settings, code, &flow.verifier);
+        let redeemed = self.client.redeem(metadata, settings, code, &flow.verifier);
         let tokens = redeemed
             .await
             .map_err(LoginError::Provider)?
@@ -234,13 +234,18 @@ impl OidcManager {
             issuer: settings.issuer.as_str().into(),
             subject: claims.subject()?.into(),
         };
+        if let Some((name, value)) = settings.missing_claim(&claims) {
+            let reason = format!(
+                "the ID token lacks the claim {name} with the value {}",
+                quoted(value)
+            );
+            return Err(LoginError::refused_user(&identity.subject, reason));
+        }
         // Some providers keep profile claims out of the ID token (OpenID Connect Core §5.4).
         if state.identities.user(&identity).is_none()
             && claims.text(&settings.username_claim).is_none()
             && let Some(access_token) = &tokens.access_token
-            && let Some(userinfo) = self
-                .userinfo(&provider.metadata, access_token, &identity)
-                .await?
+            && let Some(userinfo) = self.userinfo(metadata, access_token, &identity).await?
         {
             return Ok((identity, userinfo));
         }
@@ -288,13 +293,22 @@ fn take_flow(
     Ok((flow, cookie_of(flows.iter().map(|(sealed, _)| *sealed))))
 }
 
-/// Checks that the callback is a success from the right issuer.
-fn check_response(callback: &Callback<'_>, settings: &Settings) -> Result<(), LoginError> {
+/// Checks that the callback is a success from the right issuer (RFC 9207 §2.4).
+fn check_response(
+    callback: &Callback<'_>,
+    settings: &Settings,
+    metadata: &Metadata,
+) -> Result<(), LoginError> {
     let reason = if callback
         .issuer
         .is_some_and(|issuer| issuer != settings.issuer)
     {
         "the response comes from another issuer".to_owned()
+    } else if callback.issuer.is_none()
+        && metadata.authorization_response_iss_parameter_supported == Some(true)
+    {
+        "the response does not name its issuer, although the provider announces that it does"
+            .to_owned()
     } else if let Some(error) = callback.error {
         format!("the provider refused the login with {}", quoted(error))
     } else if callback.code.is_empty() {

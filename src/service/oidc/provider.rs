@@ -38,6 +38,8 @@ pub(super) struct Metadata {
     pub code_challenge_methods_supported: Option<Vec<String>>,
     pub id_token_signing_alg_values_supported: Option<Vec<String>>,
     token_endpoint_auth_methods_supported: Option<Vec<String>>,
+    /// RFC 9207 §3.
+    pub authorization_response_iss_parameter_supported: Option<bool>,
 }
 
 impl Metadata {

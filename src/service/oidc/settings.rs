@@ -5,10 +5,12 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_state::State;
 
+use super::jwt::Claims;
 use crate::properties::types::Text;
 use crate::properties::{
     OIDC_CLIENT_ID, OIDC_CLIENT_SECRET, OIDC_CONSOLE_URL, OIDC_EXCLUDED_USERS, OIDC_ISSUER,
-    OIDC_SCOPES, OIDC_USERNAME_CLAIM, OIDC_USERNAME_SUFFIX, Property,
+    OIDC_REQUIRED_CLAIMS, OIDC_REQUIRED_FOR_ADMINS, OIDC_SCOPES, OIDC_USERNAME_CLAIM,
+    OIDC_USERNAME_SUFFIX, Property,
 };
 
 /// The console page that starts a login.
@@ -30,6 +32,8 @@ pub struct Settings {
     /// In lower case.
     username_suffix: String,
     excluded_users: Vec<Localpart>,
+    /// Names and values.
+    required_claims: Vec<(String, String)>,
 }
 
 impl Settings {
@@ -71,6 +75,13 @@ impl Settings {
             excluded_users: excluded
                 .filter_map(|name| Localpart::parse(name).ok())
                 .collect(),
+            // An entry without a value matches no token.
+            required_claims: OIDC_REQUIRED_CLAIMS
+                .get(state)
+                .iter()
+                .map(|entry| entry.split_once('=').unwrap_or((entry, "")))
+                .map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()))
+                .collect(),
         }))
     }
 
@@ -90,6 +101,19 @@ impl Settings {
 
     pub(super) fn is_excluded(&self, username: &Localpart) -> bool {
         self.excluded_users.contains(username)
+    }
+
+    /// Whether this user's password gives none of their administrative permissions.
+    pub fn is_required_for(state: &State, username: &Localpart) -> bool {
+        OIDC_REQUIRED_FOR_ADMINS.get(state)
+            && Self::of(state).is_some_and(|settings| !settings.is_excluded(username))
+    }
+
+    /// The name and value of a required claim that a token lacks.
+    pub(super) fn missing_claim(&self, claims: &Claims) -> Option<&(String, String)> {
+        self.required_claims
+            .iter()
+            .find(|(name, value)| value.is_empty() || !claims.has(name, value))
     }
 
     /// The username that a value of the username claim stands for.
@@ -141,6 +165,40 @@ pub(super) mod tests {
         assert_eq!(
             settings(&[("oidc.scopes", "email, openid")]).scopes,
             "openid email"
+        );
+    }
+
+    #[test]
+    fn every_required_claim_must_have_its_value() {
+        let settings = settings(&[(
+            "oidc.requiredClaims",
+            "hd=example.org, groups=chat, email_verified=true",
+        )]);
+        let missing = |json: &str| {
+            let claims = Claims::parse(json.as_bytes()).unwrap();
+            settings
+                .missing_claim(&claims)
+                .map(|(name, _)| name.as_str())
+        };
+        assert_eq!(
+            missing(r#"{"hd":"example.org","groups":["x","chat"],"email_verified":true}"#),
+            None
+        );
+        assert_eq!(
+            missing(r#"{"groups":"chat","email_verified":true}"#),
+            Some("hd")
+        );
+        assert_eq!(
+            missing(r#"{"hd":"example.org.evil","groups":"chat"}"#),
+            Some("hd")
+        );
+        assert_eq!(
+            missing(r#"{"hd":"example.org","groups":["chats"]}"#),
+            Some("groups")
+        );
+        assert_eq!(
+            missing(r#"{"hd":"example.org","groups":"chat","email_verified":false}"#),
+            Some("email_verified")
         );
     }
 

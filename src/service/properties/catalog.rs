@@ -153,6 +153,10 @@ properties! {
     OIDC_USERNAME_SUFFIX: Text = "oidc.usernameSuffix", Text::OPTIONAL, trimmed;
     /// The usernames that cannot use single sign-on, such as that of the emergency administrator.
     OIDC_EXCLUDED_USERS: List = stored::OIDC_EXCLUDED, List::new(stored::OIDC_EXCLUDED_DEFAULT, checks::username);
+    /// Claims that every ID token must have, each with its value, such as hd=example.org.
+    OIDC_REQUIRED_CLAIMS: List = "oidc.requiredClaims", List::new("", checks::claim);
+    /// Whether administrators and delegated administrators must use single sign-on, except the excluded users.
+    OIDC_REQUIRED_FOR_ADMINS: Flag = "oidc.requiredForAdmins", Flag::new(false);
 
     // Client sessions
 

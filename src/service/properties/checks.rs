@@ -134,6 +134,12 @@ pub(crate) fn username(text: &str) -> Checked {
     require(Localpart::parse(text).is_ok(), "a username")
 }
 
+pub(crate) fn claim(text: &str) -> Checked {
+    let (name, value) = text.split_once('=').unwrap_or_default();
+    let is_valid = !name.trim().is_empty() && !value.trim().is_empty();
+    require(is_valid, "a claim with its value, such as hd=example.org")
+}
+
 pub(crate) fn uri(text: &str) -> Checked {
     let (scheme, rest) = text.split_once(':').unwrap_or_default();
     let is_scheme = scheme.starts_with(|c: char| c.is_ascii_alphabetic())

@@ -189,6 +189,12 @@ pub static TOPICS: &[Topic] = &[
             setting(&OIDC_USERNAME_CLAIM, "Username claim", NewLogins),
             setting(&OIDC_USERNAME_SUFFIX, "Username suffix", NewLogins),
             setting(&OIDC_EXCLUDED_USERS, "Excluded users", NewLogins),
+            setting(&OIDC_REQUIRED_CLAIMS, "Required claims", NewLogins),
+            setting(
+                &OIDC_REQUIRED_FOR_ADMINS,
+                "Required for administrators",
+                NewLogins,
+            ),
         ],
     },
     Topic {

@@ -34,7 +34,7 @@ impl PropertyManager {
             let old = seen.properties.value(key).map(str::to_owned);
             let new = match value {
                 Some(value) if old.as_ref() != Some(&value) => {
-                    Some(self.with_implied_admin(key, self.validated_property(key, value)?))
+                    Some(self.with_first_admin(key, self.validated_property(key, value)?))
                 }
                 value => value,
             };

@@ -35,9 +35,17 @@ impl RoomManager {
             replace,
             invite,
         } = options;
-        let parsed = names.iter().map(|name| name.parse(self.backend.domain()));
-        let parsed = parsed.collect::<Result<_, _>>()?;
+        // An invalid name takes precedence over a missing room.
+        names
+            .iter()
+            .try_for_each(|name| name.parse(self.backend.domain()).map(drop))?;
         let address = self.address(caller, room).await?;
+        let state = self.backend.read_for(caller).await?;
+        let parse = |name: &AffiliateName| {
+            name.parse_affiliate((&state, self.backend.domain()), &address, affiliation)
+        };
+        let parsed = names.iter().map(parse).collect::<Result<_, _>>()?;
+        drop(state);
         let targets: Vec<String> = names.iter().map(ToString::to_string).collect();
         let text = AuditText {
             summary: format!(
@@ -47,6 +55,7 @@ impl RoomManager {
                 address.room
             ),
             details: replace.then(|| format!("all {}s", affiliation.as_str())),
+            personal: Vec::new(),
         };
         let grant = Grant {
             address,
@@ -71,8 +80,12 @@ impl RoomManager {
         affiliation: Affiliation,
         target: AffiliateName<'_>,
     ) -> Result<(), ServiceError> {
-        let name = target.parse(self.backend.domain())?;
+        target.parse(self.backend.domain())?;
         let address = self.address(caller, room).await?;
+        let state = self.backend.read_for(caller).await?;
+        let name =
+            target.parse_affiliate((&state, self.backend.domain()), &address, affiliation)?;
+        drop(state);
         let text = AuditText::with_details(
             format!(
                 "set MUC affiliation to none for {target} in {}",

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use hearth_base::groupjid;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::userref::{listed_name, local_user};
+use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{Address, Room, UserOrGroup};
 use hearth_state::services::domain_of;
 use hearth_state::{Refusal, State};
@@ -79,6 +80,48 @@ impl AffiliateName<'_> {
             Self::Any(text) => parse(text, |name| local_user(name, server).ok()),
             Self::Group(name) => Ok(UserOrGroup::Group(name.to_owned())),
         }
+    }
+
+    /// Like [`Self::parse`], for an affiliation. Usernames can have dots too, so a name is a domain only if
+    /// no account has it, and it is banned or known to this server.
+    pub(super) fn parse_affiliate(
+        self,
+        (state, server): (&State, &Domain),
+        room: &Address,
+        affiliation: Affiliation,
+    ) -> Result<UserOrGroup, Invalid> {
+        let parsed = self.parse(server)?;
+        let UserOrGroup::Either(name, user) = &parsed else {
+            return Ok(parsed);
+        };
+        let room = state.rooms.get(&room.service, &room.room);
+        let is_listed = |jid: &BareJid| {
+            room.is_some_and(|room| {
+                room.affiliations
+                    .of(&Affiliate::User(jid.clone()))
+                    .is_some()
+            })
+        };
+        let has_account = |jid: &BareJid| {
+            jid.local_user(server)
+                .is_some_and(|name| state.users.contains(&name))
+        };
+        let is_domain = |jid: &BareJid| {
+            !jid.has_node()
+                && (affiliation == Affiliation::Outcast
+                    || jid.domain() == server.as_str()
+                    || state.federation.rule_for(jid.domain()).is_some()
+                    || is_listed(jid))
+        };
+        let is_user = user
+            .as_ref()
+            .is_some_and(|jid| has_account(jid) || is_listed(jid));
+        Ok(match listed_name(name, server).ok().filter(is_domain) {
+            Some(domain) if !is_user && state.rules().has_domain_affiliations() => {
+                UserOrGroup::Either(name.clone(), Some(domain))
+            }
+            _ => parsed,
+        })
     }
 }
 

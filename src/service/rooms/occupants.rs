@@ -8,14 +8,15 @@ use hearth_base::jid::{BareJid, Jid};
 use hearth_base::worker::{Next, Worker};
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
-    Address, Change, Command as Chat, JoinRequest, Password, Registration, Role, Room, Settings,
-    UserOrGroup,
+    Address, Change, Command as Chat, Decline, JoinRequest, ModerationAction, Password,
+    Registration, Role, Room, Settings, UserOrGroup,
 };
 use hearth_state::{Command, Refusal, State};
 
 use super::RoomManager;
 use super::permissions;
 use crate::ServiceError;
+use crate::reach::may_reach;
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
 const ABANDONED_ROOM_TIMEOUT_MS: i64 = 10 * 60 * 1000;
@@ -156,6 +157,20 @@ impl RoomManager {
         serial: u64,
         changes: Vec<Change>,
     ) -> Result<(), ServiceError> {
+        // A members-only room sends an invitation to each new member.
+        let (state, own) = (self.backend.local(), self.backend.domain());
+        let room = state.rooms.get(&address.service, &address.room);
+        let is_unreachable = |change: &Change| match &change.action {
+            ModerationAction::Affiliation(user, Some(affiliation)) => {
+                *affiliation != Affiliation::Outcast && !may_reach(&state, own, &by.bare, user)
+            }
+            _ => false,
+        };
+        if room.is_some_and(|room| room.settings.members_only) && changes.iter().any(is_unreachable)
+        {
+            return Err(Refusal::NotAllowed.into());
+        }
+        drop(state);
         self.change_room(Chat::Moderate {
             address,
             by,
@@ -225,6 +240,37 @@ impl RoomManager {
             by: Some(by),
         })
         .await
+    }
+
+    /// Uses up the invitation that `invitee` declines.
+    ///
+    /// # Errors
+    /// [`Refusal::NotAllowed`] if `inviter` has sent none, or the room does not exist.
+    pub async fn decline_invitation(
+        &self,
+        address: Address,
+        invitee: BareJid,
+        inviter: BareJid,
+    ) -> Result<(), ServiceError> {
+        let state = self.backend.local();
+        let room = state.rooms.get(&address.service, &address.room);
+        let room = room.ok_or_else(|| Refusal::RoomNotFound(address.room.to_string()))?;
+        if !state.rules().records_invitations() {
+            // Older formats do not know who was invited. Only an occupant can have sent the invitation.
+            let is_inside = room.iter().any(|one| one.session.bare == inviter);
+            return is_inside.then_some(()).ok_or(Refusal::NotAllowed.into());
+        }
+        let decline = Decline {
+            address,
+            invitee,
+            inviter,
+        };
+        // Anybody can send a decline, so one without an invitation does not reach the log.
+        if !room.has_invitation(&decline) {
+            return Err(Refusal::NotAllowed.into());
+        }
+        drop(state);
+        self.change_room(Chat::Decline(Box::new(decline))).await
     }
 
     async fn change_room(&self, command: Chat) -> Result<(), ServiceError> {

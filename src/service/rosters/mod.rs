@@ -226,7 +226,7 @@ impl RosterManager {
             contact: jid.clone(),
             entry: contact.clone(),
         };
-        let text = audit_text(summary, &jid, &contact.nickname, &contact.groups);
+        let text = self.audit_text(summary, &owner, &jid, &contact.nickname, &contact.groups);
         self.backend
             .execute_audited(caller, text, Command::Rosters(add))
             .await
@@ -260,7 +260,7 @@ impl RosterManager {
         };
         let groups = change.groups.as_deref().unwrap_or_default();
         let summary = format!("updated roster item for {owner}");
-        let text = audit_text(summary, &contact, &change.nickname, groups);
+        let text = self.audit_text(summary, &owner, &contact, &change.nickname, groups);
         let update = Roster::Update {
             owner: jid,
             contact,
@@ -450,21 +450,31 @@ fn groups(names: Vec<String>, contact: &BareJid) -> Result<Vec<Box<str>>, Invali
     Ok(groups)
 }
 
-fn audit_text(
-    summary: String,
-    contact: &BareJid,
-    nickname: &Option<Box<str>>,
-    groups: &[Box<str>],
-) -> AuditText {
-    let nickname = nickname.as_deref().unwrap_or_default();
-    let groups = groups.join(", ");
-    let details = [
-        "roster item:".into(),
-        format!("jid = {contact}"),
-        format!("nickname = {nickname}"),
-        format!("groupList = [{groups}]"),
-    ];
-    AuditText::with_details(summary, details)
+impl RosterManager {
+    /// A nickname is a personal detail of both users.
+    fn audit_text(
+        &self,
+        summary: String,
+        owner: &Localpart,
+        contact: &BareJid,
+        nickname: &Option<Box<str>>,
+        groups: &[Box<str>],
+    ) -> AuditText {
+        let nickname = nickname.as_deref().unwrap_or_default();
+        let groups = groups.join(", ");
+        let details = [
+            "roster item:".into(),
+            format!("jid = {contact}"),
+            format!("nickname = {nickname}"),
+            format!("groupList = [{groups}]"),
+        ];
+        let account = contact.local_user(self.backend.domain());
+        let account = account.filter(|name| self.backend.local().users.contains(name));
+        let both: Vec<&Localpart> = [owner].into_iter().chain(&account).collect();
+        AuditText::with_details(summary, details)
+            .personal(&both, "nickname = ", nickname)
+            .personal(&[owner], "groupList = [", &groups)
+    }
 }
 
 #[cfg(test)]

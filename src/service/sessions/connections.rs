@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::{Jid, Localpart};
 use hearth_state::devices::DeviceLogin;
 use hearth_state::sessions::{
@@ -35,6 +36,8 @@ pub struct Connection {
     pub device: Option<DeviceLogin>,
     /// The login token that the client has authenticated with.
     pub login_token: Option<u64>,
+    /// See [`NewSession::account_created`].
+    pub account_created: Option<Timestamp>,
 }
 
 impl SessionManager {
@@ -73,6 +76,9 @@ impl SessionManager {
             carbons: connection.carbons,
             device: connection.device.clone().map(Box::new),
             login_token: connection.login_token,
+            account_created: connection
+                .account_created
+                .filter(|_| state.rules().binds_authenticated_account()),
         };
         let open = match anonymous {
             true if !self.admits_guests(&state) => {

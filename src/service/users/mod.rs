@@ -366,13 +366,34 @@ fn creation_audit_text(accounts: &[ValidatedAccount]) -> AuditText {
         let email = account.email.as_deref().unwrap_or_default();
         format!("name = {name}, email = {email}, admin = false")
     };
-    if let [one] = accounts {
-        return AuditText::with_details(format!("created new user {}", one.username), details(one));
-    }
     let line = |account: &ValidatedAccount| format!("{}: {}", account.username, details(account));
-    let lines: Vec<String> = accounts.iter().map(line).collect();
-    let summary = format!("created {} new users", accounts.len());
-    AuditText::with_details(summary, lines)
+    let text = match accounts {
+        [one] => {
+            AuditText::with_details(format!("created new user {}", one.username), details(one))
+        }
+        _ => AuditText::with_details(
+            format!("created {} new users", accounts.len()),
+            accounts.iter().map(line).collect::<Vec<_>>(),
+        ),
+    };
+    accounts.iter().fold(text, |text, one| {
+        with_personal(
+            text,
+            &one.username,
+            one.name.as_deref(),
+            one.email.as_deref(),
+        )
+    })
+}
+
+fn with_personal(
+    text: AuditText,
+    username: &Localpart,
+    name: Option<&str>,
+    email: Option<&str>,
+) -> AuditText {
+    text.personal(&[username], "name = ", name.unwrap_or_default())
+        .personal(&[username], ", email = ", email.unwrap_or_default())
 }
 
 fn edit_audit_text(username: &Localpart, account: &Account) -> AuditText {
@@ -382,8 +403,14 @@ fn edit_audit_text(username: &Localpart, account: &Account) -> AuditText {
         Some(_) => ", set password",
         None => "",
     };
-    AuditText::with_details(
+    let text = AuditText::with_details(
         format!("edited user {username}"),
         format!("set name = {name}, email = {email}{password}"),
+    );
+    with_personal(
+        text,
+        username,
+        account.name.as_deref(),
+        account.email.as_deref(),
     )
 }

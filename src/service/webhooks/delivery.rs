@@ -27,8 +27,8 @@ use super::WebhookStatus;
 use super::body::{WebhookDelivery, WebhookEvent};
 use super::health::problems;
 use super::post::{ReceiverResponse, agent, post};
-use crate::ServiceError;
 use crate::feed::{Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic};
+use crate::{Caller, ServiceError};
 
 /// How often delivery progress is committed to the Raft log.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -280,10 +280,7 @@ impl Delivery {
         let started = std::time::Instant::now();
         let mut batch = Batch::new(BATCH_LIMITS.0, BATCH_LIMITS.1);
         loop {
-            let caller = self
-                .manager
-                .webhook_caller(&self.webhook, &self.manager.backend.local());
-            let Some(caller) = caller else {
+            let Some(caller) = self.owner() else {
                 // The dispatcher ends this task at its next run, unless access is restored before.
                 // Without this pause the task might never yield, and could not be aborted.
                 sleep(PROGRESS_INTERVAL).await;
@@ -291,6 +288,13 @@ impl Delivery {
             };
             let examined = reader.fill(&mut batch, &caller).await?;
             self.halt_if_outdated().await;
+            // The batch may come from a newer state than the one that was checked above.
+            if self
+                .owner()
+                .is_none_or(|now| now.permissions() != caller.permissions())
+            {
+                return Ok(None);
+            }
             if batch.is_full() || (examined == 0 && !batch.events.is_empty()) {
                 return Ok(Some(batch));
             }
@@ -308,6 +312,13 @@ impl Delivery {
                 }
             }
         }
+    }
+
+    /// The owner with their current permissions, if they may read what the webhook delivers.
+    fn owner(&self) -> Option<Caller> {
+        let state = self.manager.backend.local();
+        self.manager
+            .webhook_caller(state.webhooks.get(self.id)?, &state)
     }
 
     /// Never returns once the webhook has changed; the dispatcher replaces this task at its next run. The

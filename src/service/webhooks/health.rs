@@ -1,7 +1,8 @@
-//! The health check for webhooks that receive no events.
+//! The health check for webhooks that receive no events, or that nobody owns.
 
 use hearth_base::clock::Timestamp;
 use hearth_state::State;
+use hearth_state::webhooks::Webhook;
 
 use super::WebhookManager;
 use super::WebhookStatus;
@@ -18,9 +19,14 @@ pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String
                 "is disabled because its receiver answered 410 Gone, or its only user was deleted"
             }
             WebhookStatus::StaleEpoch => "is disabled since the cluster was restored or recovered",
-            WebhookStatus::Suspended => "is suspended because its owner has lost access",
+            WebhookStatus::Suspended => {
+                "is suspended because its owner has lost access; delete it, or run `hearth webhook take-over`"
+            }
             WebhookStatus::Active if webhook.status.lag_seconds(now) > MAX_DELAY => {
                 "has undelivered events older than 10 minutes"
+            }
+            WebhookStatus::Active if is_unowned(webhook, state) => {
+                "delivers messages and has no recorded owner; check its URL, then delete it or run `hearth webhook take-over`"
             }
             WebhookStatus::Active => return None,
         };
@@ -28,4 +34,11 @@ pub(crate) fn problems(manager: &WebhookManager, state: &State) -> Option<String
     });
     let problems = problems.collect::<Vec<_>>().join("; ");
     (!problems.is_empty()).then(|| format!("{problems}; see `hearth webhook list`"))
+}
+
+/// Whether a webhook from an older release delivers messages whatever has become of its creator. It
+/// can be taken over once the whole cluster is upgraded.
+fn is_unowned(webhook: &Webhook, state: &State) -> bool {
+    let is_unknown = webhook.owner.recorded().is_none() && state.rules().records_issuers();
+    is_unknown && webhook.settings.messages.is_some()
 }

@@ -15,13 +15,15 @@ pub use body::WebhookDelivery;
 pub(crate) use delivery::start_delivery;
 use hearth_base::clock::Timestamp;
 use hearth_base::position::Position;
-use hearth_base::scopes::Area;
+use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
+use hearth_state::changes::Kind;
+use hearth_state::issuer::Issuer;
 use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Webhook, WebhookRef};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 use ureq::http::Uri;
 
-use super::{AuditText, Caller, Invalid, ServiceError};
+use super::{AuditText, Caller, Invalid, Operator, ServiceError};
 use crate::Backend;
 use crate::feed::{Feed, Topic, describe};
 
@@ -41,7 +43,7 @@ pub enum WebhookStatus {
     /// Its cursor is from an earlier epoch, before a restore or recovery. An administrator has to
     /// choose where it resumes.
     StaleEpoch,
-    /// The API key or delegated administrator that created it is no longer valid.
+    /// Its owner can no longer read what it delivers. It keeps its position.
     Suspended,
 }
 
@@ -83,11 +85,10 @@ impl WebhookManager {
         let head = self.feed.head(&Topic::from(&settings), &state);
         let create = Change::Create {
             settings,
-            owner: Owner {
-                name: caller.name.clone(),
-                authority: caller.authority.clone(),
-                since: caller.api_key.as_ref().map(|(_, key)| key.created),
-            },
+            owner: Owner::new(
+                self.backend.issuer(caller),
+                caller.api_key.as_ref().map(|(_, key)| key.created),
+            ),
             key: SigningKey(seed.into()),
             position: after.unwrap_or(head),
         };
@@ -123,9 +124,8 @@ impl WebhookManager {
             format!("changed webhook {id} to {}", settings.url),
             &settings,
         );
-        let named = named(caller, id);
         let update = Change::Update {
-            target: named,
+            target: self.target(caller, id),
             settings,
             position,
         };
@@ -151,7 +151,7 @@ impl WebhookManager {
         let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
         let rotate = Change::Rotate {
-            target: named(caller, id),
+            target: self.target(caller, id),
             key: SigningKey(seed.into()),
             until: Timestamp::now().later(overlap),
         };
@@ -166,42 +166,55 @@ impl WebhookManager {
     /// There is no such webhook.
     pub async fn delete_webhook(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted webhook {id}"));
-        let delete = Change::Delete(named(caller, id));
+        let delete = Change::Delete(self.target(caller, id));
         self.backend
             .execute_audited(caller, text, Command::Webhooks(delete))
             .await
     }
 
+    /// Makes an administrator the owner of a webhook. A suspended one resumes where it stopped.
+    ///
+    /// # Errors
+    /// The caller is not an administrator, or there is no such webhook.
+    pub async fn take_over_webhook(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
+        if !caller.authority.is_administrator() {
+            return Err(Refusal::AdministratorsOnly.into());
+        }
+        let text = AuditText::new(format!("took over webhook {id}"));
+        let take_over = Change::TakeOver((id, self.backend.issuer(caller)));
+        self.backend
+            .execute_audited(caller, text, Command::Webhooks(take_over))
+            .await
+    }
+
+    fn target(&self, caller: &Caller, id: u64) -> WebhookRef {
+        let by = self.backend.authority(caller);
+        WebhookRef { id, by }
+    }
+
     /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
-    /// `None` if the owner has lost access.
+    /// `None` if the owner may not read what the webhook delivers.
     fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
-        let Owner {
-            name,
-            authority,
-            since,
-        } = &webhook.owner;
         let (no_address, via) = (IpAddr::V4(Ipv4Addr::UNSPECIFIED), "webhook");
+        let Issuer { name, authority } = &webhook.owner.issuer;
         let caller = match authority {
             Authority::Full => Caller::new(name, no_address, via),
-            Authority::Anonymous => return None,
+            Authority::Anonymous | Authority::Deleted => return None,
             Authority::Key(name) => {
-                let key = state.keys.get(name)?;
-                let is_same = Some(key.created) == *since;
-                let is_same = is_same && !key.is_paused;
-                let key = is_same.then(|| (name.clone(), Arc::clone(key)))?;
-                Caller::with_api_key(key, no_address, via)
+                let key = state.keys.get(name).filter(|key| !key.is_paused);
+                let key = key.filter(|key| Some(key.created) == webhook.owner.since)?;
+                Caller::with_api_key((name.clone(), Arc::clone(key)), no_address, via)
             }
-            Authority::DelegatedAdmin(name) => Caller {
-                delegated_permissions: Some(state.users.get(name)?.permissions.clone()?),
-                authority: authority.clone(),
-                ..Caller::new(name, no_address, via)
-            },
+            Authority::Administrator(name) | Authority::DelegatedAdmin(name) => Caller::operator(
+                &Operator::named(name, state, self.backend.domain())?,
+                no_address,
+                via,
+            ),
         };
-        let is_locked =
-            matches!(authority, Authority::DelegatedAdmin(name) if state.lockouts.contains(name));
-        let may_read =
-            webhook.settings.messages.is_none() || caller.has_scope(Area::Archive.read());
-        (!is_locked && may_read && self.feed.has_unexpired_permissions(&caller)).then_some(caller)
+        let is_expired = caller
+            .permissions()
+            .is_some_and(|own| own.is_expired(Timestamp::now()));
+        (!is_expired && missing_scope(&caller, &webhook.settings).is_none()).then_some(caller)
     }
 
     pub fn status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {
@@ -251,11 +264,6 @@ fn audit_text(summary: String, settings: &Settings) -> AuditText {
     }
 }
 
-fn named(caller: &Caller, id: u64) -> WebhookRef {
-    let by = caller.authority.clone();
-    WebhookRef { id, by }
-}
-
 /// # Errors
 /// The URL is invalid, or the caller may not read the subscribed changes.
 fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
@@ -273,14 +281,28 @@ fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
     if settings.messages.is_some() && !settings.kinds.is_empty() {
         return Err(Invalid::Webhook("a webhook has either types or messages, not both").into());
     }
-    let of_messages = settings.messages.iter().map(|_| Area::Archive.read());
-    let mut scopes = settings
-        .kinds
-        .iter()
-        .map(|kind| kind.scope())
-        .chain(of_messages);
-    match scopes.find(|scope| !caller.has_scope(*scope)) {
+    match missing_scope(caller, settings) {
         Some(scope) => Err(Refusal::LacksScope(scope).into()),
         None => Ok(()),
     }
+}
+
+/// A scope that the caller needs to read what a webhook delivers. Without types, any type is enough.
+fn missing_scope(caller: &Caller, settings: &Settings) -> Option<Scope> {
+    let is_missing = |scope: &Scope| !caller.has_scope(*scope);
+    if settings.messages.is_some() {
+        return Some(Area::Archive.read()).filter(is_missing);
+    }
+    if settings.kinds.is_empty() {
+        let mut all = Kind::ALL.iter().map(|(kind, ..)| kind.scope());
+        return all
+            .clone()
+            .next()
+            .filter(|_| all.all(|scope| is_missing(&scope)));
+    }
+    settings
+        .kinds
+        .iter()
+        .map(|kind| kind.scope())
+        .find(is_missing)
 }

@@ -9,10 +9,11 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::scopes::{Area, Scope};
 use serde::{Deserialize, Serialize};
 
+use crate::issuer::{Issuer, Provenance};
 use crate::permissions::Permissions;
 use crate::{
     Command, Context, FormatRules, Lookup, ReadSet, Refusal, groups, identities, keys, lockouts,
-    messages, properties, rooms, sessions, users,
+    messages, properties, rooms, sessions, users, webhooks,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -49,7 +50,8 @@ const GUARDED_SECURITY: [&str; 12] = [
 /// On whose behalf a command is proposed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Authority {
-    /// An administrator, a user acting on their own account, or the server.
+    /// The holder of the shared secret or the local socket, a user acting on their own account, or the
+    /// server. Before format 4, also an administrator.
     #[default]
     Full,
     /// The API key with this name.
@@ -59,30 +61,72 @@ pub enum Authority {
     /// The delegated administrator with this name.
     #[serde(serialize_with = "Since::<2>::variant")]
     DelegatedAdmin(Localpart),
+    /// The administrator with this name.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Administrator(Localpart),
+    /// An account or an API key that was deleted. It may do nothing.
+    #[serde(serialize_with = "Since::<4>::unit")]
+    Deleted,
 }
 
 impl Authority {
+    /// Whether no scopes limit this caller.
+    pub fn is_administrator(&self) -> bool {
+        matches!(self, Self::Full | Self::Administrator(_))
+    }
+
+    /// The account of an administrator or a delegated administrator.
+    pub fn account(&self) -> Option<&Localpart> {
+        match self {
+            Self::Administrator(name) | Self::DelegatedAdmin(name) => Some(name),
+            _ => None,
+        }
+    }
+
+    /// This authority as a log entry under these rules can state it.
+    #[must_use]
+    pub fn under(&self, rules: FormatRules) -> Self {
+        match self {
+            Self::Administrator(_) if !rules.records_issuers() => Self::Full,
+            other => other.clone(),
+        }
+    }
+
+    /// What a key or a login token records if this caller issues it. `name` is the caller's name in the
+    /// audit log.
+    pub(crate) fn provenance(&self, name: &str, reads: &ReadSet) -> Provenance {
+        let keys = match self {
+            Self::Key(own) => reads.key(own).map(|key| key.issuing_keys_with(own)),
+            _ => None,
+        };
+        Provenance {
+            issuer: Issuer {
+                name: name.to_owned(),
+                authority: self.clone(),
+            },
+            keys: keys.unwrap_or_default(),
+        }
+    }
+
     /// The lookups that [`Self::check`] needs.
     pub(crate) fn lookups(&self, command: &Command, cx: &Context) -> Vec<Lookup> {
-        if *self == Self::Full {
-            return Vec::new();
-        }
-        let mut lookups = Vec::new();
+        let mut lookups = match self {
+            Self::Full | Self::Deleted => return Vec::new(),
+            Self::Administrator(name) => {
+                let (user, lock) = (Lookup::User(name.clone()), Lookup::IsLocked(name.clone()));
+                return vec![user, lock, is_admin(name, &cx.domain)];
+            }
+            Self::Key(name) => vec![Lookup::Key(name.clone())],
+            Self::DelegatedAdmin(name) => {
+                vec![Lookup::User(name.clone()), Lookup::IsLocked(name.clone())]
+            }
+            Self::Anonymous => Vec::new(),
+        };
         for name in accounts(cx, command) {
             lookups.extend([is_admin(&name, &cx.domain), Lookup::User(name)]);
         }
         lookups.extend(groups(command).map(|name| Lookup::IsAdminGroup(name.clone())));
-        match self {
-            Self::Key(caller) => lookups.push(Lookup::Key(caller.clone())),
-            Self::DelegatedAdmin(caller) => lookups.extend([
-                Lookup::User(caller.clone()),
-                Lookup::IsLocked(caller.clone()),
-            ]),
-            Self::Full | Self::Anonymous => {}
-        }
-        if let Command::Keys(keys::Command::Rotate { name, .. }) = command {
-            lookups.push(Lookup::Key(name.clone()));
-        }
+        lookups.extend(changed_keys(command, cx.rules()));
         lookups
     }
 
@@ -91,8 +135,15 @@ impl Authority {
     /// # Errors
     /// See [`Refusal`].
     pub fn check(&self, command: &Command, reads: &ReadSet, cx: &Context) -> Result<(), Refusal> {
-        if *self == Self::Full {
-            return Ok(());
+        match self {
+            Self::Full => return Ok(()),
+            Self::Deleted => return Err(Refusal::KeyRevoked),
+            Self::Administrator(name) => {
+                let is_active = reads.user(name).is_some() && !reads.is_locked(name);
+                let has_role = is_active && reads.is(&is_admin(name, &cx.domain));
+                return has_role.then_some(()).ok_or(Refusal::AdministratorRevoked);
+            }
+            Self::Key(_) | Self::DelegatedAdmin(_) | Self::Anonymous => {}
         }
         let accounts = accounts(cx, command);
         let is_admin_account = |name| reads.is(&is_admin(name, &cx.domain));
@@ -119,11 +170,14 @@ impl Authority {
         // API key's rate limit.
         let permissions = |name| reads.user(name)?.permissions.as_deref();
         let mut theirs = accounts.iter().filter_map(permissions);
-        let escalates = theirs.any(|theirs| own.rate.is_some() || !own.covers(theirs));
-        if escalates
-            || granted_permissions(command, reads)
-                .is_some_and(|permissions| !own.covers(permissions))
-        {
+        let escalates = !only_chats(command, cx.rules())
+            && theirs.any(|theirs| own.rate.is_some() || !own.covers(theirs));
+        let keys = changed_keys(command, cx.rules());
+        let keys = keys.iter().flat_map(|lookup| reads.keys(lookup));
+        let mut concerned = keys
+            .map(|key| &key.permissions)
+            .chain(granted_permissions(command));
+        if escalates || concerned.any(|permissions| !own.covers(permissions)) {
             return Err(Refusal::ExceedsOwnPermissions);
         }
         Ok(())
@@ -137,7 +191,8 @@ impl Authority {
         cx: &Context,
     ) -> Result<Option<&'f Permissions>, Refusal> {
         let (permissions, revoked) = match self {
-            Self::Full | Self::Anonymous => return Ok(None),
+            Self::Full | Self::Administrator(_) | Self::Anonymous => return Ok(None),
+            Self::Deleted => (None, Refusal::KeyRevoked),
             Self::Key(name) => {
                 let key = reads.key(name).filter(|key| !key.is_paused);
                 (key.map(|key| &key.permissions), Refusal::KeyRevoked)
@@ -245,7 +300,9 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
     use properties::Command::{Appoint, Delete, Edit, Seed, Set, Update};
     let command = match command {
         Command::Properties(command) => command,
-        Command::Certificates(_) => return true,
+        Command::Certificates(_) | Command::Webhooks(webhooks::Command::TakeOver(_)) => {
+            return true;
+        }
         // Nodes fetch the signing keys from the issuer that such a key names.
         Command::Keys(keys::Command::CreateForJwt(_)) => return true,
         Command::Identities(command) => return !matches!(command, identities::Command::Unbind(_)),
@@ -289,17 +346,35 @@ fn is_below(key: &str, other: &str) -> bool {
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// The permissions that the command grants or gives access to.
-fn granted_permissions<'c>(command: &'c Command, reads: &'c ReadSet) -> Option<&'c Permissions> {
+/// Whether the command acts as a user in chats only, which gives none of their administrative permissions.
+fn only_chats(command: &Command, rules: FormatRules) -> bool {
+    let is_chat = matches!(
+        command,
+        Command::LoginTokens(_) | Command::Messages(messages::Command::Post(_))
+    );
+    is_chat && rules.treats_delegated_admins_as_chat_users()
+}
+
+/// The permissions that the command grants.
+fn granted_permissions(command: &Command) -> Option<&Permissions> {
     match command {
         Command::Users(users::Command::Entrust(trust)) => trust.permissions.as_ref(),
         Command::Keys(
             keys::Command::Create { permissions, .. } | keys::Command::Update { permissions, .. },
         ) => Some(permissions),
-        // The caller who rotates a key learns its secret.
-        Command::Keys(keys::Command::Rotate { name, .. }) => {
-            reads.key(name).map(|key| &key.permissions)
+        _ => None,
+    }
+}
+
+/// The lookup of the existing API keys whose permissions the caller must have.
+fn changed_keys(command: &Command, rules: FormatRules) -> Option<Lookup> {
+    use keys::Command::{Delete, DeleteWithIssued, Rotate, Update};
+    match command {
+        Command::Keys(Rotate { name, .. }) => Some(Lookup::Key(name.clone())),
+        Command::Keys(Update { name, .. } | Delete(name)) if rules.protects_stronger_keys() => {
+            Some(Lookup::Key(name.clone()))
         }
+        Command::Keys(DeleteWithIssued(name)) => Some(Lookup::KeyWithIssued(name.clone())),
         _ => None,
     }
 }

@@ -8,6 +8,7 @@ use hearth_base::formats;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use serde::{Deserialize, Serialize};
 
+use crate::audit::Span;
 use crate::changes::ItemChange;
 use crate::encoding::DecodeError;
 use crate::jobs::Batch;
@@ -223,6 +224,8 @@ pub struct Output {
     /// The old and new values of what the command changed. The audit log stores them separately
     /// from the details.
     pub changes: Option<String>,
+    /// The parts of `changes` that are personal details.
+    pub personal: Vec<Span>,
     /// [`Collection::perform`] adds the stored items that have changed.
     pub touched: Vec<ItemChange>,
     /// Further commands that are executed in the same entry.

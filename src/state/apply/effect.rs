@@ -20,6 +20,7 @@ use crate::blocks::Filtering;
 use crate::changes::{AffectedRosters, ChangeSet};
 use crate::devices::DeviceLogin;
 use crate::federation::Outbound;
+use crate::issuer::KeyId;
 use crate::jobs::Progress;
 use crate::logins::TokenHash;
 use crate::messages::{Message, MessageLocation};
@@ -27,6 +28,7 @@ use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
+use crate::webhooks::Webhook;
 use crate::{FormatRules, IndexKey};
 
 /// Something that happened in one collection. Others react within the same log entry, and cannot
@@ -205,6 +207,8 @@ pub enum Effect {
     /// A stanza is for an external component, or else for another server.
     ForOtherDomain(Box<Outbound>),
     ForRemoteServer(Box<Outbound>),
+    /// Like [`Effect::ForOtherDomain`], but it also waits for a component that is not connected.
+    SubscriptionCancelled(Box<Outbound>),
     /// A session has lost its connection, or has been resumed.
     SessionConnectivity(Arc<Session>),
     /// The messages of a component's connection are in the log, up to this number.
@@ -212,6 +216,8 @@ pub enum Effect {
         domain: Domain,
         last: u64,
     },
+    /// The messages of a room or node that follow in this entry are this user's.
+    SendingOnBehalf(Localpart),
     /// A room or node has sent messages on behalf of a user, which count towards the daily quota.
     MessagesCharged {
         user: Localpart,
@@ -295,6 +301,19 @@ pub enum Effect {
     /// Lines of a job were executed in this entry.
     JobProgressed(Box<Progress>),
     KeyDeleted(String),
+    /// A key is about to be deleted with what it has issued: its webhooks and its jobs end.
+    KeyRevoked(String),
+    /// The next slice of the login tokens that a revoked key issued ends, with their sessions.
+    IssuedTokensRevoked(KeyId),
+    /// Some of those are left for a later entry.
+    RevocationPending(KeyId),
+    /// The format was raised to one that lists the first administrator. Whether the account `admin`
+    /// exists.
+    FirstAdminChecked(bool),
+    /// A webhook of an older format names its owner, whose name may have been reused since.
+    WebhookOwnerInDoubt(u64, Arc<Webhook>),
+    /// The account or key that created this webhook no longer has the name that it names.
+    WebhookOwnerGone(u64),
 }
 
 impl Effect {
@@ -322,8 +341,9 @@ impl Effect {
                 Identities,
                 Webhooks,
                 Federation,
+                Audit,
             ],
-            Self::CleanupPending(_) => &[Cleanups],
+            Self::CleanupPending(_) | Self::RevocationPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
             Self::UserLocked(_) => &[
                 Sessions,
@@ -357,9 +377,11 @@ impl Effect {
             | Self::RoomMessageModerated { .. }
             | Self::RoomMessageRestored { .. }
             | Self::RoomAvatarChanged(_) => &[Rooms],
-            Self::RoomsOrphaned(_) | Self::DirectoryGroupDeleted(_) => &[Properties],
+            Self::RoomsOrphaned(_)
+            | Self::DirectoryGroupDeleted(_)
+            | Self::FirstAdminChecked(_) => &[Properties],
             Self::GroupRenamed { .. } => &[Rooms, Properties],
-            Self::FormatRaised { .. } => &[Properties, Changes],
+            Self::FormatRaised { .. } => &[Properties, Changes, Users, Webhooks, Jobs, Rooms],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
             Self::AvatarChanged { .. } | Self::VcardSynced { .. } => &[Vcards],
@@ -378,15 +400,22 @@ impl Effect {
             | Self::SessionAvailable(_)
             | Self::SessionConnectivity(_)
             | Self::MessageLeaving(_)
+            | Self::SendingOnBehalf(_)
             | Self::MessagesCharged { .. }
             | Self::MessagesReceived { .. } => &[Messages],
-            Self::ForOtherDomain(_) | Self::ComponentMessagesAccepted { .. } => &[Components],
+            Self::ForOtherDomain(_)
+            | Self::SubscriptionCancelled(_)
+            | Self::ComponentMessagesAccepted { .. } => &[Components],
             Self::ForRemoteServer(_) => &[Federation],
             Self::Audited(_) => &[Audit],
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],
             Self::Touched(_) => &[Changes],
-            Self::JobProgressed(_) | Self::KeyDeleted(_) => &[Jobs],
+            Self::JobProgressed(_) => &[Jobs],
+            Self::KeyDeleted(_) | Self::KeyRevoked(_) => &[Jobs, Webhooks],
+            Self::IssuedTokensRevoked(_) => &[LoginTokens, Sessions],
+            Self::WebhookOwnerInDoubt(..) => &[Users, Keys],
+            Self::WebhookOwnerGone(_) => &[Webhooks],
         }
     }
 
@@ -409,9 +438,11 @@ impl Effect {
             | Self::RoomMessageErased { .. }
             | Self::MessagesAccepted { .. }
             | Self::MessagesDelivered { .. }
+            | Self::SendingOnBehalf(_)
             | Self::MessagesCharged { .. }
             | Self::MessageLeaving(_)
             | Self::ForOtherDomain(_)
+            | Self::SubscriptionCancelled(_)
             | Self::ForRemoteServer(_)
             | Self::SessionConnectivity(_)
             | Self::ComponentMessagesAccepted { .. }

@@ -14,6 +14,7 @@ use crate::components::Component;
 use crate::devices::PresentedToken;
 use crate::federation::{Capacity, LinkId};
 use crate::groups::{Group, SharedGroupLinks};
+use crate::issuer::{KeyId, Provenance};
 use crate::keys::Key;
 use crate::quotas::{DailyUsage, QuotaLimits};
 use crate::rooms::{Address, Room};
@@ -57,6 +58,8 @@ pub enum Lookup {
     IsAdmin(BareJid),
     /// The API key of this name.
     Key(String),
+    /// The API key of this name, and all keys that it has issued.
+    KeyWithIssued(String),
     /// Whether this token of a user's device is still valid.
     IsTokenValid(Localpart, Uuid, PresentedToken),
     /// The input for an item's entity tag.
@@ -71,8 +74,8 @@ pub enum Lookup {
     DailyUsage(Localpart),
     /// The deleted accounts that still have data.
     PendingCleanups,
-    /// Whether this login token of a user has not been revoked.
-    HasLoginToken(Localpart, u64),
+    /// The API keys that issued this login token of a user, unless it has been revoked.
+    LoginToken(Localpart, u64),
     /// A group, and whatever is needed to deliver a message to its members.
     GroupRecipients { group: String, from: BareJid },
     /// The external component of this domain.
@@ -129,9 +132,9 @@ impl Lookup {
             Self::DailyUsage(_) => CollectionId::Messages,
             Self::Component(_) => CollectionId::Components,
             Self::Capacity { .. } => CollectionId::Federation,
-            Self::Key(_) => CollectionId::Keys,
+            Self::Key(_) | Self::KeyWithIssued(_) => CollectionId::Keys,
             Self::IsTokenValid(..) => CollectionId::Devices,
-            Self::HasLoginToken(..) => CollectionId::LoginTokens,
+            Self::LoginToken(..) => CollectionId::LoginTokens,
             Self::Content(item) => item.collection(),
         }
     }
@@ -153,7 +156,8 @@ pub enum LookupResult {
     Room(Option<Arc<Room>>),
     Session(Option<Arc<Session>>),
     Sessions(Vec<Arc<Session>>),
-    Key(Option<Arc<Key>>),
+    Keys(Vec<Arc<Key>>),
+    LoginToken(Option<Arc<[KeyId]>>),
     Component(Option<Arc<Component>>),
     Capacity(Capacity),
     Content(Option<Vec<u8>>),
@@ -171,12 +175,18 @@ pub struct ReadSet {
     results: Vec<(Lookup, LookupResult)>,
     /// The limits that the command's log entry carries.
     pub(crate) quotas: QuotaLimits,
+    /// What a new API key or login token records. `None` for other commands, and before format 4.
+    pub(crate) provenance: Option<Provenance>,
 }
 
 impl From<QuotaLimits> for ReadSet {
     fn from(quotas: QuotaLimits) -> Self {
         let results = Vec::new();
-        Self { results, quotas }
+        Self {
+            results,
+            quotas,
+            provenance: None,
+        }
     }
 }
 
@@ -294,8 +304,20 @@ impl ReadSet {
     }
 
     pub fn key(&self, name: &str) -> Option<&Arc<Key>> {
-        match self.get(&Lookup::Key(name.to_owned())) {
-            LookupResult::Key(key) => key.as_ref(),
+        self.keys(&Lookup::Key(name.to_owned())).first()
+    }
+
+    pub(crate) fn keys(&self, lookup: &Lookup) -> &[Arc<Key>] {
+        match self.get(lookup) {
+            LookupResult::Keys(keys) => keys,
+            _ => &[],
+        }
+    }
+
+    /// See [`Lookup::LoginToken`].
+    pub(crate) fn login_token(&self, user: &Localpart, id: u64) -> Option<&Arc<[KeyId]>> {
+        match self.get(&Lookup::LoginToken(user.clone(), id)) {
+            LookupResult::LoginToken(keys) => keys.as_ref(),
             _ => None,
         }
     }

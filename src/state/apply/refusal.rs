@@ -216,4 +216,7 @@ pub enum Refusal {
     #[error("no such push registration: {0}")]
     #[serde(serialize_with = "Since::<3>::variant")]
     PushRegistrationNotFound(u64),
+    #[error("the caller is no longer an administrator")]
+    #[serde(serialize_with = "Since::<4>::unit")]
+    AdministratorRevoked,
 }

@@ -91,7 +91,7 @@ fn sender(command: &Command) -> Option<String> {
         Command::Devices(devices::Command::LogIn(visit)) => &visit.user,
         Command::Devices(devices::Command::End(ending)) => &ending.user,
         Command::Files(files::Command::Add(upload)) => &upload.file.owner,
-        Command::Jobs(jobs::Command::Begin(job)) => &job.by,
+        Command::Jobs(jobs::Command::Begin(job)) => &job.issuer.name,
         Command::Jobs(jobs::Command::Start(job) | jobs::Command::GoOn(job)) => {
             return Some(format!("job {job}"));
         }

@@ -240,7 +240,17 @@ impl Transaction {
 
     fn execute(&mut self) -> Option<Step> {
         let command = self.command.take()?;
-        let read_set = std::mem::take(&mut self.read_set);
+        let mut read_set = std::mem::take(&mut self.read_set);
+        if matches!(command, Command::Keys(_) | Command::LoginTokens(_))
+            && self.cx.rules().records_issuers()
+        {
+            let name = self
+                .appends
+                .audit
+                .as_ref()
+                .map_or("", |entry| &entry.username);
+            read_set.provenance = Some(self.authority.provenance(name, &read_set));
+        }
         Some(match self.allow(&command, &read_set) {
             Ok(()) => Step::execute(command, read_set),
             Err(refusal) => Step::refuse(command, read_set, refusal),
@@ -306,6 +316,9 @@ impl Transaction {
         }
         if let Some(entry) = &mut self.appends.audit {
             entry.changes = output.changes.or(entry.changes.take());
+            if let Some(personal) = &mut entry.personal {
+                personal.spans.extend(output.personal);
+            }
             if let Some(note) = output.note {
                 entry.add_note(note);
             }

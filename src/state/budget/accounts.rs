@@ -5,7 +5,7 @@ use super::messages::from_server;
 use super::sizes::{ENVELOPE_BYTES, text_len};
 use crate::affiliations::Affiliate;
 use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
-use hearth_base::jid::Domain;
+use hearth_base::jid::{BareJid, Domain};
 
 /// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;
@@ -14,7 +14,7 @@ const PER_GROUP: usize = 30;
 /// Changing one room or roster that names a user or group.
 const PER_REFERENCE: usize = 10;
 
-pub(super) fn users(command: &users::Command, size: usize, state: &State) -> Cost {
+pub(super) fn users(command: &users::Command, size: usize, domain: &Domain, state: &State) -> Cost {
     use users::Command::*;
     match command {
         Create(new) => {
@@ -25,7 +25,16 @@ pub(super) fn users(command: &users::Command, size: usize, state: &State) -> Cos
             Cost::bulk(size) + welcome * new.len()
         }
         Rename { from, .. } | RenameEntry(users::EntryRename { from, .. }) => {
-            Cost::work(PER_REFERENCE * state.rosters.of(from).count())
+            // A contact at another domain also gets up to three subscription stanzas.
+            let weight = |jid: &BareJid| {
+                if jid.domain() == domain.as_str() {
+                    1
+                } else {
+                    4
+                }
+            };
+            let contacts = state.rosters.of(from).map(|(jid, _)| weight(jid));
+            Cost::work(PER_REFERENCE * contacts.sum::<usize>())
         }
         Put(_) | Renew(_) | Miss(_) => Cost::bulk(size),
         // What a deleted account leaves behind is removed in slices: see `state::cleanups`.

@@ -31,7 +31,7 @@ impl Cost {
 /// What a command costs beyond its own `size`.
 fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
     match &proposal.command {
-        Command::Users(command) => accounts::users(command, size, state),
+        Command::Users(command) => accounts::users(command, size, &proposal.domain, state),
         Command::Groups(command) => accounts::groups(command, size, state),
         Command::Rosters(command) => accounts::rosters(command, size, state),
         Command::Blocks(command) => accounts::blocks(command, &proposal.domain, state),

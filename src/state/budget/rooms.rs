@@ -73,6 +73,7 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
             pubsub::revision(Host::Room(new.address.clone()), &new.revision, state)
         }
         Command::Retire(_) => Cost::bulk(size),
+        Command::Decline(_) => Cost::default(),
         // One event each, or a slice of them. Leaving must always be possible.
         Command::Revoke { .. }
         | Command::Leave { .. }

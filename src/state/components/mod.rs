@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::Domain;
+use hearth_base::jid::{BareJid, Domain};
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -28,6 +28,7 @@ use super::{
     Reply, State,
 };
 use crate::limit::Limit;
+use crate::rosters::SubscriptionStanza;
 
 pub const MAX_COMPONENTS: usize = 100;
 /// The number of queued messages at which senders to a component are refused.
@@ -60,6 +61,20 @@ pub struct Component {
     /// The unconfirmed messages to it, oldest first.
     pub queue: Vector<Queued>,
     pub directed: DirectedPresence,
+    /// The unconfirmed cancellations for deleted and renamed accounts, oldest first.
+    pub cancellations: Vector<Arc<Cancellation>>,
+}
+
+/// The log index that queued a cancellation, and its position within that entry.
+pub type CancellationId = (u64, u32);
+
+/// An `unsubscribe` or `unsubscribed` from a JID that its account no longer has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cancellation {
+    pub id: CancellationId,
+    pub from: BareJid,
+    pub to: BareJid,
+    pub stanza: SubscriptionStanza,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,6 +136,9 @@ pub enum Command {
     /// Forgets all recipients of the session with this serial.
     #[serde(serialize_with = "Since::<3>::variant")]
     EndDirected((Domain, u64)),
+    /// Removes the cancellations up to this one.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    ConfirmCancellations((Domain, CancellationId)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -135,7 +153,11 @@ type Record = (
     Option<Connection>,
     Vec<Queued>,
     Vec<Directed>,
+    StoredCancellations,
 );
+
+#[derive(Serialize, Deserialize)]
+struct StoredCancellations(#[serde(with = "Since::<4>")] Vec<Arc<Cancellation>>);
 
 impl Component {
     /// The connection with this serial, unless it has ended.
@@ -183,6 +205,7 @@ impl Components {
             connection: None,
             queue: Vector::new(),
             directed: DirectedPresence::default(),
+            cancellations: Vector::new(),
         };
         self.by_domain.insert(new.domain, Arc::new(component));
         Ok(Output::default())
@@ -203,6 +226,31 @@ impl Components {
             }
             (Ok(_), Item::Message(_)) => Output::with_event(Event::LinkOverflowed(outbound.into())),
             (Ok(_), _) => Output::default(),
+        }
+    }
+
+    /// Queues a cancellation for a component, and passes those for other domains on.
+    fn enqueue_cancellation(&mut self, cx: &Context, outbound: Box<Outbound>) -> Output {
+        let domain = outbound.link.remote.clone();
+        let Ok(component) = self.edit(&domain) else {
+            return Output::with_effect(Effect::ForRemoteServer(outbound));
+        };
+        let queue = &mut component.cancellations;
+        match outbound.item {
+            Item::Subscription {
+                from, to, stanza, ..
+            } if queue.len() < QUEUE_CAPACITY.get() => {
+                let previous = queue.back().filter(|last| last.id.0 == cx.index);
+                let id = (cx.index, previous.map_or(0, |last| last.id.1 + 1));
+                queue.push_back(Arc::new(Cancellation {
+                    id,
+                    from,
+                    to,
+                    stanza,
+                }));
+                changed(domain)
+            }
+            _ => Output::with_event(Event::LinkOverflowed(outbound.into())),
         }
     }
 
@@ -292,6 +340,13 @@ impl Collection for Components {
                 self.edit(&domain)?.directed.remove(serial, None);
                 Ok(Output::default())
             }
+            Command::ConfirmCancellations((domain, last)) => {
+                let queue = &mut self.edit(&domain)?.cancellations;
+                while queue.front().is_some_and(|one| one.id <= last) {
+                    queue.pop_front();
+                }
+                Ok(Output::default())
+            }
             Command::Dequeue((domain, last)) => {
                 let queue = &mut self.edit(&domain)?.queue;
                 while queue.front().is_some_and(|one| one.message <= last) {
@@ -305,6 +360,9 @@ impl Collection for Components {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::ForOtherDomain(outbound) => return self.enqueue(cx, outbound),
+            Effect::SubscriptionCancelled(outbound) => {
+                return self.enqueue_cancellation(cx, outbound);
+            }
             Effect::ComponentMessagesAccepted { domain, last } => {
                 let component = self.edit(&domain).ok();
                 if let Some(connection) = component.and_then(|one| one.connection.as_mut()) {
@@ -326,13 +384,14 @@ impl Collection for Components {
                 one.connection,
                 queue,
                 one.directed.iter().collect(),
+                StoredCancellations(one.cancellations.iter().cloned().collect()),
             );
             encoding::record(&record)
         }))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        let (domain, secret, created, connection, queue, recipients): Record =
+        let (domain, secret, created, connection, queue, recipients, cancellations): Record =
             encoding::decode(record)?;
         let mut directed = DirectedPresence::default();
         recipients.into_iter().for_each(|one| directed.add(one));
@@ -342,6 +401,7 @@ impl Collection for Components {
             connection,
             queue: queue.into(),
             directed,
+            cancellations: cancellations.0.into(),
         };
         self.by_domain.insert(domain, Arc::new(component));
         Ok(())

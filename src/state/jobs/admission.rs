@@ -33,10 +33,14 @@ impl Jobs {
             let active = self.iter().filter(|(_, job)| !job.is_finished());
             active.filter(|(_, job)| counts(job)).count()
         };
-        let is_full = active(&|job| !rules.limits_jobs_per_caller() || job.authority == *authority)
+        let is_delegated = |job: &Job| !job.issuer.authority.is_administrator();
+        let shares_limit = |job: &Job| match authority.is_administrator() {
+            true => !is_delegated(job),
+            false => job.issuer.authority == *authority,
+        };
+        let is_full = active(&|job| !rules.limits_jobs_per_caller() || shares_limit(job))
             >= ACTIVE_MAX
-            || *authority != Authority::Full
-                && active(&|job| job.authority != Authority::Full) >= DELEGATED_ACTIVE_MAX;
+            || !authority.is_administrator() && active(&is_delegated) >= DELEGATED_ACTIVE_MAX;
         if is_full {
             return Err(Refusal::TooMany("jobs under way".into()));
         }
@@ -60,7 +64,7 @@ impl Jobs {
     pub(super) fn max_pending_bytes(&self, rules: FormatRules, job: u64) -> usize {
         let is_delegated = self
             .get(job)
-            .is_some_and(|job| job.authority != Authority::Full);
+            .is_some_and(|job| !job.issuer.authority.is_administrator());
         match rules.limits_jobs_per_caller() && is_delegated {
             true => PENDING_BYTES_MAX - PENDING_BYTES_RESERVED,
             false => PENDING_BYTES_MAX,
@@ -76,7 +80,7 @@ impl Jobs {
     fn eviction_candidate(&self, weight: impl Fn(u64) -> usize) -> Option<u64> {
         let mut callers: BTreeMap<&str, (usize, u64)> = BTreeMap::new();
         for (number, job) in self.finished().filter(|(number, _)| weight(*number) > 0) {
-            callers.entry(&job.by).or_insert((0, number)).0 += weight(number);
+            callers.entry(&job.issuer.name).or_insert((0, number)).0 += weight(number);
         }
         let heaviest = callers.into_values().max_by_key(|(weight, _)| *weight);
         heaviest.map(|(_, oldest)| oldest)

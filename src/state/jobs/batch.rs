@@ -38,7 +38,7 @@ pub struct Batch {
 impl Batch {
     pub fn new(number: u64, job: &Job, lines: Vec<Line>, format: u8) -> Self {
         Self {
-            authority: job.authority.clone(),
+            authority: job.issuer.authority.clone(),
             stops_at_failure: job.stops_at_failure,
             lines: lines.into(),
             format,
@@ -80,7 +80,9 @@ impl Batch {
         // The submitter has lost their authority, so all remaining lines would fail too.
         let is_revoked = matches!(
             failure,
-            Failure::Refused(Refusal::KeyRevoked | Refusal::DelegationRevoked)
+            Failure::Refused(
+                Refusal::KeyRevoked | Refusal::DelegationRevoked | Refusal::AdministratorRevoked
+            )
         );
         self.progress.is_stopped = self.stops_at_failure || is_revoked;
         self.progress.failures.push((line, failure));

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::NewJob;
 use crate::audit::NewEntry;
-use crate::{Authority, Command, Effect, Precondition, Refusal};
+use crate::issuer::Issuer;
+use crate::{Command, Precondition, Refusal};
 
 /// One command of a job, with the audit entry and precondition that its own proposal would have.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -60,8 +61,7 @@ pub enum Phase {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Job {
-    pub by: String,
-    pub authority: Authority,
+    pub issuer: Issuer,
     pub stops_at_failure: bool,
     pub phase: Phase,
     pub begun: Timestamp,
@@ -77,8 +77,7 @@ pub struct Job {
 impl Job {
     pub fn new(new: NewJob, at: Timestamp) -> Self {
         Self {
-            by: new.by,
-            authority: new.authority,
+            issuer: new.issuer,
             stops_at_failure: new.stops_at_failure,
             phase: Phase::Uploading,
             begun: at,
@@ -87,34 +86,6 @@ impl Job {
             done: 0,
             failed: 0,
         }
-    }
-
-    /// The job after its API key or account was deleted or renamed. `None` if `effect` does not
-    /// concern its owner.
-    pub(super) fn with_owner_after(&self, effect: &Effect) -> Option<Self> {
-        // No key or account can have a name with a space.
-        let deleted = |name: &str| format!("{name} (deleted)");
-        let (by, authority) = match (effect, &self.authority) {
-            (Effect::KeyDeleted(key), Authority::Key(own)) if key == own => {
-                (deleted(&self.by), Authority::Key(deleted(own)))
-            }
-            (Effect::UserDeleted(user), authority) if **user == *self.by => {
-                (deleted(user), authority.clone())
-            }
-            (Effect::UserRenamed { from, to }, authority) if **from == *self.by => {
-                let authority = match authority {
-                    Authority::DelegatedAdmin(_) => Authority::DelegatedAdmin(to.clone()),
-                    other => other.clone(),
-                };
-                (to.to_string(), authority)
-            }
-            _ => return None,
-        };
-        Some(Self {
-            by,
-            authority,
-            ..*self
-        })
     }
 
     pub fn is_finished(&self) -> bool {

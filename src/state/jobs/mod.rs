@@ -8,6 +8,7 @@ mod admission;
 mod batch;
 mod by_line;
 mod job;
+mod legacy_formats;
 #[cfg(test)]
 mod tests;
 
@@ -22,7 +23,8 @@ pub use job::{ExpectedError, Failure, Job, Line, LineError, Phase, Request};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Authority, Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
+use super::issuer::Issuer;
+use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of lines in a job.
 const MAX_LINES: u64 = 1_000_000;
@@ -42,10 +44,8 @@ pub struct Chunk {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewJob {
-    /// The submitter's name, as it appears in the audit log.
-    pub by: String,
-    /// The authority with which the lines are executed.
-    pub authority: Authority,
+    /// The submitter, with whose authority the lines are executed.
+    pub issuer: Issuer,
     /// Whether the first failure stops the job.
     pub stops_at_failure: bool,
 }
@@ -159,7 +159,7 @@ impl Jobs {
     }
 
     fn begin(&mut self, cx: &Context, new: NewJob) -> Result<Output, Refusal> {
-        self.admit(cx.rules(), &new.authority)?;
+        self.admit(cx.rules(), &new.issuer.authority)?;
         self.by_number
             .insert(cx.index, Arc::new(Job::new(new, cx.at)));
         Ok(Output {
@@ -288,11 +288,18 @@ impl Jobs {
         Ok(Output::default())
     }
 
-    /// Jobs belong to a key or an account, not to whoever has that name later.
-    fn follow_owner(&mut self, effect: &Effect) {
+    /// Stops the unfinished jobs of an API key.
+    fn stop_all_of(&mut self, cx: &Context, key: &str) {
+        let own = self.iter().filter(|(_, job)| job.issuer.is_key(key));
+        for number in Vec::from_iter(own.map(|(number, _)| number)) {
+            let _ = self.stop(cx, number); // it fails only for a job that does not exist
+        }
+    }
+
+    fn replace_issuers(&mut self, replacement: impl Fn(&Issuer) -> Option<Issuer>) {
         let changed = self.by_number.iter().filter_map(|(number, job)| {
-            let job = job.with_owner_after(effect)?;
-            Some((*number, Arc::new(job)))
+            let issuer = replacement(&job.issuer)?;
+            Some((*number, Arc::new(Job { issuer, ..**job })))
         });
         let changed: Vec<_> = changed.collect();
         self.by_number.extend(changed);
@@ -334,7 +341,16 @@ impl Collection for Jobs {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::JobProgressed(progress) => self.record_progress(cx, *progress),
-            effect if cx.rules().jobs_follow_owner() => self.follow_owner(&effect),
+            Effect::KeyRevoked(key) => self.stop_all_of(cx, &key),
+            Effect::FormatRaised { to, .. } if to.records_issuers() => {
+                self.replace_issuers(legacy_formats::migrated)
+            }
+            effect if cx.rules().records_issuers() => {
+                self.replace_issuers(|issuer| issuer.after(&effect))
+            }
+            effect if cx.rules().jobs_follow_owner() => {
+                self.replace_issuers(|issuer| legacy_formats::issuer_after(issuer, &effect));
+            }
             _ => {}
         }
         Output::default()

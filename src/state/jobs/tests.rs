@@ -3,6 +3,7 @@
 use hearth_base::formats;
 
 use super::*;
+use crate::Authority;
 use crate::keys::Command as Key;
 use crate::permissions::Permissions;
 use crate::testing::{World, arbitrary};
@@ -26,10 +27,11 @@ fn chunks(names: &[&str]) -> Vec<Chunk> {
 }
 
 fn begin(world: &mut World, names: &[&str], stops_at_failure: bool, authority: Authority) -> u64 {
-    let by = "ann".into();
     let begun = world.apply(Command::Begin(NewJob {
-        by,
-        authority,
+        issuer: Issuer {
+            name: "ann".into(),
+            authority,
+        },
         stops_at_failure,
     }));
     let Ok(Reply::Number(job)) = begun.outcome else {

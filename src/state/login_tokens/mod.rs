@@ -19,11 +19,14 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
+use super::issuer::{KeyId, Provenance};
 use super::keys::Digest;
 use super::{
     Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
 };
+use crate::cleanups::Slice;
 use crate::limit::Limit;
+use crate::util::multimap::MultiMap;
 
 /// The maximum number of unnamed tokens per account, and of app passwords. A further unnamed token
 /// replaces the oldest one; a further app password is refused.
@@ -46,6 +49,19 @@ pub struct LoginToken {
     pub verifier: Verifier,
     /// For PLAIN. The token is random, so a fast hash is enough.
     pub digest: Digest,
+    /// Its issuer has the name of that time. `None` if it was issued before format 4.
+    #[serde(with = "Since::<4>")]
+    pub provenance: Option<Provenance>,
+}
+
+impl LoginToken {
+    fn issuing_keys(&self) -> Arc<[KeyId]> {
+        let keys = self
+            .provenance
+            .as_ref()
+            .map(|provenance| Arc::clone(&provenance.keys));
+        keys.unwrap_or_default()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,6 +107,8 @@ pub struct LoginTokens {
     by_user: OrdMap<Localpart, Arc<Vec<LoginToken>>>,
     /// When each user's first token expires. Derived from `by_user`.
     by_expiry: OrdSet<(Timestamp, Localpart)>,
+    /// The users who have tokens from each API key. Derived too.
+    by_key: MultiMap<KeyId, Localpart>,
 }
 
 impl LoginTokens {
@@ -108,15 +126,25 @@ impl LoginTokens {
         let first_expiry = |tokens: &[LoginToken]| tokens.iter().map(|token| token.expires).min();
         if let Some(expiry) = first_expiry(self.stored(user)) {
             self.by_expiry.remove(&(expiry, user.clone()));
-            self.by_user.remove(user);
+            for token in self.by_user.remove(user).iter().flat_map(|all| all.iter()) {
+                token
+                    .issuing_keys()
+                    .iter()
+                    .for_each(|key| self.by_key.remove(key, user));
+            }
         }
         if let Some(expiry) = first_expiry(&tokens) {
             self.by_expiry.insert((expiry, user.clone()));
+            for token in &tokens {
+                for key in token.issuing_keys().iter() {
+                    self.by_key.insert(key.clone(), user.clone());
+                }
+            }
             self.by_user.insert(user.clone(), Arc::new(tokens));
         }
     }
 
-    fn issue(&mut self, cx: &Context, new: NewToken) -> Result<Output, Refusal> {
+    fn issue(&mut self, cx: &Context, new: NewToken, reads: &ReadSet) -> Result<Output, Refusal> {
         let mut tokens: Vec<LoginToken> = self.of(&new.user, cx.at).cloned().collect();
         let is_alike = |token: &LoginToken| token.name.is_some() == new.name.is_some();
         let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER.get();
@@ -133,6 +161,7 @@ impl LoginTokens {
             expires: Timestamp(cx.at.0.saturating_add_unsigned(new.lifetime_ms)),
             verifier: new.verifier,
             digest: new.digest,
+            provenance: reads.provenance.clone(),
         });
         self.replace(&new.user, tokens);
         self.sweep(cx.at);
@@ -148,6 +177,17 @@ impl LoginTokens {
         for (_, user) in due {
             self.replace(&user, self.of(&user, at).cloned().collect());
         }
+    }
+
+    /// Revokes one slice of the tokens that an API key has issued.
+    fn revoke_issued(&mut self, cx: &Context, key: KeyId) -> Output {
+        let mut slice = Slice::new(cx);
+        for user in slice.take(self.by_key.get(&key).cloned(), |_| 0) {
+            let kept = self.stored(&user).iter();
+            let kept = kept.filter(|token| !token.issuing_keys().contains(&key));
+            self.replace(&user, kept.cloned().collect());
+        }
+        slice.finish_with(Effect::RevocationPending(key), Output::default())
     }
 
     /// A session outlives its token, so the effect is needed even if the token is gone.
@@ -173,8 +213,9 @@ impl Collection for LoginTokens {
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::HasLoginToken(user, id) => {
-                LookupResult::Is(self.stored(user).iter().any(|token| token.id == *id))
+            Lookup::LoginToken(user, id) => {
+                let token = self.stored(user).iter().find(|token| token.id == *id);
+                LookupResult::LoginToken(token.map(LoginToken::issuing_keys))
             }
             _ => LookupResult::Unknown,
         }
@@ -201,7 +242,7 @@ impl Collection for LoginTokens {
             Command::Issue(new) if new.account != account.verifier => {
                 Err(Refusal::CredentialsChanged)
             }
-            Command::Issue(new) => self.issue(cx, *new),
+            Command::Issue(new) => self.issue(cx, *new, reads),
             Command::Revoke(Revocation { id: Some(id), .. }) if !is_known(id) => {
                 Err(Refusal::LoginTokenNotFound(id))
             }
@@ -220,6 +261,7 @@ impl Collection for LoginTokens {
             {
                 self.revoke(Revocation { user, id: None })
             }
+            Effect::IssuedTokensRevoked(key) => self.revoke_issued(cx, key),
             // Whoever could issue tokens for a user must not become an administrator with them.
             Effect::AdminsChanged { before, after } if cx.rules().has_login_tokens() => {
                 let promoted = after.iter().filter(|jid| !before.contains(jid));

@@ -42,6 +42,7 @@ fn open(world: &mut World, resource: &str, login_token: Option<u64>) -> Outcome 
         carbons: false,
         device: None,
         login_token,
+        account_created: None,
     };
     world.apply(sessions::Command::Open(new)).outcome
 }

@@ -120,6 +120,7 @@ impl Messages {
             .push
             .on_groupchat(cx, (id, new.stanza), room, &new.from.bare);
         let message = GroupchatMessage {
+            author: self.history_author(cx, &new.from.bare, id),
             id,
             nick: new.nick,
             from: new.from,
@@ -138,6 +139,19 @@ impl Messages {
                 history_size: new.history_limit,
             })
         }
+    }
+
+    /// See [`GroupchatMessage::author`]. `id` is the number of the message.
+    pub(super) fn history_author(
+        &mut self,
+        cx: &Context,
+        sender: &BareJid,
+        id: u64,
+    ) -> Option<IndexKey> {
+        let author = sender
+            .local_user(&cx.domain)
+            .filter(|_| cx.rules().tracks_all_authors())?;
+        Some(self.archives.assign_author_key(&author, id))
     }
 
     /// Delivers a private message to all sessions that share the nickname. Each user's archive
@@ -180,6 +194,13 @@ impl Messages {
                     ..message.clone()
                 };
                 output.append(self.send_out(cx, message));
+            }
+            let author = speaker.session.bare.local_user(&cx.domain);
+            // A transient message gets the key with the sender's other ones.
+            if let Some(author) =
+                author.filter(|_| cx.rules().tracks_all_authors() && !new.handling.is_transient)
+            {
+                self.add_author_key(&author, &mut output.table);
             }
         } else {
             let author = speaker.session.bare.local_user(&cx.domain);

@@ -132,6 +132,9 @@ pub struct Messages {
     /// The same for remote domains.
     received: OrdMap<BareJid, DailyUsage>,
     pub push: push::Push,
+    /// The user for whom a room or a node sends messages in the entry with this index. It means nothing
+    /// after that entry, so snapshots do not have it.
+    on_behalf_of: Option<(u64, Localpart)>,
 }
 
 impl Messages {
@@ -322,7 +325,8 @@ impl Messages {
             new.room,
             Some(RoomMessageKind::Body(_) | RoomMessageKind::Subject(_))
         );
-        let is_hidden = new.handling.is_transient && new.handling.has_body;
+        let is_hidden =
+            new.handling.is_transient && (new.handling.has_body || cx.rules().tracks_all_authors());
         let author = author.bare.local_user(&cx.domain);
         if let (true, Some(author)) = (
             cx.rules().indexes_message_authors() && (is_public || is_hidden),
@@ -330,6 +334,18 @@ impl Messages {
         ) {
             self.add_author_key(&author, table);
         }
+    }
+
+    /// Indexes the messages of a room or a node by the user whose invitation or request they carry.
+    fn index_on_behalf(&mut self, cx: &Context, mut output: Output) -> Output {
+        if let Some((_, author)) = self
+            .on_behalf_of
+            .clone()
+            .filter(|(index, _)| *index == cx.index)
+        {
+            self.add_author_key(&author, &mut output.table);
+        }
+        output
     }
 
     fn add_author_key(&mut self, author: &Localpart, table: &mut [TablePut]) {
@@ -457,9 +473,13 @@ impl Collection for Messages {
                 let mut output = self.store(cx, Message::clone(&message), None, clients);
                 let index_keys = output.table.iter_mut().map(|put| &mut put.index_keys);
                 index_keys.for_each(|index_keys| index_keys.extend(author));
-                return output;
+                return self.index_on_behalf(cx, output);
             }
-            Effect::MessageLeaving(message) => return self.send_out(cx, Message::clone(&message)),
+            Effect::MessageLeaving(message) => {
+                let output = self.send_out(cx, Message::clone(&message));
+                return self.index_on_behalf(cx, output);
+            }
+            Effect::SendingOnBehalf(user) => self.on_behalf_of = Some((cx.index, user)),
             Effect::SessionAvailable(session) => {
                 self.push.on_session(&session);
                 return self.deliver_offline(cx, session);

@@ -262,9 +262,9 @@ impl Messages {
         };
         let mut index_keys = index_keys(room, &message, &speaker.bare);
         let author = speaker.bare.local_user(&cx.domain);
-        if let Some(author) = author.filter(|user| reads.user(user).is_some()) {
-            index_keys.push(self.archives.assign_author_key(&author, self.last + 1));
-        }
+        let author = author.filter(|user| reads.user(user).is_some());
+        let author = author.map(|user| self.archives.assign_author_key(&user, self.last + 1));
+        index_keys.extend(author);
         let (id, mut output) =
             self.archive_imported(cx, at, message, Some(speaker.clone()), index_keys);
         let message = GroupchatMessage {
@@ -273,6 +273,7 @@ impl Messages {
             from: speaker,
             body: text,
             at,
+            author: author.filter(|_| cx.rules().tracks_all_authors()),
         };
         output.effects.push(Effect::RoomMessageRestored {
             address: address.clone(),

@@ -197,6 +197,7 @@ impl Messages {
         }
         let (id, at, put) = self.archive(cx, message, None, index_keys, None);
         let entry = GroupchatMessage {
+            author: None,
             id,
             nick,
             from,

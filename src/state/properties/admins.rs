@@ -5,12 +5,41 @@ use std::cell::LazyCell;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdSet;
 
-use super::{ADMIN_GROUP, ADMINS, AdminRoleChange, Properties};
+use super::account_references::entries;
+use super::{ADMIN_GROUP, ADMINS, AdminRoleChange, FIRST_ADMIN, Properties};
 use crate::{Context, Effect, Output, Refusal};
 
+/// Where the value of [`ADMINS`] comes from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum AdminList {
+    /// From before format 4: while it is empty, the account [`FIRST_ADMIN`] is the administrator.
+    #[default]
+    Legacy,
+    /// The server has listed its first administrator, and nobody has set the property since.
+    Initial,
+    Edited,
+}
+
+impl AdminList {
+    /// Its name in a snapshot. Older formats have no such record.
+    pub(super) fn name(self) -> Option<&'static str> {
+        match self {
+            Self::Legacy => None,
+            Self::Initial => Some("initial"),
+            Self::Edited => Some("edited"),
+        }
+    }
+
+    pub(super) fn named(name: &str) -> Self {
+        match Self::Initial.name() == Some(name) {
+            true => Self::Initial,
+            false => Self::Edited,
+        }
+    }
+}
+
 impl Properties {
-    /// The server's administrators: those listed (or else the account `admin`), plus the members of
-    /// the admin group.
+    /// The server's administrators: those listed, plus the members of the admin group.
     pub fn admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
         self.configured_admins(domain)
             .chain(self.group.iter().cloned())
@@ -33,7 +62,7 @@ impl Properties {
         let mut listed = self.listed_admins().peekable();
         let is_listed = match listed.peek() {
             Some(_) => listed.any(is_same),
-            None => *username == "admin",
+            None => self.admin_list == AdminList::Legacy && *username == FIRST_ADMIN,
         };
         is_listed || !self.group.is_empty() && self.group.contains(&*jid)
     }
@@ -44,40 +73,25 @@ impl Properties {
     }
 
     fn configured_admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
-        configured_admins(self.value(ADMINS), domain)
+        let readable = self
+            .listed_admins()
+            .filter_map(|jid| BareJid::parse(jid).ok());
+        readable.chain(self.implied_admin(domain))
     }
 
-    /// The account that is the only administrator because no list names any.
-    pub fn implied_admin(&self, domain: &Domain) -> Option<BareJid> {
-        implied_admin(self.value(ADMINS), domain)
-    }
-
-    fn listed_admins(&self) -> impl Iterator<Item = &str> {
-        listed_admins(self.value(ADMINS))
-    }
-
-    /// Renames an administrator in the list, or removes it.
-    pub(super) fn rename_admin(&mut self, from: &BareJid, to: Option<&BareJid>) -> Output {
-        let old: Vec<&str> = self.listed_admins().collect();
-        if !old.contains(&from.as_str()) {
-            return Output::default();
+    /// The first administrator, as long as nobody has set the list of administrators.
+    pub fn first_admin(&self, domain: &Domain) -> Option<BareJid> {
+        match self.admin_list {
+            AdminList::Initial => self.configured_admins(domain).next(),
+            _ => self.implied_admin(domain),
         }
-        let new: Vec<&str> = old
-            .into_iter()
-            .filter_map(|jid| {
-                if jid == from.as_str() {
-                    to.map(BareJid::as_str)
-                } else {
-                    Some(jid)
-                }
-            })
-            .collect();
-        let event = self.set(ADMINS.into(), new.join(","));
-        Output::with_event(event)
     }
 
-    /// Grants or revokes the administrator role. Other administrators are unaffected, including an
-    /// implied `admin`.
+    pub(super) fn listed_admins(&self) -> impl Iterator<Item = &str> {
+        entries(self.value(ADMINS).unwrap_or_default())
+    }
+
+    /// Grants or revokes the administrator role. Other administrators are unaffected.
     pub(super) fn set_admin_role(
         &mut self,
         cx: &Context,
@@ -111,25 +125,4 @@ impl Properties {
             false => Output::with_effect(Effect::AdminsChanged { before, after }),
         }
     }
-}
-
-/// The administrators that the value of [`ADMINS`] names, else the one that is implied.
-pub(super) fn configured_admins<'a>(
-    list: Option<&'a str>,
-    domain: &Domain,
-) -> impl Iterator<Item = BareJid> + 'a {
-    let readable = listed_admins(list).filter_map(|jid| BareJid::parse(jid).ok());
-    readable.chain(implied_admin(list, domain))
-}
-
-fn implied_admin(list: Option<&str>, domain: &Domain) -> Option<BareJid> {
-    match listed_admins(list).next() {
-        Some(_) => None,
-        None => BareJid::parse(&format!("admin@{domain}")).ok(),
-    }
-}
-
-fn listed_admins(list: Option<&str>) -> impl Iterator<Item = &str> {
-    let listed = list.unwrap_or_default().split(',');
-    listed.map(str::trim).filter(|jid| !jid.is_empty())
 }

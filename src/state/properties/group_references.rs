@@ -4,6 +4,7 @@ use hearth_base::groupjid;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, reference};
 
+use super::account_references::entries;
 use super::{ADMIN_GROUP, JID_LISTS, Properties};
 use crate::{Context, Event, Output};
 
@@ -53,13 +54,9 @@ impl Properties {
 
 /// A comma-separated list with the JID of a group replaced or removed. `None` if it lacks that group.
 fn replaced(list: &str, from: &str, to: Option<&str>, domain: &Domain) -> Option<String> {
-    let entries = list
-        .split(',')
-        .map(str::trim)
-        .filter(|entry| !entry.is_empty());
     let is_group =
         |entry: &&str| matches!(reference(entry), Ok(Reference::Group(name)) if name == from);
-    let (found, mut others): (Vec<&str>, Vec<&str>) = entries.partition(is_group);
+    let (found, mut others): (Vec<&str>, Vec<&str>) = entries(list).partition(is_group);
     let new = to.map(|to| groupjid::encode(to, domain).to_string());
     others.extend(new.as_deref());
     (!found.is_empty()).then(|| others.join(","))

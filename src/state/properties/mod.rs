@@ -3,6 +3,7 @@
 //! Only values that were set are here. Each version of the server has its own list of properties
 //! and defaults.
 
+mod account_references;
 mod admins;
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
@@ -20,6 +21,7 @@ use hearth_base::jid::{BareJid, Localpart};
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
+use self::admins::AdminList;
 pub use self::edit::Edit;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
@@ -29,10 +31,11 @@ use super::{
     Refusal, Reply,
 };
 
-/// The bare JIDs of the administrators, comma-separated. If it is empty, the account `admin` is the
-/// only one.
+/// The bare JIDs of the administrators, comma-separated.
 pub const ADMINS: &str = "admin.authorizedJIDs";
 
+/// The account that a new installation starts with.
+pub const FIRST_ADMIN: &str = "admin";
 /// The name of a group whose members are also administrators. The key is Openfire's.
 pub const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
 
@@ -169,6 +172,7 @@ pub struct Properties {
     key: Option<Arc<str>>,
     /// The members of the group that [`ADMIN_GROUP`] names.
     group: OrdSet<BareJid>,
+    admin_list: AdminList,
 }
 
 impl Properties {
@@ -283,20 +287,6 @@ impl Properties {
             .collect()
     }
 
-    /// Keeps a renamed account excluded from single sign-on.
-    fn rename_excluded(&mut self, cx: &Context, from: &str, to: &str) -> Output {
-        let old = self.value(OIDC_EXCLUDED).unwrap_or(OIDC_EXCLUDED_DEFAULT);
-        let old: Vec<&str> = old.split(',').map(str::trim).collect();
-        let is_renamed = |name: &str| name.to_lowercase() == from;
-        let is_enabled = cx.rules().has_single_sign_on() && self.value(OIDC_ISSUER).is_some();
-        if !is_enabled || !old.iter().any(|name| is_renamed(name)) {
-            return Output::default();
-        }
-        let rename = |name| if is_renamed(name) { to } else { name };
-        let new = Vec::from_iter(old.into_iter().map(rename)).join(",");
-        Output::with_event(self.set(OIDC_EXCLUDED.into(), new))
-    }
-
     /// Returns whether `key` is the cluster key's property, and adopts the value if there is no
     /// cluster key yet.
     fn adopt_cluster_key(&mut self, key: &str, value: &str) -> bool {
@@ -393,19 +383,27 @@ impl Collection for Properties {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let value = |key: &str| self.value(key).map(str::to_owned);
-        let old = command
-            .may_change_admins()
-            .then(|| (value(ADMINS), value(ADMIN_GROUP)));
+        let old = command.may_change_admins().then(|| {
+            let admins: Vec<BareJid> = self.admins(&cx.domain).collect();
+            (value(ADMINS), value(ADMIN_GROUP), admins)
+        });
+        let is_seed = matches!(command, Command::Seed(_));
         let mut output = self.apply_command(cx, command)?;
         if cx.rules().normalizes_welcome_switch() {
             self.normalize_welcome();
         }
-        let Some((list, group)) = old else {
+        let Some((list, group, before)) = old else {
             return Ok(output);
         };
+        let is_list = |event: &Event| matches!(event, Event::PropertyChanged(key) if key == ADMINS);
+        if cx.rules().lists_first_administrator() && output.events.iter().any(is_list) {
+            self.admin_list = if is_seed {
+                AdminList::Initial
+            } else {
+                AdminList::Edited
+            };
+        }
         if self.value(ADMINS) != list.as_deref() {
-            let before = admins::configured_admins(list.as_deref(), &cx.domain);
-            let before = before.chain(self.group.iter().cloned()).collect();
             let after = self.admins(&cx.domain).collect();
             output.effects.push(Effect::AdminsChanged { before, after });
         }
@@ -419,14 +417,10 @@ impl Collection for Properties {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
-        let jid = |name| BareJid::new(Some(&name), &cx.domain);
         match effect {
-            Effect::UserDeleted(name) => self.rename_admin(&jid(name), None),
-            Effect::UserRenamed { from, to } => {
-                let mut output = self.rename_excluded(cx, &from, &to);
-                output.append(self.rename_admin(&jid(from), Some(&jid(to))));
-                output
-            }
+            Effect::UserDeleted(name) => self.follow_account(cx, &name, None),
+            Effect::UserRenamed { from, to } => self.follow_account(cx, &from, Some(&to)),
+            Effect::FirstAdminChecked(exists) => self.list_first_admin(&cx.domain, exists),
             Effect::FormatRaised { from, to } => {
                 self.migrate(from, to);
                 Output::default()
@@ -478,7 +472,11 @@ impl Collection for Properties {
         let members: Vec<&str> = self.group.iter().map(BareJid::as_str).collect();
         let group = (!members.is_empty()).then(|| hidden(ADMIN_GROUP, members.join("\n")));
         let stored = self.iter().map(|entry| encoding::record(&entry));
-        Box::new(key.into_iter().chain(group).chain(stored))
+        let admin_list = self
+            .admin_list
+            .name()
+            .map(|name| hidden(ADMINS, name.into()));
+        Box::new(key.into_iter().chain(group).chain(admin_list).chain(stored))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
@@ -486,6 +484,8 @@ impl Collection for Properties {
         if stored.hidden && key == ADMIN_GROUP {
             let members = stored.value.lines();
             self.group = members.filter_map(|jid| BareJid::parse(jid).ok()).collect();
+        } else if stored.hidden && key == ADMINS {
+            self.admin_list = AdminList::named(&stored.value);
         } else if stored.hidden {
             self.key = Some(stored.value.into());
         } else {

@@ -162,6 +162,23 @@ impl PubSub {
         addresses.filter_map(|address| Some((address, self.nodes.get(address)?)))
     }
 
+    /// The items that a user has published outside their own PEP service, by node.
+    pub fn published_elsewhere<'s>(
+        &'s self,
+        user: &'s BareJid,
+        domain: &'s Domain,
+    ) -> impl Iterator<Item = (&'s Address, Vec<&'s Arc<Item>>)> {
+        self.referring_to(user).filter_map(move |(address, node)| {
+            let items = node
+                .items()
+                .iter()
+                .filter(|item| item.publisher.as_ref() == Some(user));
+            let items: Vec<_> = items.collect();
+            (!items.is_empty() && !address.host.is_account_of(user, domain))
+                .then_some((address, items))
+        })
+    }
+
     /// The item with a user's avatar. Its ID is the SHA-1 of the image (XEP-0084 §3.1).
     pub fn avatar(&self, user: &Localpart) -> Option<&Arc<Item>> {
         let node = |name| self.get(&Address::of_account(user, name));

@@ -65,6 +65,11 @@ pub(crate) fn charge_notifications(
         let used = reads.daily_usage(user).bytes_at(cx.at);
         let limits = &reads.quotas;
         limits.check(Quota::MessageBytes, used, used.saturating_add(bytes))?;
+        if cx.rules().tracks_all_authors() {
+            output
+                .effects
+                .insert(0, Effect::SendingOnBehalf(user.clone()));
+        }
         let user = user.clone();
         output.effects.push(Effect::MessagesCharged { user, bytes });
     }

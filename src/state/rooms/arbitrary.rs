@@ -43,6 +43,7 @@ fn user_or_group() -> impl Strategy<Value = UserOrGroup> {
         2 => (group(), user()).prop_map(|(group, user)| UserOrGroup::Either(group, Some(user))),
         1 => group().prop_map(|group| UserOrGroup::Either(group, None)),
         1 => group().prop_map(UserOrGroup::Group),
+        1 => Just(UserOrGroup::Jid(BareJid::parse("example.org").unwrap().into())),
     ]
 }
 
@@ -123,6 +124,10 @@ pub fn command() -> BoxedStrategy<Command> {
         2 => (address(), affiliation(), user_or_group()).prop_map(|(address, affiliation, name)| Command::Revoke { address, affiliation, name }),
         1 => (address(), prop::collection::vec(user_or_group(), 0..3)).prop_map(|(address, names)| Command::Invite { address, names, reason: None, by: None }),
         4 => (address(), jid(), serial(), nick(), prop::bool::weighted(0.1)).prop_map(|(address, session, serial, nick, is_update)| Command::Enter { address, entrant: JoinRequest { session, serial, nick, presence: "".into(), password: None, create: None, history: HistoryRequest::default(), is_update } }),
+        1 => (address(), user(), jid(), serial()).prop_map(|(address, invitee, by, serial)| Command::Invite {
+            address, names: vec![UserOrGroup::Jid(invitee.into())], reason: None, by: Some((by, serial)),
+        }),
+        1 => (address(), user(), user()).prop_map(|(address, invitee, inviter)| Command::Decline(Box::new(Decline { address, invitee, inviter }))),
         1 => (address(), serial()).prop_map(|(address, serial)| Command::Leave { address, serial, presence: "".into() }),
         2 => (address(), user(), option::of(nick())).prop_map(|(address, user, nick)| Command::Register(Registration {
             address, user, nick, approval_request: "<message/>".into(),

@@ -105,6 +105,7 @@ impl Rooms {
             Command::Retire(addresses) => self.retire(addresses),
             Command::GiveUp(before) => Ok(self.expire_lost(before)),
             Command::SetVcard(new) => self.set_vcard(reads, new),
+            Command::Decline(decline) => self.decline(cx, reads, &decline),
         }
     }
 }
@@ -163,6 +164,10 @@ impl Collection for Rooms {
             | Command::SetRole { address, .. }
             | Command::Evict((address, _))
             | Command::Leave { address, .. } => vec![service(address)],
+            Command::Decline(decline) => decline
+                .lookups(cx)
+                .chain([service(&decline.address)])
+                .collect(),
             Command::Expire(_) | Command::Retire(_) | Command::GiveUp(_) => Vec::new(),
         };
         lookups.extend(command.quota_question(cx));
@@ -209,6 +214,7 @@ impl Collection for Rooms {
             Effect::GroupDeleted(name) => {
                 self.rename(&Affiliate::Group(name), None, &mut Slice::unlimited())
             }
+            Effect::FormatRaised { from, to } => self.migrate(from, to),
             Effect::GroupRenamed { from, to, .. } => self.rename_group(&from, &to),
             Effect::SessionsRegrouped {
                 group,

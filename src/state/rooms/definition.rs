@@ -126,6 +126,7 @@ impl Rooms {
             Some(room) => Room::clone(room),
             None => self.new_room(cx, &definition)?,
         };
+        room.affiliations.follow_rules(cx);
         let before = replace_affiliations(&mut room, affiliates)?;
         if exists {
             let (old, new) = (
@@ -179,7 +180,12 @@ fn set_subject(
         return None;
     }
     let (at, by) = imported.unwrap_or((cx.at, None));
-    let subject = |text| Subject { text, at, by };
+    let subject = |text| Subject {
+        text,
+        at,
+        by,
+        author: None,
+    };
     room.subject = new.clone().map(subject).map(Arc::new);
     Some(RoomEvent::SubjectChanged(new))
 }

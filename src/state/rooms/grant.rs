@@ -33,6 +33,7 @@ impl Rooms {
         let named = grant.names.iter().map(|name| name.affiliate(reads));
         let named: Vec<Affiliate> = named.collect::<Result<_, _>>()?;
         let mut room = self.find(reads, &grant.address)?;
+        room.affiliations.follow_rules(cx);
         let owners = room.affiliations.owners();
         let mut changed = if grant.replace {
             revoke_others(&mut room, grant.affiliation, &named)

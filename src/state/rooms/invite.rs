@@ -48,17 +48,26 @@ impl Rooms {
             }
         }
         let mut room = self.find(reads, address)?;
+        room.affiliations.follow_rules(cx);
         if let Some((_, serial)) = &by {
             check_inviter(&room, *serial)?;
         }
         let is_by_occupant = by.is_some();
         let by = by.map(|(jid, _)| jid);
         let mut output = invitations(cx, address, &room, to.clone(), reason, by.as_ref())?;
+        let inviter = by.filter(|_| cx.rules().records_invitations());
+        if let Some(inviter) = &inviter {
+            for invitee in &to {
+                room.remember_invitation(cx.at, &invitee.bare, &inviter.bare);
+            }
+        }
         if is_by_occupant && room.settings.members_only {
             let new = grant_membership(&mut room, to);
             check_affiliations(&room, room.affiliations.owners())?;
             let cause = Cause::default();
             self.commit(address, room, new, Vec::new(), &cause, &mut output);
+        } else if inviter.is_some() {
+            self.insert(address, room);
         }
         Ok(output)
     }
@@ -66,7 +75,13 @@ impl Rooms {
 
 /// Makes the invitees of a members-only room members (XEP-0045 §9.5).
 fn grant_membership(room: &mut Room, invited: BTreeSet<Jid>) -> Vec<Affiliate> {
-    let invited = invited.into_iter().map(|jid| Affiliate::User(jid.bare));
+    let all = &room.affiliations;
+    let invited = invited.into_iter().map(|jid| jid.bare);
+    // An invitation neither admits a whole domain nor lifts the ban of one.
+    let invited = invited.filter(|jid| {
+        (jid.has_node() || !all.covers_domains) && all.of_domain(jid) != Some(Affiliation::Outcast)
+    });
+    let invited = invited.map(Affiliate::User);
     let new = invited.filter(|affiliate| room.affiliations.of(affiliate).is_none());
     let new: Vec<Affiliate> = new.collect();
     for affiliate in &new {

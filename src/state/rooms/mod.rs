@@ -7,6 +7,7 @@
 #[allow(clippy::unwrap_used)]
 pub mod arbitrary;
 mod collection;
+mod decline;
 mod definition;
 mod entity;
 mod erasure;
@@ -14,6 +15,7 @@ mod event;
 mod grant;
 mod groups;
 mod invite;
+mod legacy_formats;
 mod lost;
 mod metering;
 mod moderation;
@@ -32,8 +34,10 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 
+pub use decline::Decline;
 pub use definition::{AffiliationEntry, Definition, ImportedRoomState};
 pub use entity::UserOrGroup;
+pub use erasure::RoomText;
 pub use event::{Cause, HistoryRequest, LeaveReason, RoomEvent};
 pub use grant::Grant;
 use hearth_base::clock::Timestamp;
@@ -153,6 +157,9 @@ pub enum Command {
     /// Removes a remote occupant whom stanzas no longer reach.
     #[serde(serialize_with = "Since::<3>::variant")]
     Evict((Address, u64)),
+    /// Uses up an invitation.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Decline(Box<Decline>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

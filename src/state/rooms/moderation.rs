@@ -52,6 +52,7 @@ impl Rooms {
         changes: Vec<Change>,
     ) -> Result<Output, Refusal> {
         let mut room = self.find(reads, address)?;
+        room.affiliations.follow_rules(cx);
         let actor = room.occupant(serial).cloned();
         let own = affiliation_of(&room, &by.bare, reads);
         let owners = room.affiliations.owners();

@@ -400,6 +400,7 @@ impl Rooms {
                 text: message.body.clone(),
                 at: message.at,
                 by: Some(message.nick.clone()),
+                author: message.author,
             };
             room.subject = (!subject.text.is_empty()).then(|| Arc::new(subject));
         }

@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::decline::SentInvitation;
 use super::settings::{AllowPm, Role, Settings};
 use crate::affiliations::{Affiliate, Affiliation, Affiliations, MAX_AFFILIATES};
-use crate::{Refusal, encoding};
+use crate::{IndexKey, Refusal, encoding};
 
 /// The JID of a room, in its parts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -39,6 +41,9 @@ pub struct Subject {
     pub at: Timestamp,
     /// The nickname of the occupant who set it, or `None` if it was set through the API.
     pub by: Option<Resource>,
+    /// See [`GroupchatMessage::author`].
+    #[serde(with = "Since::<4>")]
+    pub author: Option<IndexKey>,
 }
 
 /// A session in a room. A user may be in it with several.
@@ -75,6 +80,10 @@ pub struct GroupchatMessage {
     pub from: Jid,
     pub body: Box<str>,
     pub at: Timestamp,
+    /// The [author key](crate::messages::Archives::author_key) of a local sender. Unlike the JID, it follows
+    /// the account.
+    #[serde(with = "Since::<4>")]
+    pub author: Option<IndexKey>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,6 +105,8 @@ pub struct Room {
     pub abandoned: Option<Timestamp>,
     /// By the serial of their session.
     pub(super) occupants: OrdMap<u64, Arc<Occupant>>,
+    /// Oldest first.
+    pub(super) invitations: Vector<SentInvitation>,
 }
 
 /// A room's snapshot record.
@@ -112,6 +123,10 @@ pub(super) struct StoredRoom {
     is_locked: bool,
     abandoned: Option<Timestamp>,
     occupants: Vec<Arc<Occupant>>,
+    #[serde(with = "Since::<4>")]
+    covers_domains: bool,
+    #[serde(with = "Since::<4>")]
+    invitations: Vec<SentInvitation>,
 }
 
 impl Room {
@@ -127,6 +142,7 @@ impl Room {
             is_locked: false,
             abandoned: None,
             occupants: OrdMap::new(),
+            invitations: Vector::new(),
         }
     }
 
@@ -246,6 +262,8 @@ impl From<&Room> for StoredRoom {
             is_locked: room.is_locked,
             abandoned: room.abandoned,
             occupants: room.occupants.values().cloned().collect(),
+            covers_domains: room.affiliations.covers_domains,
+            invitations: room.invitations.iter().copied().collect(),
         }
     }
 }
@@ -254,6 +272,7 @@ impl From<StoredRoom> for Room {
     fn from(stored: StoredRoom) -> Self {
         let occupants = stored.occupants.into_iter();
         let mut affiliations: Affiliations = stored.affiliations.into_iter().collect();
+        affiliations.covers_domains = stored.covers_domains;
         for (nick, user) in stored.nicks {
             affiliations.reserve(&user, Some(nick));
         }
@@ -267,6 +286,7 @@ impl From<StoredRoom> for Room {
             since: stored.since,
             is_locked: stored.is_locked,
             abandoned: stored.abandoned,
+            invitations: stored.invitations.into(),
             occupants: occupants
                 .map(|occupant| (occupant.serial, occupant))
                 .collect(),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hearth_base::jid::{BareJid, Localpart};
 use imbl::OrdMap;
 
+use super::account_end::is_foreign;
 use super::exchange::Party;
 use super::index::RosterNumber;
 use super::{
@@ -205,7 +206,9 @@ impl Rosters {
         jid: &BareJid,
     ) -> Output {
         let (mut output, mut slice) = (Output::default(), Slice::new(cx));
-        for contact in slice.take(self.referenced_jids(name), |_| 0) {
+        let stanzas = |contact: &BareJid| 2 * usize::from(is_foreign(cx, contact));
+        for contact in slice.take(self.referenced_jids(name), stanzas) {
+            output.append(self.cancellations(cx, name, &contact));
             if let Some(entry) = self.take(name, &contact)
                 && entry.subscription.has_from()
             {
@@ -224,13 +227,18 @@ impl Rosters {
     /// Moves a renamed user's roster, and renames the user in all other rosters.
     pub(super) fn rename(
         &mut self,
+        cx: &Context,
         (from, from_jid): (&Localpart, &BareJid),
         (to, to_jid): (&Localpart, &BareJid),
     ) -> Output {
-        for jid in self.referenced_jids(from) {
-            self.transfer((from, &jid), (to, &jid));
-        }
         let mut output = Output::default();
+        for jid in self.referenced_jids(from) {
+            output.append(self.cancellations(cx, from, &jid));
+            self.transfer((from, &jid), (to, &jid));
+            if is_foreign(cx, &jid) {
+                output.append(self.resubscribe(to, to_jid, &jid));
+            }
+        }
         for owner in self.index.owners_with(from_jid, usize::MAX) {
             if let Some(old_subscription) = self.transfer((&owner, from_jid), (&owner, to_jid)) {
                 output.append(roster_changed(

@@ -133,7 +133,7 @@ impl Rosters {
         self.deliver(recipient.jid, sender, granted, None)
     }
 
-    fn state(&self, owner: &str, contact: &BareJid) -> SubscriptionState {
+    pub(super) fn state(&self, owner: &str, contact: &BareJid) -> SubscriptionState {
         let entry = self.contact(owner, contact);
         SubscriptionState {
             subscription: entry.map(|entry| entry.subscription).unwrap_or_default(),

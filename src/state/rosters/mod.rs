@@ -4,6 +4,7 @@
 //! Contacts that come from shared groups are not stored here. See
 //! [`super::groups::Groups::seen_by`] for those.
 
+mod account_end;
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod change;
@@ -233,7 +234,19 @@ impl Rosters {
         roster.into_iter().flat_map(|roster| &roster.requests)
     }
 
-    fn request(&self, owner: &str, contact: &BareJid) -> Option<&Arc<str>> {
+    /// The pending requests that a JID has sent to local users.
+    pub fn requests_from<'r>(
+        &'r self,
+        sender: &'r BareJid,
+    ) -> impl Iterator<Item = (Localpart, &'r Arc<str>)> {
+        let owners = self.index.owners_with(sender, usize::MAX).into_iter();
+        owners.filter_map(move |owner| {
+            self.request(&owner, sender)
+                .map(|children| (owner, children))
+        })
+    }
+
+    pub fn request(&self, owner: &str, contact: &BareJid) -> Option<&Arc<str>> {
         self.by_owner.get(owner)?.requests.get(contact)
     }
 }
@@ -350,7 +363,9 @@ impl Collection for Rosters {
                 self.remove_account(cx, &name, &jid(&name))
             }
             Effect::FilterNeedsContact(filtering) => filtering.add_contact(cx, self),
-            Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
+            Effect::UserRenamed { from, to } => {
+                self.rename(cx, (&from, &jid(&from)), (&to, &jid(&to)))
+            }
             Effect::PublicGroupsSeen(users) => {
                 let owners = users.iter().flat_map(|user| {
                     let contact = BareJid::new(Some(user), &cx.domain);

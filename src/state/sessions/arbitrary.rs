@@ -57,6 +57,7 @@ fn new_session() -> impl Strategy<Value = NewSession> {
                 carbons,
                 device,
                 login_token: None,
+                account_created: None,
             }
         },
     )

@@ -8,6 +8,8 @@ use imbl::OrdMap;
 use uuid::Uuid;
 
 use super::{Activity, EndReason, Received, Session, Sessions};
+use crate::cleanups::Slice;
+use crate::issuer::KeyId;
 use crate::limit::Limit;
 use crate::{Context, Effect, Event, Output, Reply};
 
@@ -156,6 +158,16 @@ impl Sessions {
         let slice = jids.filter_map(|jid| self.stored(jid)).cloned().collect();
         self.dead_incarnations.insert(incarnation);
         self.end(slice, EndReason::NodeGone)
+    }
+
+    /// Ends one slice of the sessions that logged in with the tokens of a revoked API key.
+    pub(super) fn end_issued_by(&mut self, cx: &Context, key: KeyId) -> Output {
+        let mut slice = Slice::new(cx);
+        let all = self.by_user.values().flat_map(OrdMap::values);
+        let issued = all.filter(|session| session.issuing_keys.contains(&key));
+        let ended = slice.take(issued.cloned(), |_| 1);
+        let output = self.end(ended, EndReason::NotAuthorized);
+        slice.finish_with(Effect::RevocationPending(key), output)
     }
 
     pub(super) fn kick(&mut self, username: &Localpart, resource: Option<&Resource>) -> Output {

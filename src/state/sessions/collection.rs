@@ -247,6 +247,7 @@ impl Sessions {
                 let serials: Vec<u64> = sessions.map(|one| one.serial).collect();
                 self.end_by_serial(&user, &serials)
             }
+            Effect::IssuedTokensRevoked(key) => self.end_issued_by(cx, key),
             Effect::NodeGone { node, incarnation } => self.end_slice_on(node, incarnation),
             _ => Output::default(),
         }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{Jid, Localpart};
 use serde::{Deserialize, Serialize};
@@ -10,6 +11,7 @@ use uuid::Uuid;
 
 use super::{Deliveries, EndReason, Presence, Session, Sessions};
 use crate::devices::DeviceLogin;
+use crate::users::User;
 use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// The hard limit on sessions per user, regardless of the limit in the command.
@@ -47,6 +49,10 @@ pub struct NewSession {
     /// See [`Session::login_token`].
     #[serde(with = "Since::<3>")]
     pub login_token: Option<u64>,
+    /// When the account that the client authenticated as was created. By now, another account may
+    /// have its name.
+    #[serde(with = "Since::<4>")]
+    pub account_created: Option<Timestamp>,
 }
 
 impl NewSession {
@@ -63,7 +69,7 @@ impl NewSession {
     fn token_lookup(&self, cx: &Context) -> Option<Lookup> {
         let name = self.jid.bare.local_user(&cx.domain)?;
         if let Some(id) = self.login_token {
-            return Some(Lookup::HasLoginToken(name, id));
+            return Some(Lookup::LoginToken(name, id));
         }
         let login = self.device.as_ref()?;
         let presented = login.presented.clone()?;
@@ -79,16 +85,19 @@ impl NewSession {
         if !reads.is_up(self.node, self.incarnation) {
             return Err(Refusal::NodeNotUp(self.node.to_string()));
         }
-        if !self.anonymous && reads.user(&name).is_none() {
+        let is_authenticated =
+            |user: &Arc<User>| self.account_created.is_none_or(|at| at == user.created);
+        if !self.anonymous && !reads.user(&name).is_some_and(is_authenticated) {
             return Err(Refusal::UserNotFound(name.to_string()));
         }
         if !self.anonymous && reads.is_locked(&name) {
             return Err(Refusal::UserLocked(name.to_string()));
         }
-        if self
-            .token_lookup(cx)
-            .is_some_and(|token_lookup| !reads.is(&token_lookup))
-        {
+        let is_valid = match self.login_token {
+            Some(id) => reads.login_token(&name, id).is_some(),
+            None => self.token_lookup(cx).is_none_or(|lookup| reads.is(&lookup)),
+        };
+        if !is_valid {
             return Err(Refusal::TokenEnded);
         }
         Ok(name)
@@ -145,6 +154,7 @@ impl Sessions {
         // one.
         let mut output = self.evict(evicted);
         output.append(self.end(old, reason));
+        let issuing_keys = new.login_token.and_then(|id| reads.login_token(&name, id));
         let session = Arc::new(Session {
             jid: new.jid,
             serial: cx.index,
@@ -163,6 +173,7 @@ impl Sessions {
             deliveries: Deliveries::default(),
             privacy_list: None,
             login_token: new.login_token,
+            issuing_keys: issuing_keys.cloned().unwrap_or_default(),
         });
         self.put(Arc::clone(&session));
         if !new.anonymous {

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Deliveries;
+use crate::issuer::KeyId;
 
 /// Maximum length of a status text, in characters. Longer texts are truncated.
 pub(crate) const STATUS_MAX: usize = 1024;
@@ -94,6 +95,9 @@ pub struct Session {
     /// The id of the login token that the client used instead of the account's password.
     #[serde(with = "Since::<3>")]
     pub login_token: Option<u64>,
+    /// The API keys that issued that token. A session outlives its token, but not their revocation.
+    #[serde(with = "Since::<4>")]
+    pub issuing_keys: Arc<[KeyId]>,
 }
 
 impl Session {

@@ -37,6 +37,7 @@ fn new_session(world: &World, text: &str) -> NewSession {
         carbons: false,
         device: None,
         login_token: None,
+        account_created: None,
     }
 }
 

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::name;
 use crate::audit::NewEntry;
+use crate::issuer::Issuer;
 use crate::permissions::arbitrary::permissions;
 use crate::quotas::{Quota, QuotaLimits};
 use crate::{
@@ -35,6 +36,7 @@ fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
         summary: format!("change {id}"),
         details: None,
         changes: None,
+        personal: None,
     };
     Proposal {
         id: Some(RequestId(Uuid::from_u128(id))),
@@ -106,6 +108,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
                 carbons: false,
                 privacy_list: None,
                 login_token: None,
+                issuing_keys: Default::default(),
                 last_message: 0,
                 deliveries: sessions::Deliveries::default(),
             })
@@ -269,12 +272,31 @@ pub fn config(cases: u32) -> ProptestConfig {
 pub(crate) fn proposal() -> impl Strategy<Value = Proposal> {
     let precondition = prop::option::weighted(0.2, Just(no_such_group()));
     (any_command(), any::<u128>(), any::<bool>(), precondition).prop_map(
-        |(command, id, audited, precondition)| Proposal {
-            quotas: low_quotas(id),
-            precondition,
-            ..with_id(command, id, audited)
+        |(command, id, audited, precondition)| {
+            let mut proposal = with_id(command, id, audited);
+            if let Some(entry) = proposal.audit.as_mut().filter(|_| id.is_multiple_of(5)) {
+                entry.personal = Some(personal_details());
+            }
+            Proposal {
+                quotas: low_quotas(id),
+                precondition,
+                ..proposal
+            }
         },
     )
+}
+
+/// Makes the start of a summary a personal detail of Ann.
+fn personal_details() -> audit::PersonalDetails {
+    let span = audit::Span {
+        accounts: vec![name("ann")],
+        field: audit::Field::Summary,
+        range: 0..6,
+    };
+    audit::PersonalDetails {
+        seed: audit::KeyBytes([3; 16]),
+        spans: vec![span],
+    }
 }
 
 /// One proposal in four gets quotas low enough for random commands to reach.
@@ -444,8 +466,10 @@ fn job() -> impl Strategy<Value = jobs::Command> {
     });
     let begin = any::<bool>().prop_map(|stops_at_failure| {
         jobs::Command::Begin(jobs::NewJob {
-            by: "ann".into(),
-            authority: Authority::Full,
+            issuer: Issuer {
+                name: "root".into(),
+                authority: Authority::Full,
+            },
             stops_at_failure,
         })
     });

@@ -51,7 +51,7 @@ impl World {
         world
     }
 
-    /// Applies the command as the next log entry.
+    /// Applies the command as the next log entry, in the format that the cluster writes.
     pub fn apply(&mut self, command: impl Into<Command>) -> Applied {
         let index = self.state.index + 1;
         let proposal = Proposal {
@@ -59,7 +59,14 @@ impl World {
             at: hearth_base::clock::Timestamp(i64::try_from(index).unwrap() * 1000),
             ..arbitrary::command(command.into())
         };
-        self.state.apply(index, proposal.into())
+        let format = self.state.nodes.format();
+        self.state.apply(
+            index,
+            LogEntry {
+                format,
+                ..proposal.into()
+            },
+        )
     }
 
     /// Writes an audit entry with this summary.
@@ -70,6 +77,7 @@ impl World {
             summary: summary.into(),
             details: None,
             changes: None,
+            personal: None,
         };
         let index = self.state.index + 1;
         let proposal = Proposal {
@@ -79,9 +87,9 @@ impl World {
         self.state.apply(index, proposal.into())
     }
 
-    /// Opens a session on a node that is up, and returns its serial.
-    pub fn open_session(&mut self, jid: &str, node: Uuid) -> u64 {
-        let new = crate::sessions::NewSession {
+    /// A session on a node that is up.
+    pub fn new_session(&self, jid: &str, node: Uuid) -> crate::sessions::NewSession {
+        crate::sessions::NewSession {
             jid: hearth_base::jid::Jid::parse(jid).unwrap(),
             node,
             incarnation: self.state.nodes.get(node).unwrap().incarnation,
@@ -94,7 +102,13 @@ impl World {
             carbons: false,
             device: None,
             login_token: None,
-        };
+            account_created: None,
+        }
+    }
+
+    /// Opens a session on a node that is up, and returns its serial.
+    pub fn open_session(&mut self, jid: &str, node: Uuid) -> u64 {
+        let new = self.new_session(jid, node);
         self.apply(crate::sessions::Command::Open(new))
             .outcome
             .unwrap();

@@ -15,7 +15,11 @@ use crate::testing::{World, arbitrary, name};
 use crate::users::{Changes, Command as Users, Delegation};
 use crate::{Authority, Command, Outcome, Proposal, Refusal, Reply};
 
-fn apply(world: &mut World, authority: Authority, command: impl Into<Command>) -> Outcome {
+pub(super) fn apply(
+    world: &mut World,
+    authority: Authority,
+    command: impl Into<Command>,
+) -> Outcome {
     let proposal = Proposal {
         id: None,
         authority,
@@ -25,7 +29,7 @@ fn apply(world: &mut World, authority: Authority, command: impl Into<Command>) -
     world.state.apply(index, proposal.into()).outcome
 }
 
-fn permissions(areas: &[Area]) -> Permissions {
+pub(super) fn permissions(areas: &[Area]) -> Permissions {
     let scope = |area: &Area| Scope {
         area: *area,
         writes: true,
@@ -36,7 +40,7 @@ fn permissions(areas: &[Area]) -> Permissions {
     }
 }
 
-fn create(name: &str, permissions: Permissions) -> Keys {
+pub(super) fn create(name: &str, permissions: Permissions) -> Keys {
     Keys::Create {
         name: name.into(),
         permissions,
@@ -45,7 +49,7 @@ fn create(name: &str, permissions: Permissions) -> Keys {
     }
 }
 
-fn delegate(username: &str, permissions: Option<Permissions>) -> Users {
+pub(super) fn delegate(username: &str, permissions: Option<Permissions>) -> Users {
     let jid = BareJid::parse(&format!("{username}@example.org")).unwrap();
     Users::Entrust(Delegation { jid, permissions })
 }
@@ -199,6 +203,8 @@ fn assert_cannot_escalate(caller: &Authority) {
         create("new", more()).into(),
         update("few", more()).into(),
         rotate("root").into(),
+        update("root", permissions(&[Area::Users])).into(),
+        Keys::Delete("root".into()).into(),
         delegate("bob", Some(more())).into(),
         // Setting Zed's password would give access to Zed's permissions.
         new_password("zed"),
@@ -210,8 +216,8 @@ fn assert_cannot_escalate(caller: &Authority) {
     for harmless in [
         create("new", permissions(&[Area::Users])).into(),
         rotate("few").into(),
-        update("root", permissions(&[Area::Users])).into(),
-        Keys::Delete("root".into()).into(),
+        update("new", permissions(&[Area::Keys])).into(),
+        Keys::Delete("new".into()).into(),
         delegate("bob", Some(permissions(&[Area::Users]))).into(),
         new_password("kim"),
     ] {

@@ -25,7 +25,7 @@ fn apply_if_possible(state: &mut State, format: u8, proposal: &Proposal) {
     }
 }
 
-fn restored(state: &State) -> State {
+pub(super) fn restored(state: &State) -> State {
     let mut restored = State::default();
     for (collection, record) in state.records() {
         restored.restore(collection, &record).unwrap();

@@ -120,7 +120,7 @@ fn a_stored_audit_log_is_unchanged() {
 }
 
 /// Two clients join a room. Random commands would rarely get that far.
-fn first_commands() -> Vec<Command> {
+pub(super) fn first_commands() -> Vec<Command> {
     let node = Uuid::from_u128(9);
     let up = nodes::Command::Up {
         node,
@@ -144,6 +144,7 @@ fn first_commands() -> Vec<Command> {
             carbons: false,
             device: None,
             login_token: None,
+            account_created: None,
             address: None,
             secure: true,
             anonymous: true,

@@ -6,6 +6,8 @@ mod authority;
 mod formats;
 mod golden;
 mod limits;
+mod name_reuse;
+mod ownership;
 mod preconditions;
 
 use hearth_base::clock::Timestamp;
@@ -16,7 +18,7 @@ use uuid::Uuid;
 
 use super::{
     CollectionId, Context, LogEntry, Output, Proposal, Refusal, Report, RequestId, State, Step,
-    encoding, federation, jobs, requests, users,
+    components, encoding, federation, jobs, requests, users,
 };
 use crate::testing::{World, arbitrary, empty, name};
 
@@ -127,6 +129,9 @@ proptest! {
         let links: Vec<_> = world.state.federation.queues.iter().map(|(link, _)| link.clone()).collect();
         for link in links {
             world.apply(federation::Command::Confirm((link, u64::MAX))).outcome.unwrap();
+        }
+        for (domain, _) in world.state.components.clone().iter() {
+            world.apply(components::Command::ConfirmCancellations((domain.clone(), (u64::MAX, 0)))).outcome.unwrap();
         }
         let audit = CollectionId::Audit as u8;
         for (collection, record) in records(&world.state).into_iter().filter(|(collection, _)| *collection != audit) {

@@ -176,7 +176,7 @@ impl Users {
             users,
             adopts_local,
         } = batch;
-        let (mut output, mut changes) = (Output::default(), Vec::new());
+        let (mut output, mut changes) = (Output::default(), String::new());
         for synced in users {
             let username = synced.username.clone();
             let old = self.get(&username).cloned();
@@ -191,10 +191,20 @@ impl Users {
             let both = old.zip(self.get(&username));
             let changed =
                 both.and_then(|(old, new)| difference(cx.rules(), &old.values(), &new.values()));
-            changes
-                .extend(changed.map(|lines| format!("{username}: {}", lines.replace('\n', ", "))));
+            if let Some(lines) = changed {
+                changes.extend([
+                    if changes.is_empty() { "" } else { "\n" },
+                    username.as_str(),
+                    ": ",
+                ]);
+                let start = changes.len();
+                changes += &lines.replace('\n', ", ");
+                output
+                    .personal
+                    .push(super::personal_changes(&username, start..changes.len()));
+            }
         }
-        output.changes = (!changes.is_empty()).then(|| changes.join("\n"));
+        output.changes = (!changes.is_empty()).then_some(changes);
         output
     }
 

@@ -8,7 +8,7 @@ mod feed;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use accounts::Accounts;
@@ -23,11 +23,13 @@ use hearth_base::secrets::{ScramHash, Verifier};
 use hearth_base::stanza;
 use serde::{Deserialize, Serialize};
 
+use super::audit::{Field, Span};
 use super::changes::{ItemChange, Kind, item_changes};
 use super::diff::{Values, difference};
 use super::encoding::{self, DecodeError};
 use super::messages::{Handling, Message};
 use super::permissions::Permissions;
+use super::properties::FIRST_ADMIN;
 use super::util::prefix_scan::prefix_scan;
 use super::{
     Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
@@ -367,6 +369,15 @@ impl Users {
     }
 }
 
+/// Marks a part of [`Output::changes`] as the personal details of a user.
+fn personal_changes(username: &Localpart, range: Range<usize>) -> Span {
+    Span {
+        accounts: vec![username.clone()],
+        field: Field::Changes,
+        range,
+    }
+}
+
 /// The welcome message from the server to a new user.
 fn welcome_message(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
     Effect::MessageOffered(Arc::new(Message {
@@ -428,10 +439,15 @@ impl Collection for Users {
                 let old = self.get(&username).map(|old| old.values());
                 let changes = old.and_then(|old| difference(cx.rules(), &old, &user.values()));
                 self.by_name.insert(username.clone(), Arc::new(user));
+                let personal = changes
+                    .iter()
+                    .map(|text| personal_changes(&username, 0..text.len()))
+                    .collect();
                 let effect = new_password.then_some(Effect::PasswordChanged(username));
                 Ok(Output {
                     effects: effect.into_iter().collect(),
                     changes,
+                    personal,
                     ..Output::default()
                 })
             }
@@ -462,6 +478,12 @@ impl Collection for Users {
                 users.for_each(|username| self.promote(&username));
                 Output::default()
             }
+            Effect::FormatRaised { from, to }
+                if to.lists_first_administrator() && !from.lists_first_administrator() =>
+            {
+                Output::with_effect(Effect::FirstAdminChecked(self.contains(FIRST_ADMIN)))
+            }
+            Effect::WebhookOwnerInDoubt(id, webhook) => webhook.check_account(id, self),
             Effect::RostersAffected(rosters) => rosters.into_output(|owner| self.contains(owner)),
             Effect::MessageSent(message)
                 if cx

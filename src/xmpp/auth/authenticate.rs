@@ -56,7 +56,20 @@ impl Negotiation<'_> {
                 return Err(error.with_text("authentication is required").into());
             }
             let mut next = login.receive(&element);
-            while let Some(step) = self.look_up(&mut login, &mut name, &mut next).await {
+            loop {
+                let reads_credentials = matches!(
+                    next,
+                    SaslAction::Credential { .. }
+                        | SaslAction::Password { .. }
+                        | SaslAction::Tokens { .. }
+                );
+                let Some(step) = self.look_up(&mut login, &mut name, &mut next).await else {
+                    break;
+                };
+                if reads_credentials {
+                    let state = self.server.service.local();
+                    self.account_created = state.users.get(&name).map(|user| user.created);
+                }
                 next = step;
             }
             if let SaslAction::Done(user, success) = next {

@@ -91,6 +91,7 @@ pub(crate) async fn open(
         carbons: options.carbons,
         device: options.device,
         login_token: negotiation.login_token,
+        account_created: negotiation.account_created,
     };
     match server
         .service

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use hearth_base::clock::Timestamp;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::Service;
@@ -67,6 +68,8 @@ pub(crate) struct Negotiation<'c> {
     pub device: Option<DeviceLogin>,
     /// The login token that the client has authenticated with.
     pub login_token: Option<u64>,
+    /// When the account whose credentials the client has proved was created.
+    pub account_created: Option<Timestamp>,
 }
 
 impl Negotiation<'_> {

@@ -7,6 +7,7 @@
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
 use hearth_service::domains::DomainOwner;
+use hearth_state::Refusal;
 use hearth_state::blocks::StanzaKind;
 use hearth_xml::Element;
 use hearth_xml::ns;
@@ -16,18 +17,30 @@ use crate::session::Session;
 
 impl Session {
     /// Brings the local state up to date if the stanza requires it. Stanzas that arrived together
-    /// share one round trip to the leader.
+    /// share one round trip to the leader. Fails if the session has ended in that state.
     pub(crate) async fn read_barrier(
         &self,
         is_caught_up: &mut bool,
         stanza: &Element,
         to: Option<&Jid>,
     ) -> Result<(), ServiceError> {
-        if !*is_caught_up && !self.tolerates_stale_state(stanza, to) {
+        if !*is_caught_up {
+            if self.tolerates_stale_state(stanza, to) {
+                return Ok(());
+            }
             self.service().read().await?;
             *is_caught_up = true;
         }
-        Ok(())
+        // The session's rights end with it, even if its connection has not been closed yet.
+        let state = self.service().local();
+        match state
+            .sessions
+            .get(&self.jid)
+            .is_some_and(|one| one.serial == self.serial)
+        {
+            true => Ok(()),
+            false => Err(Refusal::SessionNotFound(self.jid.to_string()).into()),
+        }
     }
 
     fn tolerates_stale_state(&self, stanza: &Element, to: Option<&Jid>) -> bool {

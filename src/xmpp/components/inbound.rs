@@ -1,6 +1,4 @@
 //! Handles the stanzas that a component sends.
-//!
-//! A component can reach users and other components, but neither rooms nor other servers.
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::domains::DomainOwner;
@@ -20,7 +18,7 @@ impl ComponentStream<'_> {
         }
         let from = self.sender(&stanza)?;
         stanza.set_attr("from", from.to_string());
-        let response = match self.recipient(&stanza) {
+        let response = match self.recipient(&from, &stanza) {
             Err(error) => error.reply_to(&stanza),
             Ok((to, owner)) => {
                 stanza.set_attr("to", to.to_string());
@@ -37,13 +35,17 @@ impl ComponentStream<'_> {
         Ok(())
     }
 
-    fn recipient(&mut self, stanza: &Element) -> Result<(Jid, DomainOwner), StanzaError> {
+    fn recipient(
+        &mut self,
+        from: &Jid,
+        stanza: &Element,
+    ) -> Result<(Jid, DomainOwner), StanzaError> {
         self.channel.check_size(stanza)?;
         let service = &self.server.service;
         let to = Jid::parse(stanza.attr("to").unwrap_or(service.domain()));
         let to = to.map_err(|_| StanzaCondition::JidMalformed)?;
         match service.owner_of(&service.local(), to.domain()) {
-            owner @ (DomainOwner::Accounts | DomainOwner::Component) => Ok((to, owner)),
+            owner if service.may_reach(&from.bare, &to.bare) => Ok((to, owner)),
             DomainOwner::Remote => Err(StanzaCondition::RemoteServerNotFound.into()),
             _ => Err(StanzaCondition::ServiceUnavailable.into()),
         }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use hearth_service::ServiceError;
 use hearth_state::State;
+use hearth_state::components::CancellationId;
 use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
 use tokio::time::{Instant, sleep_until};
 
@@ -18,6 +19,7 @@ use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::stanzas::outbound;
 use crate::foreign::Inbox;
+use crate::presence::subscriptions;
 use crate::server::Server;
 
 /// How many messages are written before a ping.
@@ -36,6 +38,8 @@ pub(super) struct ComponentStream<'s> {
     /// The newest message of the queue that was written, and the newest that was confirmed.
     written: u64,
     confirmed: u64,
+    /// The newest cancellation that was written, until it is confirmed.
+    cancelled: Option<CancellationId>,
     /// The id of the unanswered ping.
     ping: Option<String>,
     pings: u64,
@@ -58,6 +62,7 @@ impl<'s> ComponentStream<'s> {
             inbox: Inbox::default(),
             written: 0,
             confirmed: 0,
+            cancelled: None,
             ping: None,
             pings: 0,
             deadline: Instant::now() + PING_INTERVAL,
@@ -164,6 +169,7 @@ impl<'s> ComponentStream<'s> {
             .get(count)
             .copied()
             .unwrap_or(state.messages.archived().end);
+        let has_cancellations = self.ping.is_none() && self.put_cancellations(&state);
         drop(state);
         if let Some(last) = unwritten[..count].last() {
             let messages = self
@@ -176,10 +182,27 @@ impl<'s> ComponentStream<'s> {
                 self.channel.put_stanza(&outbound(&archived), None);
             }
             self.written = *last;
+        }
+        if count > 0 || has_cancellations {
             self.put_ping();
         }
         self.put_stanzas_before(next);
         self.channel.flush().await
+    }
+
+    /// Writes a batch of the subscriptions that have ended with an account. Returns whether there are any.
+    fn put_cancellations(&mut self, state: &State) -> bool {
+        let component = state.components.get(&self.link.domain);
+        for one in component
+            .iter()
+            .flat_map(|one| &one.cancellations)
+            .take(BATCH_SIZE)
+        {
+            let presence = subscriptions::write(&one.from, &one.to, one.stanza, None);
+            self.channel.put_stanza(&presence.stanza, None);
+            self.cancelled = Some(one.id);
+        }
+        self.cancelled.is_some()
     }
 
     fn put_stanzas_before(&mut self, message: u64) {
@@ -249,6 +272,13 @@ impl<'s> ComponentStream<'s> {
                 .await
                 .map_err(failed)?;
             self.confirmed = self.written;
+        }
+        if let Some(last) = self.cancelled.take() {
+            let components = &self.server.service.components;
+            components
+                .confirm_cancellations(self.link.domain.clone(), last)
+                .await
+                .map_err(failed)?;
         }
         (self.ping, self.deadline) = (None, Instant::now() + PING_INTERVAL);
         Ok(())

@@ -12,6 +12,7 @@ mod server;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
+use hearth_service::oidc;
 use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::{is_pep_enabled, service};
 use hearth_service::rosters::visibility::{is_blocked, is_granted};
@@ -221,8 +222,10 @@ impl PublicRequest<'_> {
     pub(crate) fn is_by_admin(&self) -> bool {
         let service = self.sender.service();
         self.session.is_some_and(|session| {
-            let properties = &service.local().properties;
-            properties.is_admin(&session.user, service.domain()) && session.has_full_credentials()
+            let state = service.local();
+            state.properties.is_admin(&session.user, service.domain())
+                && session.has_full_credentials()
+                && !oidc::Settings::is_required_for(&state, &session.user)
         })
     }
 }

@@ -45,6 +45,14 @@ pub(crate) fn on_event(audience: &impl Audience, before: &State, state: &State, 
             );
         }
         Event::SessionEnded { session, .. } => {
+            // The roster of a deleted or renamed account is gone by now.
+            let account =
+                |state: &State| state.users.get(session.username()).map(|user| user.created);
+            let state = if account(before).is_some() && account(before) != account(state) {
+                before
+            } else {
+                state
+            };
             broadcast(audience, state, session, session.presence.available, false);
         }
         Event::AvatarChanged(user) => {
@@ -137,15 +145,45 @@ fn send_all(
         .count()
 }
 
-/// RFC 6121 §4.3.2. A probe without a subscription gets no response.
+/// Answers a probe (RFC 6121 §4.3.2).
 pub(crate) fn answer_probe(audience: &impl Audience, state: &State, user: &BareJid, from: &Jid) {
     let domain = user.to_domain();
-    if let Some(name) = user.local_user(&domain)
-        && is_granted(state, &domain, &from.bare, user)
-        && state.privacy_allows(&domain, &user.clone().into(), from, StanzaKind::Other)
+    let Some(name) = user.local_user(&domain) else {
+        return;
+    };
+    if !is_granted(state, &domain, &from.bare, user) {
+        return correct_subscriptions(audience, state, (&name, user), from);
+    }
+    if state.privacy_allows(&domain, &user.clone().into(), from, StanzaKind::Other)
         && send_all(audience, state, &name, from, true) == 0
     {
         let stanza = unavailable(&user.clone().into()).with_attr("to", from.to_string());
+        audience.send(user, from, &stanza);
+    }
+}
+
+/// A probe without a subscription comes from a server that has missed a cancellation, perhaps that of an
+/// earlier holder of the name. The answer is the same whether or not the account exists.
+fn correct_subscriptions(
+    audience: &impl Audience,
+    state: &State,
+    (name, user): (&str, &BareJid),
+    from: &Jid,
+) {
+    let contact = state.rosters.contact(name, &from.bare);
+    let is_pending = state.rosters.request(name, &from.bare).is_some();
+    if is_pending || contact.is_some_and(|one| one.subscription.has_from()) {
+        return;
+    }
+    let is_subscribed = contact.is_some_and(|one| one.subscription.has_to() || one.pending_out);
+    for kind in ["unsubscribed"]
+        .into_iter()
+        .chain((!is_subscribed).then_some("unsubscribe"))
+    {
+        let stanza = Element::new("presence", ns::CLIENT)
+            .with_attr("type", kind)
+            .with_attr("from", user.as_str())
+            .with_attr("to", from.bare.as_str());
         audience.send(user, from, &stanza);
     }
 }

@@ -221,6 +221,7 @@ impl Server {
             accepted_at: meta.accepted_at,
             device: None,
             login_token: None,
+            account_created: None,
         };
         let bound = async {
             match meta.transport_kind {

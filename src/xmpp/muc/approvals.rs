@@ -73,6 +73,7 @@ fn request_voice(sender: &Sender, at: &Address, form: Submitted) -> Result<(), S
         return Err(StanzaCondition::NotAllowed.into());
     }
     let moderators = room.iter().filter(|one| one.role == Role::Moderator);
+    let moderators = moderators.filter(|one| sender.check_reach(&one.session.bare).is_ok());
     let moderators: Vec<_> = moderators.cloned().collect();
     if moderators.is_empty() {
         let error = StanzaError::new(StanzaCondition::ServiceUnavailable);

@@ -26,7 +26,7 @@ pub(crate) async fn send(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
         reason.map(|reason| reason.text().into_owned())
     };
     if let Some(decline) = x.child("decline", ns::MUC_USER) {
-        return decline_invitation(sender, &address, &jid(decline)?, reason(decline));
+        return decline_invitation(sender, &address, &jid(decline)?, reason(decline)).await;
     }
     let invites = x
         .children()
@@ -35,11 +35,8 @@ pub(crate) async fn send(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
     let mut names = Vec::new();
     for invite in invites {
         let invitee = jid(invite)?;
-        // Guests cannot reach other domains, not even through a room.
+        sender.check_reach(&invitee.bare)?;
         let service = sender.service();
-        if sender.jid.bare.is_guest() && invitee.domain() != service.domain().as_str() {
-            return Err(StanzaCondition::NotAllowed.into());
-        }
         check_can_queue(
             &service.local(),
             service.domain(),
@@ -60,17 +57,20 @@ pub(crate) async fn send(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
         .await?)
 }
 
-/// Forwards a decline to the inviter.
-fn decline_invitation(
+/// Forwards a decline to the inviter, once for each invitation.
+async fn decline_invitation(
     sender: &Sender,
     room: &Address,
     to: &Jid,
     reason: Option<String>,
 ) -> Result<(), StanzaError> {
-    let (service, state) = (sender.service(), sender.service().local());
-    if state.rooms.get(&room.service, &room.room).is_none() {
-        return Err(StanzaCondition::ItemNotFound.into());
-    }
+    sender.check_reach(&to.bare)?;
+    let (service, invitee) = (sender.service(), sender.jid.bare.clone());
+    service
+        .rooms
+        .decline_invitation(room.clone(), invitee, to.bare.clone())
+        .await?;
+    let state = service.local();
     let reason = reason.map(|text| Element::new("reason", ns::MUC_USER).with_text(text));
     let decline = Element::new("decline", ns::MUC_USER)
         .with_attr("from", sender.jid.bare.to_string())

@@ -25,7 +25,8 @@ use std::sync::Arc;
 pub(crate) use events::RoomEventContext;
 pub(crate) use events::groupchat_text;
 use hearth_base::jid::{BareJid, Jid, Resource};
-use hearth_service::rooms::occupant_id_secret;
+use hearth_service::rooms::{affiliation, occupant_id_secret};
+use hearth_state::affiliations::Affiliation;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, Occupant, Room};
 use hearth_state::{State, sessions};
@@ -91,6 +92,14 @@ fn is_open(room: &Room) -> bool {
     room.settings.required_password().is_none() && !room.settings.members_only && !room.is_locked
 }
 
+/// Whether the sender may read what is said in a room: an occupant, or somebody who could join it.
+fn may_read(sender: &Sender, state: &State, room: &Room) -> bool {
+    match affiliation(state, room, &sender.jid.bare) {
+        Some(affiliation) => affiliation != Affiliation::Outcast,
+        None => is_open(room) || room.occupant(sender.serial).is_some(),
+    }
+}
+
 fn address(to: &Jid) -> Result<Address, StanzaError> {
     Ok(Address::of(&to.bare).ok_or(StanzaCondition::ServiceUnavailable)?)
 }
@@ -130,6 +139,14 @@ impl Sender {
         Some(Jid::new(address.jid(), Some(occupant.nick.clone())))
     }
 
+    /// A room passes a stanza on only to those whom its sender may reach.
+    fn check_reach(&self, recipient: &BareJid) -> Result<(), StanzaError> {
+        let may_reach = self.service().may_reach(&self.jid.bare, recipient);
+        may_reach
+            .then_some(())
+            .ok_or(StanzaCondition::NotAllowed.into())
+    }
+
     /// The sessions of the occupant `to`, for a stanza from this client's occupant JID `own`.
     /// Neither side may block the other's occupant JID (XEP-0191), and the privacy lists of all
     /// those sessions must allow this kind of stanza.
@@ -145,6 +162,9 @@ impl Sender {
         let recipient_occupants: Vec<_> = room.with_nick(nick).cloned().collect();
         if recipient_occupants.is_empty() {
             return Err(StanzaCondition::ItemNotFound.into());
+        }
+        for occupant in &recipient_occupants {
+            self.check_reach(&occupant.session.bare)?;
         }
         check_recipient(self, to)?;
         let allows = |one: &Arc<Occupant>| {

@@ -17,7 +17,7 @@ use hearth_xml::ns;
 
 use super::occupant::{occupant_id, shows_jids};
 use super::{
-    address, configuration, disco, is_open, moderation, registration, retraction, search, vcard,
+    address, configuration, disco, may_read, moderation, registration, retraction, search, vcard,
 };
 use crate::disco_info::{identity, info};
 use crate::iq::{IqResult, result_response};
@@ -127,12 +127,7 @@ fn archive(
         room.occupant(sender.serial),
         affiliation(state, room, &sender.jid.bare),
     );
-    let is_allowed = match affiliation {
-        Some(Affiliation::Outcast) => false,
-        Some(_) => true,
-        None => is_open(room) || own.is_some(),
-    };
-    if !is_allowed {
+    if !may_read(sender, state, room) {
         return Err(StanzaCondition::Forbidden.into());
     }
     let is_admin = matches!(affiliation, Some(Affiliation::Owner | Affiliation::Admin));
@@ -182,6 +177,7 @@ async fn to_occupant(sender: &Sender, to: &Jid, stanza: &Element, is_request: bo
         false => find_requester(&state, room, to, id),
     };
     let occupant = occupant.ok_or(StanzaCondition::ItemNotFound)?;
+    sender.check_reach(&occupant.session.bare)?;
     let mut recipient = occupant.session.clone();
     if is_request && payload.is_some_and(|one| one.is("vCard", ns::VCARD)) {
         if !occupant.is_remote() {
@@ -249,7 +245,12 @@ fn describe(sender: &Sender, state: &State, to: &Jid) -> Result<Element, StanzaE
     let mut features = features(room);
     features.extend(retraction::features(state));
     features.extend(has_vcards(state).then_some(ns::VCARD));
-    let room_info = room_info(room).with_children(vcard::avatar_hash_field(state, &address));
+    // A hidden room tells its subject only to those who belong to it.
+    let belongs = room.occupant(sender.serial).is_some()
+        || affiliation(state, room, &sender.jid.bare).is_some();
+    let shows_subject = may_read(sender, state, room) && (room.settings.public || belongs);
+    let room_info =
+        room_info(room, shows_subject).with_children(vcard::avatar_hash_field(state, &address));
     Ok(info([identity], &features).with_child(room_info))
 }
 
@@ -290,7 +291,7 @@ fn features(room: &Room) -> Vec<&'static str> {
     features
 }
 
-fn room_info(room: &Room) -> Element {
+fn room_info(room: &Room, shows_subject: bool) -> Element {
     let field = |name: &str, kind: &str, text: String| {
         let value = Element::new("value", ns::DATA).with_text(text);
         Element::new("field", ns::DATA)
@@ -299,7 +300,11 @@ fn room_info(room: &Room) -> Element {
             .with_child(value)
     };
     let description = room.settings.description.as_deref().unwrap_or_default();
-    let subject = room.subject.as_ref().map_or("", |subject| &*subject.text);
+    let subject = room
+        .subject
+        .as_ref()
+        .filter(|_| shows_subject)
+        .map_or("", |subject| &*subject.text);
     let fields = [
         field("FORM_TYPE", "hidden", ns::MUC_ROOM_INFO.into()),
         field(

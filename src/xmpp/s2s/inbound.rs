@@ -245,12 +245,13 @@ impl Incoming<'_> {
                     Err(StanzaError::new(StanzaCondition::NotAllowed).with_text(why.to_string()))
                 }
                 Err(why) => return Err(error(StreamCondition::PolicyViolation, why.to_string())),
-                Ok(()) => match self.server.service.owner_of(&state, to.domain()) {
-                    DomainOwner::Accounts if to.bare.is_guest() => {
-                        Err(StanzaCondition::ServiceUnavailable.into())
-                    }
-                    owner => self.channel.check_size(stanza).map(|()| owner),
-                },
+                Ok(()) if !self.server.service.may_reach(&from.bare, &to.bare) => {
+                    Err(StanzaCondition::ServiceUnavailable.into())
+                }
+                Ok(()) => {
+                    let owner = self.server.service.owner_of(&state, to.domain());
+                    self.channel.check_size(stanza).map(|()| owner)
+                }
             },
         )
     }

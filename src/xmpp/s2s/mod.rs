@@ -18,12 +18,14 @@
 //! window        the stanzas between the queues and the peer's confirmation
 //! load          fills the window from the queues, in order
 //! recovery      repairs presence and rooms after a broken link
+//! denial        ends them when a domain is denied
 //! returns       returns undeliverable stanzas to their senders
 //! check         `hearth federation check`
 //! ```
 
 mod backlog;
 mod check;
+mod denial;
 mod dial;
 mod dialback;
 mod dns;

@@ -19,6 +19,7 @@ use hearth_state::rooms::Address;
 use hearth_xml::{Element, StanzaText, ns};
 use tokio::sync::Notify;
 
+use super::denial;
 use super::links::Link;
 use crate::delivery::outbox::{Item, Outgoing};
 use crate::delivery::stanzas::unavailable;
@@ -69,7 +70,10 @@ pub(super) async fn evict_occupants(server: Arc<Server>) {
 }
 
 /// The room and the serial of each occupant that a link serves.
-fn occupants<'s>(state: &'s State, link: &'s LinkId) -> impl Iterator<Item = &'s (Address, u64)> {
+pub(super) fn occupants<'s>(
+    state: &'s State,
+    link: &'s LinkId,
+) -> impl Iterator<Item = &'s (Address, u64)> {
     let at_peer = state.rooms.remote.at(&link.remote);
     at_peer.filter(|(room, _)| room.service == link.local)
 }
@@ -104,41 +108,34 @@ impl Server {
     }
 }
 
-/// Requests the recovery of every link that is in use.
-pub(super) fn request_for_all(server: &Server) {
+/// Requests the recovery of every link that is in use. One may have been denied while it had no owner.
+pub(super) fn request_for_all(server: &Arc<Server>) {
     let (state, own) = (server.service.local(), server.service.domain());
     for link in links_in_use(&state, own) {
         if check_link(&state, own, &link, false).is_ok() {
             server.federation.with_link(&link, Link::request_recovery);
+        } else {
+            denial::end_own_side(server, &state, &link);
         }
     }
 }
 
-/// Recovers the links that have been allowed since `before`. Users lose the contacts and the rooms
-/// behind those that have been forbidden.
+/// Recovers the links that have been allowed since `before`, and ends those that have been denied.
 pub(super) fn follow_rules(server: &Server, before: &State, state: &State) {
     let is_same = before.federation.rules().eq(state.federation.rules())
         && FEDERATION_IS_OPEN.get(before) == FEDERATION_IS_OPEN.get(state);
     if is_same || !server.federation.is_owner() {
         return;
     }
-    let (own, mut occupancies) = (server.service.domain(), Vec::new());
-    for link in links_in_use(state, own) {
-        match [before, state].map(|state| check_link(state, own, &link, false).is_ok()) {
-            [false, true] => drop(server.federation.with_link(&link, Link::request_recovery)),
-            [true, false] => {
-                server.end_presence_from(&link);
-                occupancies.extend(remote_occupancies(state, &link));
-            }
+    let (own, Some(server)) = (server.service.domain(), server.federation.server()) else {
+        return;
+    };
+    for link in links_in_use(before, own).union(&links_in_use(state, own)) {
+        match [before, state].map(|state| check_link(state, own, link, false).is_ok()) {
+            [false, true] => drop(server.federation.with_link(link, Link::request_recovery)),
+            [true, false] => denial::end_link(&server, before, link.clone()),
             _ => {}
         }
-    }
-    if let Some(shared) = server.federation.server() {
-        server.runtime.spawn(async move {
-            for directed in occupancies {
-                leave_remote_room(&shared, directed).await;
-            }
-        });
     }
 }
 
@@ -170,7 +167,7 @@ fn links_in_use(state: &State, own: &Domain) -> BTreeSet<LinkId> {
 }
 
 /// The directed presence of our sessions that may have joined a room behind a link.
-fn remote_occupancies(state: &State, link: &LinkId) -> Vec<Directed> {
+pub(super) fn remote_occupancies(state: &State, link: &LinkId) -> Vec<Directed> {
     let is_behind = |one: &Directed| LinkId::between(&one.session.jid, &one.to) == *link;
     let all = state.federation.directed.iter();
     all.filter(|one| one.to.resource.is_some() && is_behind(one))
@@ -178,7 +175,7 @@ fn remote_occupancies(state: &State, link: &LinkId) -> Vec<Directed> {
 }
 
 /// Tells a client that it is no longer in a remote room.
-async fn leave_remote_room(server: &Server, directed: Directed) {
+pub(super) async fn leave_remote_room(server: &Server, directed: Directed) {
     let client = directed.session.jid.to_string();
     server.respond(Some(not_an_occupant(&directed.to).with_attr("to", client)));
     let _ = server.set_directed(directed, false).await; // it also ends with the session
@@ -210,7 +207,17 @@ pub(super) fn start_if_needed(server: &Arc<Server>, link: &Link) {
 }
 
 /// Collects the stanzas for the contacts at one domain.
-struct Collector<'c>(&'c str, RefCell<Vec<Outgoing>>);
+pub(super) struct Collector<'c>(&'c str, RefCell<Vec<Outgoing>>);
+
+impl<'c> Collector<'c> {
+    pub(super) fn new(domain: &'c str) -> Self {
+        Self(domain, RefCell::default())
+    }
+
+    pub(super) fn finish(self) -> Vec<Outgoing> {
+        self.1.into_inner()
+    }
+}
 
 impl Audience for Collector<'_> {
     fn includes(&self, domain: &str) -> bool {
@@ -229,7 +236,7 @@ impl Audience for Collector<'_> {
 fn resend_presence(server: &Server, link: &LinkId) {
     let (service, remote) = (Arc::clone(&server.service), link.remote.clone());
     let all = std::iter::once(()).flat_map(move |()| {
-        let (state, collector) = (service.local(), Collector(&remote, RefCell::default()));
+        let (state, collector) = (service.local(), Collector::new(&remote));
         for session in state.sessions.iter() {
             presence::broadcast(
                 &collector,
@@ -239,7 +246,7 @@ fn resend_presence(server: &Server, link: &LinkId) {
                 session.presence.available,
             );
         }
-        collector.1.into_inner()
+        collector.finish()
     });
     let [from, to] = [&link.local, &link.remote].map(|domain| BareJid::new(None, domain));
     server.send_from_event(

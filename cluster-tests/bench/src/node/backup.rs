@@ -146,6 +146,7 @@ async fn write_messages(log: &Log, messages: usize) {
             carbons: false,
             device: None,
             login_token: None,
+            account_created: None,
         });
         let serial = number(log.write(Command::Sessions(open)).await);
         let presence = Presence {

@@ -105,6 +105,7 @@ impl Client {
             carbons: false,
             device: None,
             login_token: None,
+            account_created: None,
             address: None,
             secure: true,
             anonymous: true,

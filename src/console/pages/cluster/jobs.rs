@@ -83,7 +83,7 @@ fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
     html! {
         tr id=(call.row(id("job", &name))) {
             td { (name) }
-            td { (shown(&job.by)) }
+            td { (shown(&job.issuer.name)) }
             td.less { (time(job.begun)) }
             (call.cell(&id("done", &name), "n", done))
             (call.cell(&id("failed", &name), "n", failed))

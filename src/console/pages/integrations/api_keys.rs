@@ -11,7 +11,7 @@ use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, id};
-use crate::ui::names::{shown, wrapping};
+use crate::ui::names::{issued_by, shown, wrapping};
 use crate::ui::permission_form::{describe, fields, last_day, parse_form, scope_list};
 
 /// The default lifetime of a new key, in milliseconds.
@@ -43,7 +43,8 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
     let permissions = &key.permissions;
     html! {
         tr id=(call.row(id("key", name))) {
-            td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (shown(by)) } } }
+            td.keep { b { (name) } br; (issued_by(key.issuer()))
+                @if let Some(by) = &key.by { br; span.quiet { "limited to the permissions of " (shown(by)) } } }
             td {
                 (scope_list(permissions))
                 @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } }
@@ -58,7 +59,8 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
                 }
             }
             (call.cell(&id("used", name), "", key.last_used.map_or_else(|| "–".into(), ago)))
-            td { (call.action_button("keys", "end", &[("name", name)], "Revoke…")) }
+            td { (call.action_button("keys", "end", &[("name", name)], "Revoke…"))
+                (call.action_button("keys", "end-issued", &[("name", name)], "Leaked…")) }
         }
     }
 }
@@ -167,9 +169,43 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     if call.state.keys.get(name).is_none() && !call.was_applied() {
         return Err(PageError::not_found("API key", name));
     }
-    if call.form.get("do") != "end" {
-        return Err(PageError::unknown_form());
+    match call.form.get("do") {
+        "end" => revoke(call, name).await,
+        "end-issued" => revoke_with_issued(call, name).await,
+        _ => Err(PageError::unknown_form()),
     }
+}
+
+async fn revoke_with_issued(call: &Call, name: &str) -> Result<FormOutcome> {
+    if call.is_confirmed() {
+        call.service()
+            .api_keys
+            .delete_key_and_issued(&call.caller(), name)
+            .await?;
+        let text = format!("The API key {name} and everything that it issued were revoked.");
+        return Ok(FormOutcome::flash("keys", text));
+    }
+    let issued = call
+        .state
+        .keys
+        .with_issued(name)
+        .map(|(other, _)| other.as_str());
+    let issued: Vec<&str> = issued.filter(|other| *other != name).collect();
+    let question = Confirmation {
+        title: format!("Revoke the API key {name} and everything that it issued"),
+        consequences: html! {
+            p { "Its webhooks are deleted and its jobs stop. The login tokens and app passwords that it issued are revoked, and their sessions end. This cannot be undone." }
+            @if !issued.is_empty() { p { "The same applies to the keys that it created or rotated: " b { (issued.join(", ")) } "." } }
+        },
+        form: ("keys", "end-issued"),
+        fields: vec![("name", name)],
+        button: "Revoke all",
+        cancel_url: "keys".into(),
+    };
+    Ok(question.render(call))
+}
+
+async fn revoke(call: &Call, name: &str) -> Result<FormOutcome> {
     if call.is_confirmed() {
         call.service()
             .api_keys
@@ -182,7 +218,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     }
     let question = Confirmation {
         title: format!("Revoke the API key {name}"),
-        consequences: html! { p { "Requests that use it are rejected immediately. This cannot be undone." } },
+        consequences: html! { p { "Requests that use it are rejected immediately. The keys and login tokens that it issued stay valid. This cannot be undone." } },
         form: ("keys", "end"),
         fields: vec![("name", name)],
         button: "Revoke the key",

@@ -1,4 +1,4 @@
-//! The webhook pages: the list with delivery status, creation and deletion.
+//! The webhook pages: the list with delivery status, creation, takeover and deletion.
 
 use hearth_base::clock::Timestamp;
 use hearth_service::webhooks::WebhookStatus;
@@ -11,6 +11,7 @@ use crate::context::errors::{PageError, Result};
 use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, id, time};
+use crate::ui::names::{issued_by, shown};
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let all: Vec<_> = call.state.webhooks.iter().collect();
@@ -62,16 +63,22 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
             },
             (WebhookStatus::Disabled, _) => "○ disabled: the receiver responded with 410 Gone, or its only user was deleted",
             (WebhookStatus::StaleEpoch, _) => "○ paused since a backup was restored",
-            (WebhookStatus::Suspended, _) => { "○ paused: " (webhook.owner.name) " no longer has the required permissions" },
+            (WebhookStatus::Suspended, _) => { "○ paused: " (shown(&webhook.owner.issuer.name)) " no longer has the required permissions" },
         }
     };
     html! {
         tr id=(call.row(id("webhook", &name))) {
-            td.mono { b { (settings.url) } br; span.quiet { "created by " (webhook.owner.name) @if settings.authorization.is_some() { ", sends an Authorization header" } } }
+            td.mono { b { (settings.url) } br; (issued_by(webhook.owner.recorded()))
+                @if settings.authorization.is_some() { span.quiet { ", sends an Authorization header" } } }
             td { (event_types) }
             (call.cell(&id("delay", &name), "", delay))
             (call.cell(&id("state", &name), "", state))
-            td { (call.action_button("webhooks", "delete", &[("name", &name)], "Delete…")) }
+            td {
+                @if activity == WebhookStatus::Suspended || webhook.owner.recorded().is_none() {
+                    (call.action_button("webhooks", "take-over", &[("name", &name)], "Take over…"))
+                }
+                (call.action_button("webhooks", "delete", &[("name", &name)], "Delete…"))
+            }
         }
     }
 }
@@ -139,9 +146,33 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             false => Err(PageError::not_found("webhook", name)),
         };
     };
-    if call.form.get("do") != "delete" {
-        return Err(PageError::unknown_form());
+    match call.form.get("do") {
+        "delete" => delete(call, number, webhook).await,
+        "take-over" => take_over(call, number, webhook).await,
+        _ => Err(PageError::unknown_form()),
     }
+}
+
+async fn take_over(call: &Call, number: u64, webhook: &Webhook) -> Result<FormOutcome> {
+    if call.is_confirmed() {
+        call.service()
+            .webhooks
+            .take_over_webhook(&call.caller(), number)
+            .await?;
+        return Ok(FormOutcome::flash("webhooks", "You own the webhook now."));
+    }
+    let question = Confirmation {
+        title: format!("Take over the webhook for {}", webhook.settings.url),
+        consequences: html! { p { "This URL receives everything that the webhook has missed, and further events for as long as you may read them. Make sure that you trust it." } },
+        form: ("webhooks", "take-over"),
+        fields: vec![("name", call.form.get("name"))],
+        button: "Take over the webhook",
+        cancel_url: "webhooks".into(),
+    };
+    Ok(question.render(call))
+}
+
+async fn delete(call: &Call, number: u64, webhook: &Webhook) -> Result<FormOutcome> {
     if call.is_confirmed() {
         call.service()
             .webhooks
@@ -153,7 +184,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         title: format!("Delete the webhook for {}", webhook.settings.url),
         consequences: html! { p { "No further events are delivered to it." } },
         form: ("webhooks", "delete"),
-        fields: vec![("name", name)],
+        fields: vec![("name", call.form.get("name"))],
         button: "Delete the webhook",
         cancel_url: "webhooks".into(),
     };

@@ -56,9 +56,9 @@ pub(super) fn check_admin_list(call: &Call, key: &str, value: &str) -> Result<()
         return Ok(());
     }
     let (state, domain) = (&call.state, call.service().domain());
-    let implied = state.properties.implied_admin(domain);
+    let first = state.properties.first_admin(domain);
     let mut known = parse_jids(state.properties.value(ADMINS).unwrap_or_default());
-    known.extend(implied.clone());
+    known.extend(first.clone());
     let listed = parse_jids(value);
     let has_account = |jid: &BareJid| {
         let name = jid.local_user(domain);
@@ -75,7 +75,7 @@ pub(super) fn check_admin_list(call: &Call, key: &str, value: &str) -> Result<()
             unknown.join(", ")
         )));
     }
-    match implied {
+    match first {
         Some(admin) if !listed.is_empty() && !listed.contains(&admin) => {
             Err(PageError::invalid(format!(
                 "Nothing was changed: {admin} is the default administrator, and the first list of administrators must include it. Another administrator can remove it afterwards."

@@ -12,7 +12,7 @@ use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::content::FormOutcome;
 use crate::ui::format::time;
-use crate::ui::names::shown;
+use crate::ui::names::{issued_by, shown};
 
 /// The name of the tab.
 pub(crate) const TAB: &str = "logins";
@@ -46,7 +46,7 @@ fn row(call: &Call, name: &Localpart, token: &LoginToken, may_revoke: bool) -> M
     html! {
         tr id=(call.row(format!("t{id}"))) {
             td { @if let Some(name) = token.name.as_deref() { (name) } @else { span.quiet { "login token " (id) } } }
-            td { (time(token.created)) }
+            td { (time(token.created)) br; (issued_by(token.provenance.as_ref().map(|one| &one.issuer))) }
             td { (time(token.expires)) }
             td { @if may_revoke { (call.action_button("user", "revoke-login", &fields, "Revoke")) } }
         }

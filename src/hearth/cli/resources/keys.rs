@@ -62,6 +62,7 @@ const COLUMNS: &[Column] = &[
     ("EXPIRES", "expires"),
     ("ADDRESSES", "addresses"),
     ("LAST USED", "used"),
+    ("ISSUED BY", "issuedBy"),
 ];
 
 const NAME: &str = "name";

@@ -26,6 +26,7 @@ static VERBS: &[Verb] = &[
         ("CREATED", "created"),
         ("EXPIRES", "expires"),
         ("SESSIONS", "sessions"),
+        ("ISSUED BY", "issuedBy"),
     ]),
     verb(
         "create",

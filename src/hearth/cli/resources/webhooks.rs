@@ -50,6 +50,12 @@ static VERBS: &[Verb] = &[
     )
     .more(overlap)
     .run(rotate),
+    verb(
+        "take-over",
+        "Become the owner of webhooks; a suspended one resumes where it stopped",
+        post("/webhooks/{webhook}/takeover").own(),
+    )
+    .for_each(),
     verb("delete", "Delete webhooks", delete(ONE).own())
         .for_each()
         .care(ConfirmPolicy::Ask),
@@ -58,6 +64,7 @@ static VERBS: &[Verb] = &[
 const COLUMNS: &[Column] = &[
     ("ID", "id"),
     (URL_HEAD, URL),
+    ("ISSUED BY", "issuedBy"),
     ("STATE", "state"),
     ("LAG SECONDS", "behindSeconds"),
     ("ERROR", "lastError"),

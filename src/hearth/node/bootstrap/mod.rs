@@ -26,7 +26,6 @@ use super::StartError;
 
 /// The file with generated secrets.
 const SECRETS_FILE: &str = "secrets.toml";
-const ADMIN: &str = "admin";
 
 /// Start-up inputs that are not part of the configuration.
 #[derive(Debug, Default)]
@@ -67,11 +66,12 @@ pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Resu
         .api_secret
         .or_else(|| generated.api_secret.clone().map(Secret::new))
         .ok_or_else(|| bootstrap_error(&"no secret"))?;
-    let username = Localpart::parse(ADMIN).map_err(|error| bootstrap_error(&error))?;
+    let username =
+        Localpart::parse(stored::FIRST_ADMIN).map_err(|error| bootstrap_error(&error))?;
     let verifier = backend.hasher.derive(password, DEFAULT_ITERATIONS).await?;
     let admin = NewUser {
         username,
-        raw_username: ADMIN.into(),
+        raw_username: stored::FIRST_ADMIN.into(),
         name: Some("Administrator".into()),
         email: None,
         verifier,
@@ -86,7 +86,11 @@ pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Resu
     }
     // The domain property marks the directory as initialized, so it is written last.
     let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
-    let seeds = properties::initial_properties(&backend.domain, secret.expose(), &key);
+    let mut seeds = properties::initial_properties(&backend.domain, secret.expose(), &key);
+    if backend.reads.local().rules().lists_first_administrator() {
+        let admin = format!("{}@{}", stored::FIRST_ADMIN, backend.domain);
+        seeds.push((stored::ADMINS.into(), admin));
+    }
     propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;
     print_secrets(&generated, &backend.config.data_dir.join(SECRETS_FILE));
     Ok(())

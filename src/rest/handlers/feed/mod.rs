@@ -43,7 +43,15 @@ pub(crate) async fn read_messages(call: Call) -> Result<Response> {
     let (state, feed) = (call.state().await?, &call.service.feed);
     let (users, rooms) = (call.query.list("to"), call.query.list("room"));
     let offline = call.query.boolean("offline")?;
-    let filter = feed.message_filter(&state, &users, &rooms, offline);
+    let last_event = call
+        .live
+        .as_ref()
+        .and_then(|live| live.last_event.as_deref());
+    let resumes = [last_event, call.query.get("after")]
+        .into_iter()
+        .flatten()
+        .any(|at| !at.is_empty());
+    let filter = feed.message_filter(&state, &users, &rooms, offline, resumes);
     let filter = filter.map_err(chat_error)?;
     drop(state);
     feed.audit_reader(&call.caller, &filter).await?;
@@ -92,7 +100,6 @@ async fn collect(
     until: Instant,
 ) -> std::result::Result<(Vec<FeedEvent>, Position), FollowError> {
     let service = &call.service;
-    let auth = service.feed.auth_snapshot(&call.caller, &service.local());
     let (mut batch, mut examined) = (Batch::new(limit, RESPONSE_BYTES), 0);
     while examined < EXAMINED_MAX && !batch.is_full() {
         call.deadline.extend();
@@ -111,8 +118,8 @@ async fn collect(
             () = service.feed.stopped() => break,
             () = service.lease().lost() => break,
         }
-        if service.feed.auth_snapshot(&call.caller, &service.local()) != auth {
-            break; // the next request is authorized with the new permissions
+        if !service.auth.may_read_now(&call.caller) {
+            break; // the pipeline authenticates the caller again
         }
     }
     Ok((batch.events, reader.position()))

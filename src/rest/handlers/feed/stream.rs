@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_base::position::Position;
 use hearth_service::feed::{
-    AuthSnapshot, Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic,
+    Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic,
 };
 use hearth_service::{Caller, Service, ServiceError};
 use serde::Serialize;
@@ -33,7 +33,6 @@ const CHUNK_BYTES: usize = 32 * 1024;
 struct EventStream {
     service: Arc<Service>,
     caller: Caller,
-    auth: AuthSnapshot,
     topic: Topic,
     reader: Subscription,
     next_heartbeat: Instant,
@@ -72,10 +71,6 @@ pub(crate) async fn open(call: Call, topic: Topic) -> Result<Response> {
     let reader = reader.map_err(refused)?;
     first += &position_event("position", &reader.position());
     let events = EventStream {
-        auth: call
-            .service
-            .feed
-            .auth_snapshot(&call.caller, &call.service.local()),
         service: call.service,
         caller: call.caller,
         topic,
@@ -146,15 +141,9 @@ impl EventStream {
         }
     }
 
-    /// Whether this node is still serving, and the caller's permissions are unchanged.
+    /// Whether this node is still serving, and the caller may still read.
     fn may_continue(&self) -> bool {
-        self.service.lease().is_valid()
-            && self.service.feed.has_unexpired_permissions(&self.caller)
-            && self
-                .service
-                .feed
-                .auth_snapshot(&self.caller, &self.service.local())
-                == self.auth
+        self.service.lease().is_valid() && self.service.auth.may_read_now(&self.caller)
     }
 
     /// Skips the expired events for a client that fell too far behind.

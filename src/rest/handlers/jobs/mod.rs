@@ -218,7 +218,7 @@ fn entity(number: u64, job: &Job) -> body::Job {
         total: job.total,
         done: job.done,
         failed: job.failed,
-        by: job.by.clone(),
+        by: job.issuer.name.clone(),
         begun: DateTime(job.begun),
         changed: DateTime(job.changed),
     }

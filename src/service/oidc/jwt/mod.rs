@@ -155,6 +155,21 @@ impl Claims {
         self.0.get(claim)?.as_str()
     }
 
+    /// Whether a claim is this value, or a list with it.
+    pub(super) fn has(&self, claim: &str, value: &str) -> bool {
+        let is_value = |one: &Value| match one {
+            Value::String(text) => text == value,
+            Value::Bool(_) | Value::Number(_) => {
+                value.parse().is_ok_and(|parsed: Value| parsed == *one)
+            }
+            _ => false,
+        };
+        match self.0.get(claim) {
+            Some(Value::Array(all)) => all.iter().any(is_value),
+            one => one.is_some_and(is_value),
+        }
+    }
+
     /// Amazon Cognito sends booleans as strings.
     pub(super) fn is_true(&self, claim: &str) -> bool {
         self.0.get(claim) == Some(&Value::Bool(true)) || self.text(claim) == Some("true")

@@ -7,10 +7,12 @@ use std::sync::Arc;
 use hearth_base::jid::Localpart;
 use hearth_base::telemetry::trace;
 use hearth_state::affiliations::Affiliate;
+use hearth_state::audit::Command as Audit;
 use hearth_state::lockouts::Command as Lockout;
 use hearth_state::messages::{Command as Message, Erasure};
+use hearth_state::pubsub::{Command as PubSub, Fault, Retraction};
 use hearth_state::users::Command as User;
-use hearth_state::{Command, State};
+use hearth_state::{Authority, Command, Refusal, State};
 use tokio::sync::mpsc;
 
 use self::search::ErasureSearch;
@@ -32,6 +34,8 @@ pub struct UserDataCounts {
     pub blocked: u64,
     /// Files that the user has uploaded.
     pub files: u64,
+    /// PubSub items that the user has published in the nodes of others.
+    pub published: u64,
     pub messages: MessageCounts,
 }
 
@@ -55,6 +59,11 @@ impl UserDataCounts {
             private_elements: state.private.of(username).count() as u64,
             blocked: state.blocks.of(username).count() as u64,
             files: state.files.of(username).count() as u64,
+            published: state
+                .pubsub
+                .published_elsewhere(&jid, backend.domain())
+                .map(|(_, items)| items.len() as u64)
+                .sum(),
             messages: MessageCounts::default(),
         }
     }
@@ -110,8 +119,27 @@ impl UserManager {
         );
         let lock = Command::Lockouts(Lockout::Lock(username.clone()));
         self.backend.execute_audited(caller, text, lock).await?;
+        // An administrator who erases their own account has just locked it.
+        let caller = &match &caller.authority {
+            Authority::Administrator(own) if *own == username => Caller {
+                authority: Authority::Full,
+                ..caller.clone()
+            },
+            _ => caller.clone(),
+        };
         let state = self.backend.read_for(caller).await?;
-        let found = UserDataCounts::of(&state, &self.backend, &username);
+        let mut found = UserDataCounts::of(&state, &self.backend, &username);
+        match include_sent {
+            true => {
+                self.retract_published(caller, &state, &username, &on_progress)
+                    .await?
+            }
+            false => found.published = 0,
+        }
+        if state.rules().seals_personal_details() {
+            let erase = Command::Audit(Audit::EraseDetails(username.clone()));
+            self.backend.execute_privileged(caller, erase).await?;
+        }
         let erase = async |batch| {
             on_progress();
             self.erase_messages(caller, batch).await
@@ -130,6 +158,44 @@ impl UserManager {
             .execute_audited(&caller.nth(1), text, delete)
             .await?;
         Ok(UserDataCounts { messages, ..found })
+    }
+
+    /// Retracts the user's items in the nodes of others.
+    async fn retract_published(
+        &self,
+        caller: &Caller,
+        state: &State,
+        username: &Localpart,
+        on_progress: impl Fn(),
+    ) -> Result<(), ServiceError> {
+        let jid = self.backend.jid(username);
+        for (address, items) in state
+            .pubsub
+            .published_elsewhere(&jid, self.backend.domain())
+        {
+            // One at a time, because a retraction fails as a whole if an owner has just removed one item.
+            for item in items {
+                on_progress();
+                let (address, ids) = (address.clone(), vec![Arc::clone(&item.id)]);
+                let retract = PubSub::Retract(Retraction {
+                    address,
+                    by: None,
+                    ids,
+                    notifies: true,
+                });
+                match self
+                    .backend
+                    .execute_privileged(caller, Command::PubSub(retract))
+                    .await
+                {
+                    Ok(_)
+                    | Err(ServiceError::Refused(Refusal::PubSub(Fault::NoNode | Fault::NoItem))) => {
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(())
     }
 
     async fn erase_messages(

@@ -132,16 +132,19 @@ impl SearchRun<'_> {
         Ok(())
     }
 
-    /// Finds the user's messages in room histories, which may outlive their archive entries.
+    /// Finds the user's messages in the histories and subjects of rooms, which may outlive their archive entries.
     fn search_histories(&mut self) -> io::Result<BTreeSet<u64>> {
         let mut history_ids = BTreeSet::new();
-        for (address, room) in self.search.archive.state.rooms.iter() {
-            let own = room.history.iter();
-            for one in own.filter(|one| one.from.bare == self.search.jid) {
-                history_ids.insert(one.id);
-                self.counts.written += 1;
-                self.add(one.id, Some(MessageLocation::History(address.clone())))?;
-            }
+        let ErasureSearch {
+            archive,
+            username,
+            jid,
+            ..
+        } = self.search;
+        for text in archive.state.room_texts_by(username, jid) {
+            history_ids.extend(text.message);
+            self.counts.written += u64::from(text.message.is_some());
+            self.add(text.message.unwrap_or_default(), Some(text.location))?;
         }
         Ok(history_ids)
     }

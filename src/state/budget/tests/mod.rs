@@ -103,6 +103,7 @@ impl LargeState {
                 carbons: false,
                 device: None,
                 login_token: None,
+                account_created: None,
                 address: None,
                 secure: true,
                 anonymous: false,
@@ -307,8 +308,8 @@ fn a_big_account_is_deleted_in_slices_and_its_name_is_reserved_meanwhile() {
     assert_eq!(refused, Err(Refusal::CleanupPending("u0".into())));
 
     let mut entries = 0;
-    while let Some(account) = world.state.cleanups.next().cloned() {
-        let applied = world.apply(cleanups::Command::Continue(account));
+    while let Some(next) = world.state.cleanups.next() {
+        let applied = world.apply(next);
         assert!(applied.events.len() <= 2 * CLEANUP_SLICE_SIZE);
         entries += 1;
     }
@@ -326,14 +327,12 @@ fn a_big_account_is_deleted_in_slices_and_its_name_is_reserved_meanwhile() {
 
 #[test]
 fn in_format_2_one_entry_deletes_all_of_an_account() {
-    let mut state = with_big_account(2).state;
-    let delete = arbitrary::command(users::Command::Delete(name("u0")).into());
-    let entry = LogEntry {
-        format: 2,
-        ..delete.into()
-    };
-    state.apply(state.index + 1, entry).outcome.unwrap();
-    assert!(state.cleanups.next().is_none() && !mentions_u0(&state));
+    let mut world = with_big_account(2);
+    world
+        .apply(users::Command::Delete(name("u0")))
+        .outcome
+        .unwrap();
+    assert!(world.state.cleanups.next().is_none() && !mentions_u0(&world.state));
 }
 
 #[test]
@@ -374,8 +373,10 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
 
 fn begin_job() -> Command {
     Command::from(jobs::Command::Begin(jobs::NewJob {
-        by: "admin".into(),
-        authority: crate::Authority::Full,
+        issuer: crate::issuer::Issuer {
+            name: "admin".into(),
+            authority: crate::Authority::Full,
+        },
         stops_at_failure: false,
     }))
 }

@@ -39,13 +39,13 @@ fn both_users_find_a_message_and_nobody_else() {
         ("bob", Some(ann)),
     ];
     let note = [("ann", None), ("ann", Some(ann))];
-    let expected = [&of_both[..], &note, &[]];
+    let keys = |found: &[(&'static str, Option<&'static str>)]| {
+        Vec::from_iter(found.iter().map(|(user, with)| index_key(*user, *with)))
+    };
+    let only_for_erasure = vec![archives.author_key("ann")];
     assert_eq!(
         index_keys(&sent),
-        expected.map(|found| found
-            .iter()
-            .map(|(user, with)| index_key(user, *with))
-            .collect::<Vec<_>>())
+        [keys(&of_both), keys(&note), only_for_erasure]
     );
     assert!(!index_keys(&sent).concat().contains(&index_key("cid", None)));
 }
@@ -116,7 +116,7 @@ fn an_erased_message_is_neither_delivered_nor_unread() {
 }
 
 #[test]
-fn a_transient_message_with_a_body_is_indexed_by_author() {
+fn a_transient_message_is_indexed_by_author_with_or_without_a_body() {
     let (mut world, ann) = world();
     let typing = NewMessage {
         handling: Handling {
@@ -134,7 +134,7 @@ fn a_transient_message_with_a_body_is_indexed_by_author() {
     };
     let found = index_keys(&send(&mut world, ann, vec![typing, hidden]));
     let written = world.state.messages.archives.author_key("ann");
-    assert_eq!(found, [vec![], vec![written]]);
+    assert_eq!(found, [vec![written], vec![written]]);
 }
 
 /// Imports messages for Bob from another server.

@@ -1,5 +1,6 @@
 mod changes;
 mod definitions;
+mod domains;
 mod occupants;
 mod registration;
 mod replicas;
@@ -39,6 +40,7 @@ impl Fixture {
                 carbons: false,
                 device: None,
                 login_token: None,
+                account_created: None,
                 address: None,
                 secure: true,
                 anonymous: true,
@@ -289,6 +291,7 @@ fn say(
 ) -> Result<Output, Refusal> {
     let speaker = fixture.tea().speaker(serial(username))?.clone();
     let message = GroupchatMessage {
+        author: None,
         id: 1,
         nick: speaker.nick.clone(),
         from: speaker.session.clone(),

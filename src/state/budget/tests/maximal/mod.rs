@@ -46,7 +46,9 @@ const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::En
     Rooms::Revoke Rooms::Expire Rooms::GiveUp Rosters::Remove \
     Sessions::Open Sessions::Detach Sessions::Resume Sessions::Carbons Sessions::Replace \
     Sessions::Replaced Sessions::Move Sessions::Lost \
-    Users::Strengthen Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete";
+    Users::Strengthen Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \
+    Audit::EraseDetails Cleanups::ContinueRevocation Components::ConfirmCancellations Keys::DeleteWithIssued \
+    Rooms::Decline Webhooks::TakeOver";
 
 /// What a command is built from: lists of `count` items, and `text` bytes of text in all.
 #[derive(Clone, Copy, Debug)]

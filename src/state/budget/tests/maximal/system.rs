@@ -76,11 +76,13 @@ fn webhook(input: Input) -> webhooks::Settings {
 fn create_webhook(input: Input) -> Command {
     Command::from(webhooks::Command::Create {
         settings: webhook(input),
-        owner: webhooks::Owner {
-            name: "admin".into(),
-            authority: Authority::Full,
-            since: None,
-        },
+        owner: webhooks::Owner::new(
+            crate::issuer::Issuer {
+                name: "admin".into(),
+                authority: Authority::Full,
+            },
+            None,
+        ),
         key: webhooks::SigningKey([7; 32].into()),
         position: position(),
     })

@@ -6,16 +6,23 @@
 //! The oldest entries can expire. The state then keeps the hash of the last expired entry as the
 //! anchor of the chain.
 
+mod personal;
+
 use std::borrow::Cow;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::{self, OLDEST, Since};
+use hearth_base::jid::Localpart;
 use ring::digest;
 use serde::{Deserialize, Serialize};
 
+use self::personal::{AccountKeys, KeyRecord};
+pub use self::personal::{Field, KeyBytes, PersonalDetails, Sealed, Span};
 use super::encoding::{self, DecodeError};
 use super::util::text::truncate;
-use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Table, TablePut};
+use super::{
+    Collection, Context, Effect, FormatRules, Output, ReadSet, Records, Refusal, Table, TablePut,
+};
 
 /// The longest summary, in characters. A longer one is truncated and ends in `...`.
 pub(crate) const MAX_SUMMARY_CHARS: usize = 250;
@@ -37,12 +44,22 @@ pub struct NewEntry {
     /// The old and new values, one change per line. Filled in by the state machine; the API does
     /// not show it.
     pub changes: Option<String>,
+    /// `None` before format 4, and in a stored entry.
+    #[serde(with = "Since::<4>")]
+    pub personal: Option<PersonalDetails>,
 }
 
 impl NewEntry {
     /// Puts a note before the details.
     pub(super) fn add_note(&mut self, mut note: String) {
         if let Some(details) = &self.details {
+            let spans = self
+                .personal
+                .iter_mut()
+                .flat_map(|personal| &mut personal.spans);
+            for span in spans.filter(|span| span.field == Field::Details) {
+                span.range = span.range.start + note.len() + 1..span.range.end + note.len() + 1;
+            }
             note = [note.as_str(), "\n", details.as_str()].concat();
         }
         self.details = Some(note);
@@ -63,9 +80,12 @@ pub struct Entry {
     /// Entries are counted from 1, without gaps.
     pub id: u64,
     pub at: Timestamp,
+    /// It lacks the personal details until [`Audit::reveal`] puts them back.
     pub text: NewEntry,
     /// SHA-256 over the hash of the entry before it and this entry's other fields.
     pub hash: [u8; 32],
+    #[serde(with = "Since::<4>")]
+    pub sealed: Vec<Sealed>,
 }
 
 impl Entry {
@@ -79,18 +99,28 @@ impl Entry {
 
     /// Whether this entry comes after the one with the hash `previous`, and is unchanged.
     pub fn follows(&self, previous: &[u8; 32]) -> bool {
-        hash(previous, self.id, self.at, &self.text) == self.hash
+        hash(previous, self.id, self.at, &self.text, &self.sealed) == self.hash
     }
 }
 
-/// The hash covers the entry's encoding in format 1, whatever format it is stored in.
-fn hash(previous: &[u8; 32], id: u64, at: Timestamp, text: &NewEntry) -> [u8; 32] {
+/// The hash covers the entry's encoding in format 1, whatever format it is stored in, and then
+/// its encrypted details.
+fn hash(
+    previous: &[u8; 32],
+    id: u64,
+    at: Timestamp,
+    text: &NewEntry,
+    sealed: &[Sealed],
+) -> [u8; 32] {
     // Without the CPU's SHA extensions, `ring` is about twice as fast as `sha2`.
     let mut hasher = digest::Context::new(&digest::SHA256);
     hasher.update(previous);
     hasher.update(&formats::with_format(OLDEST, || {
         encoding::record_with_capacity(&(id, at, text), text.capacity())
     }));
+    if !sealed.is_empty() {
+        hasher.update(&formats::with_format(OLDEST, || encoding::record(&sealed)));
+    }
     let mut hash = [0; digest::SHA256_OUTPUT_LEN];
     hash.copy_from_slice(hasher.finish().as_ref());
     hash
@@ -109,6 +139,9 @@ pub enum Command {
     BeginImport(ImportId),
     #[serde(serialize_with = "Since::<2>::variant")]
     EndImport(ImportId),
+    /// Makes the personal details of an account unreadable in all entries.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    EraseDetails(Localpart),
 }
 
 /// Identifies an import by a digest of the source server's data.
@@ -136,9 +169,25 @@ pub struct Audit {
     /// The imports that have begun and not ended, oldest first.
     #[serde(with = "Since::<2>")]
     imports: Vec<ImportId>,
+    /// Each key is a snapshot record of its own.
+    #[serde(skip)]
+    keys: AccountKeys,
+}
+
+/// A snapshot record from format 4 on. Older formats have only the first, without this enum.
+#[derive(Serialize, Deserialize)]
+enum Record<Chain> {
+    Chain(Chain),
+    Key(KeyRecord),
 }
 
 impl Audit {
+    /// Puts the personal details back into a stored entry, except those that were erased. The entry no
+    /// longer verifies then.
+    pub fn reveal(&self, entry: &mut Entry) {
+        self.keys.reveal(entry);
+    }
+
     /// Number of the newest entry, or 0.
     pub fn last(&self) -> u64 {
         self.last
@@ -167,6 +216,7 @@ impl Audit {
     fn expire(&mut self, upto: Link) {
         if (self.expired.id + 1..self.last).contains(&upto.id) {
             self.expired = upto;
+            self.keys.expire(upto.id);
         }
     }
 
@@ -192,12 +242,14 @@ impl Audit {
             text.summary = summary;
         }
         self.last += 1;
-        self.head = hash(&self.head, self.last, cx.at, &text);
+        let sealed = self.keys.seal((self.last, cx.at), &mut text);
+        self.head = hash(&self.head, self.last, cx.at, &text, &sealed);
         let entry = Entry {
             id: self.last,
             at: cx.at,
             text,
             hash: self.head,
+            sealed,
         };
         TablePut {
             table: Table::Audit,
@@ -217,26 +269,41 @@ impl Collection for Audit {
             Command::Expire(upto) => self.expire(upto),
             Command::BeginImport(import) => self.begin(import),
             Command::EndImport(import) => self.end(&import),
+            Command::EraseDetails(account) => self.keys.erase(&account),
         }
         Ok(Output::default())
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let mut output = Output::default();
         match effect {
-            Effect::Audited(entry) => Output {
-                table: vec![self.append(cx, *entry)],
-                ..Output::default()
-            },
-            _ => Output::default(),
+            Effect::Audited(entry) => output.table.push(self.append(cx, *entry)),
+            Effect::UserRenamed { from, to } => self.keys.rename(&from, to),
+            Effect::UserDeleted(account) => self.keys.retire(&account, self.last),
+            _ => {}
         }
+        output
     }
 
     fn records(&self) -> Records<'_> {
-        Box::new(std::iter::once(encoding::record(self)))
+        if !FormatRules::of(formats::current()).seals_personal_details() {
+            return Box::new(std::iter::once(encoding::record(self)));
+        }
+        let records =
+            std::iter::once(Record::Chain(self)).chain(self.keys.records().map(Record::Key));
+        Box::new(records.map(|record| encoding::record(&record)))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        *self = encoding::decode(record)?;
+        let rules = FormatRules::of(encoding::format_of(record).unwrap_or_default());
+        let record = match rules.seals_personal_details() {
+            true => encoding::decode(record)?,
+            false => Record::Chain(encoding::decode(record)?),
+        };
+        match record {
+            Record::Chain(chain) => *self = chain,
+            Record::Key(key) => self.keys.restore(key),
+        }
         Ok(())
     }
 }

@@ -3,6 +3,8 @@
 //! Only the digest of a secret is stored. Secrets are random, so a fast hash is enough. Instead of
 //! a secret, a key can name the JWTs that stand for it; the service layer verifies those.
 
+mod issued;
+
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
@@ -14,6 +16,7 @@ use subtle::ConstantTimeEq;
 
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
+use super::issuer::Provenance;
 use super::permissions::Permissions;
 use super::{
     Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
@@ -66,6 +69,9 @@ pub struct Key {
     /// Set if the key is used with JWTs. It then accepts no secret.
     #[serde(with = "Since::<3>")]
     pub jwt: Option<JwtBinding>,
+    /// `None` if it was issued before format 4.
+    #[serde(with = "Since::<4>")]
+    pub provenance: Option<Provenance>,
 }
 
 impl Key {
@@ -134,6 +140,9 @@ pub enum Command {
     Touch(String),
     #[serde(serialize_with = "Since::<3>::variant")]
     CreateForJwt(NewJwtKey),
+    /// Deletes a key, and revokes the keys, webhooks, jobs and login tokens that it has issued.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    DeleteWithIssued(String),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -157,23 +166,34 @@ impl Keys {
             .filter_map(|(name, key)| Some((name, key, key.jwt.as_ref()?)))
     }
 
-    fn change(&mut self, name: String, change: impl FnOnce(&mut Key)) -> Result<(), Refusal> {
-        match self.by_name.get_mut(&name) {
-            Some(key) => change(Arc::make_mut(key)),
-            None => return Err(Refusal::KeyNotFound(name)),
-        }
+    /// Changes a key, unless `change` fails.
+    fn change(
+        &mut self,
+        name: &str,
+        change: impl FnOnce(&mut Key) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let key = self
+            .get(name)
+            .ok_or_else(|| Refusal::KeyNotFound(name.to_owned()))?;
+        let mut key = Key::clone(key);
+        change(&mut key)?;
+        self.by_name.insert(name.to_owned(), Arc::new(key));
         Ok(())
     }
 
-    /// Changes the keys that a delegated administrator holds.
-    fn change_held_by(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
-        let held = self.iter().filter(|(_, key)| key.by.as_ref() == Some(by));
-        let names: Vec<String> = held.map(|(name, _)| name.clone()).collect();
+    fn change_where(&mut self, is_selected: impl Fn(&Key) -> bool, change: impl Fn(&mut Key)) {
+        let selected = self.iter().filter(|(_, key)| is_selected(key));
+        let names: Vec<String> = selected.map(|(name, _)| name.clone()).collect();
         for name in &names {
             if let Some(key) = self.by_name.get_mut(name) {
                 change(Arc::make_mut(key));
             }
         }
+    }
+
+    /// Changes the keys that a delegated administrator holds.
+    fn change_held_by(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
+        self.change_where(|key| key.by.as_ref() == Some(by), change);
     }
 
     /// Expires a user's keys and detaches them, so that a later account with the same name does not
@@ -191,7 +211,12 @@ impl Collection for Keys {
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::Key(name) => LookupResult::Key(self.get(name).cloned()),
+            Lookup::Key(name) => LookupResult::Keys(Vec::from_iter(self.get(name).cloned())),
+            Lookup::KeyWithIssued(name) => LookupResult::Keys(
+                self.with_issued(name)
+                    .map(|(_, key)| Arc::clone(key))
+                    .collect(),
+            ),
             _ => LookupResult::Unknown,
         }
     }
@@ -205,7 +230,13 @@ impl Collection for Keys {
         }
     }
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let provenance = reads.provenance.as_ref();
         match command {
             Command::Create { name, .. } | Command::CreateForJwt(NewJwtKey { name, .. })
                 if self.by_name.contains_key(&name) =>
@@ -230,6 +261,7 @@ impl Collection for Keys {
                     by,
                     is_paused: false,
                     jwt: None,
+                    provenance: provenance.cloned().map(issued::bounded).transpose()?,
                 };
                 self.by_name.insert(name, Arc::new(key));
             }
@@ -246,6 +278,7 @@ impl Collection for Keys {
                     by: None,
                     is_paused: false,
                     jwt: Some(new.jwt),
+                    provenance: provenance.cloned(),
                 };
                 self.by_name.insert(new.name, Arc::new(key));
             }
@@ -258,29 +291,35 @@ impl Collection for Keys {
                 name,
                 permissions,
                 by,
-            } => self.change(name, |key| {
-                // A delegated administrator who reactivates an expired key becomes its holder.
-                if by.is_none() || key.permissions.is_expired(cx.at) {
-                    key.transfer_to(by);
-                }
-                key.permissions = permissions;
-            })?,
+            } => {
+                self.change(&name, |key| {
+                    let was_expired = key.permissions.is_expired(cx.at);
+                    if was_expired || !key.permissions.has_scopes_of(&permissions) {
+                        key.reissue(&name, provenance)?;
+                    }
+                    // A delegated administrator who reactivates an expired key becomes its holder.
+                    if by.is_none() || was_expired {
+                        key.transfer_to(by);
+                    }
+                    key.permissions = permissions;
+                    Ok(())
+                })?;
+                self.restrict_issued(&name, cx.at);
+            }
             Command::Rotate {
                 name,
                 secret,
                 until,
                 by,
-            } => self.change(name, |key| {
+            } => self.change(&name, |key| {
+                key.reissue(&name, provenance)?;
                 key.previous = Some((key.secret, until));
                 key.secret = secret;
                 key.transfer_to(by);
+                Ok(())
             })?,
-            Command::Delete(name) => {
-                return match self.by_name.remove(&name) {
-                    Some(_) => Ok(Output::with_effect(Effect::KeyDeleted(name))),
-                    None => Err(Refusal::KeyNotFound(name)),
-                };
-            }
+            Command::Delete(name) => return self.delete(name).map(Output::with_effect),
+            Command::DeleteWithIssued(name) => return self.delete_with_issued(name),
             Command::Touch(name) => {
                 if let Some(key) = self.by_name.get_mut(&name) {
                     let key = Arc::make_mut(key);
@@ -292,7 +331,9 @@ impl Collection for Keys {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        self.follow_issuers(&effect);
         match effect {
+            Effect::WebhookOwnerInDoubt(id, webhook) => return webhook.check_key(id, self),
             Effect::PermissionsGranted { user, permissions } => {
                 self.change_held_by(&user, |key| {
                     key.permissions.restrict_to(&permissions, cx.at)
@@ -366,6 +407,7 @@ pub mod arbitrary {
             1 => (key(), secret(), (0..9_i64).prop_map(Timestamp), by())
                 .prop_map(|(name, secret, until, by)| Command::Rotate { name, secret, until, by }),
             1 => key().prop_map(Command::Delete),
+            1 => key().prop_map(Command::DeleteWithIssued),
             1 => key().prop_map(Command::Touch),
             1 => (key(), permissions(), "[12]")
                 .prop_map(|(name, permissions, subject)| Command::CreateForJwt(NewJwtKey { name, permissions, jwt: jwt(&subject) })),

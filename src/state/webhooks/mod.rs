@@ -3,6 +3,8 @@
 //! A feed is their queue, so a webhook is only a cursor into it, which its deliveries
 //! advance.
 
+mod legacy_formats;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -15,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::Kind;
 use super::encoding::{self, DecodeError};
+use super::issuer::Issuer;
 use super::{Authority, Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of webhooks.
@@ -44,11 +47,27 @@ impl fmt::Debug for Authorization {
 /// The creator of a webhook. It delivers only what its owner may read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owner {
-    /// The name as it appears in the audit log.
-    pub name: String,
-    pub authority: Authority,
+    pub issuer: Issuer,
     /// When the owner's API key was created, to distinguish it from a later key of the same name.
     pub since: Option<Timestamp>,
+    /// Before format 4, administrators are not told apart from each other or from the shared secret.
+    #[serde(with = "Since::<4>")]
+    is_exact: bool,
+}
+
+impl Owner {
+    pub fn new(issuer: Issuer, since: Option<Timestamp>) -> Self {
+        Self {
+            issuer,
+            since,
+            is_exact: false,
+        }
+    }
+
+    /// `None` if an older format has not recorded which administrator it was.
+    pub fn recorded(&self) -> Option<&Issuer> {
+        (self.is_exact || self.issuer.authority != Authority::Full).then_some(&self.issuer)
+    }
 }
 
 /// A delivery that has failed.
@@ -179,6 +198,9 @@ pub enum Command {
     /// Delivery progress, reported by the leader at most once a second.
     #[serde(serialize_with = "Since::<2>::variant")]
     Advance(Vec<Progress>),
+    /// An administrator becomes the owner. Deliveries continue from where they stopped.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    TakeOver((u64, Issuer)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -236,6 +258,18 @@ impl Webhooks {
         }
     }
 
+    fn follow_owners(&mut self, cx: &Context, effect: &Effect) {
+        let changed = self.by_id.iter().filter_map(|(id, webhook)| {
+            let follows = webhook.owner.is_exact || cx.rules().records_issuers();
+            let issuer = webhook.owner.issuer.after(effect).filter(|_| follows)?;
+            let mut webhook = Webhook::clone(webhook);
+            webhook.owner.issuer = issuer;
+            Some((*id, Arc::new(webhook)))
+        });
+        let changed: Vec<_> = changed.collect();
+        self.by_id.extend(changed);
+    }
+
     fn advance(&mut self, mut progress: Progress) {
         let found = self.by_id.get_mut(&progress.id);
         let Some(webhook) = found.filter(|webhook| webhook.tag == progress.tag) else {
@@ -254,7 +288,7 @@ impl Webhooks {
 impl Webhook {
     /// Whether this caller can see and change it.
     pub fn is_managed_by(&self, caller: &Authority) -> bool {
-        *caller == Authority::Full || *caller == self.owner.authority
+        self.owner.issuer.is_managed_by(caller)
     }
 }
 
@@ -272,9 +306,10 @@ impl Collection for Webhooks {
                 key,
                 position,
             } => {
+                let is_exact = cx.rules().records_issuers();
                 let webhook = Webhook {
                     settings,
-                    owner,
+                    owner: Owner { is_exact, ..owner },
                     created: cx.at,
                     key,
                     previous_key: None,
@@ -308,12 +343,36 @@ impl Collection for Webhooks {
                 self.by_id.remove(&target.id);
             }
             Command::Advance(all) => all.into_iter().for_each(|one| self.advance(one)),
+            Command::TakeOver((id, issuer)) => {
+                let target = WebhookRef {
+                    id,
+                    by: Authority::Full,
+                };
+                self.change(&target, |webhook| {
+                    webhook.owner = Owner {
+                        issuer,
+                        since: None,
+                        is_exact: true,
+                    };
+                    webhook.tag = cx.index;
+                })?;
+            }
         }
         Ok(Output::default())
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        self.follow_owners(cx, &effect);
         match effect {
+            Effect::KeyRevoked(key) => {
+                let kept = self
+                    .by_id
+                    .iter()
+                    .filter(|(_, one)| !one.owner.issuer.is_key(&key));
+                self.by_id = kept.map(|(id, one)| (*id, Arc::clone(one))).collect();
+            }
+            Effect::FormatRaised { from, to } => return self.migrate(from, to),
+            Effect::WebhookOwnerGone(id) => self.disown(id),
             Effect::UserRenamed { from, to } => self.follow_user(cx, &from, Some(&to)),
             Effect::UserDeleted(user) => self.follow_user(cx, &user, None),
             _ => {}
@@ -394,13 +453,14 @@ pub mod arbitrary {
         prop_oneof![
             3 => (settings(), authority(), position()).prop_map(move |(settings, authority, position)| {
                 let name = "REST API".into();
-                let owner = Owner { name, authority, since: None };
+                let owner = Owner::new(Issuer { name, authority }, None);
                 Command::Create { settings, owner, key: key(), position }
             }),
             1 => (target(), settings(), prop::option::of(position()))
                 .prop_map(|(target, settings, position)| Command::Update { target, settings, position }),
             1 => target().prop_map(move |target| Command::Rotate { target, key: key(), until: Timestamp(9) }),
             1 => target().prop_map(Command::Delete),
+            1 => (1..40_u64).prop_map(|id| Command::TakeOver((id, Issuer { name: "root".into(), authority: Authority::Full }))),
             1 => prop::collection::vec(progress, 1..3).prop_map(Command::Advance),
         ]
         .boxed()
@@ -435,11 +495,7 @@ mod tests {
         let (name, since) = ("portal".to_owned(), None);
         let create = Command::Create {
             settings,
-            owner: Owner {
-                name,
-                authority,
-                since,
-            },
+            owner: Owner::new(Issuer { name, authority }, since),
             key: SigningKey([1; 32].into()),
             position: at(10),
         };

@@ -1,0 +1,135 @@
+//! Ends the presence and the room occupancy on both sides of a link that the rules no longer allow.
+//!
+//! The link itself carries nothing any more and may be closed, so the peer is told over one last connection.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::jid::Jid;
+use hearth_service::domains::check_link;
+use hearth_state::State;
+use hearth_state::federation::{LinkId, Step};
+use hearth_xml::StanzaText;
+use tokio::time::{sleep, timeout};
+
+use super::dial::{Dial, DialError, describe_end};
+use super::links::Link;
+use super::recovery::{Collector, leave_remote_room, occupants, remote_occupancies};
+use crate::connection::channel::StreamEnd;
+use crate::delivery::stanzas::unavailable;
+use crate::foreign::presence;
+use crate::muc::not_an_occupant;
+use crate::server::Server;
+
+const ATTEMPTS: usize = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(5);
+/// How long one attempt may take. Peers limit the rate at which they read.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
+/// How many stanzas are buffered at a time.
+const BATCH_SIZE: usize = 100;
+
+/// Ends what a link has carried. `before` is the last state in which it was allowed.
+pub(super) fn end_link(server: &Arc<Server>, before: &State, link: LinkId) {
+    let stanzas = unavailable_presence(before, &link);
+    end_own_side(server, before, &link);
+    let (runtime, server) = (&server.runtime, Arc::clone(server));
+    runtime.spawn(async move {
+        if let Err(reason) = tell_peer(&server, &link, &stanzas).await {
+            tracing::warn!(domain = %link.remote, %reason, "cannot tell a denied server that our users and rooms are unavailable");
+        }
+        // The link may have been allowed again meanwhile.
+        if check_link(&server.service.local(), server.service.domain(), &link, false).is_ok() {
+            server.federation.with_link(&link, Link::request_recovery);
+        }
+    });
+}
+
+/// Our users lose their contacts and rooms behind the link, and our rooms its occupants.
+pub(super) fn end_own_side(server: &Arc<Server>, state: &State, link: &LinkId) {
+    server.end_presence_from(link);
+    server.evict_all(link);
+    let (runtime, server) = (&server.runtime, Arc::clone(server));
+    let occupancies = remote_occupancies(state, link);
+    runtime.spawn(async move {
+        for directed in occupancies {
+            leave_remote_room(&server, directed).await;
+        }
+    });
+}
+
+/// The stanzas that end our sessions' presence at the peer, and its users' stay in our rooms.
+fn unavailable_presence(state: &State, link: &LinkId) -> Vec<Arc<StanzaText>> {
+    let contacts = Collector::new(&link.remote);
+    for session in state
+        .sessions
+        .iter()
+        .filter(|one| one.jid.domain() == link.local.as_str())
+    {
+        presence::broadcast(&contacts, state, session, session.presence.available, false);
+    }
+    let directed = state.federation.directed.iter();
+    let directed = directed
+        .filter(|one| LinkId::between(&one.session.jid, &one.to) == *link)
+        .map(|one| unavailable(&one.session.jid).with_attr("to", one.to.to_string()));
+    let removed = occupants(state, link).filter_map(|(address, serial)| {
+        let occupant = state
+            .rooms
+            .get(&address.service, &address.room)?
+            .occupant(*serial)?;
+        let own = Jid::new(address.jid(), Some(occupant.nick.clone()));
+        Some(not_an_occupant(&own).with_attr("to", occupant.session.to_string()))
+    });
+    let others = directed
+        .chain(removed)
+        .map(|stanza| Arc::new(StanzaText::addressed(&stanza)));
+    contacts
+        .finish()
+        .into_iter()
+        .map(|one| one.stanza)
+        .chain(others)
+        .collect()
+}
+
+async fn tell_peer(
+    server: &Server,
+    link: &LinkId,
+    stanzas: &[Arc<StanzaText>],
+) -> Result<(), String> {
+    let mut reason = String::new();
+    for _ in 0..ATTEMPTS {
+        reason = match timeout(ATTEMPT_TIMEOUT, send(server, link, stanzas)).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(error)) => error.failure.message.to_string(),
+            Err(elapsed) => elapsed.to_string(),
+        };
+        sleep(RETRY_DELAY).await;
+    }
+    Err(reason)
+}
+
+async fn send(
+    server: &Server,
+    link: &LinkId,
+    stanzas: &[Arc<StanzaText>],
+) -> Result<(), DialError> {
+    let Some(connector) = server
+        .federation
+        .connector
+        .as_ref()
+        .filter(|_| !stanzas.is_empty())
+    else {
+        return Ok(());
+    };
+    let (mut peer, _) = Dial::new(&server.service, connector, link)
+        .authenticated()
+        .await?;
+    for batch in stanzas.chunks(BATCH_SIZE) {
+        batch
+            .iter()
+            .for_each(|stanza| peer.channel.put_stanza(stanza, None));
+        let flushed = peer.channel.flush().await;
+        flushed.map_err(|end| DialError::new(Step::Stream, describe_end(&end)))?;
+    }
+    peer.channel.close(&StreamEnd::ClosedByClient).await;
+    Ok(())
+}
