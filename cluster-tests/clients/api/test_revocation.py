@@ -1,4 +1,4 @@
-"""A revocation holds on a follower that has not applied it yet when a request arrives."""
+"""A revocation holds on a single node, and on a follower that has not applied it yet when a request arrives."""
 
 import contextlib
 import http.client
@@ -8,8 +8,12 @@ import signal
 import pytest
 
 from harness.chat_api import account, bearer, call, create_key, ready, send
-from harness.cluster import leader, start_cluster
-from harness.waiting import TIMEOUT
+from harness.cli import cli_output
+from harness.cluster import leader, leader_and_follower, start_cluster
+from harness.console import Console
+from harness.rest import create_user
+from harness.waiting import TIMEOUT, eventually
+from harness.xmpp.user import User
 
 # The follower may apply the revocation before it reads the request, so each case is repeated.
 ATTEMPTS = 5
@@ -24,7 +28,7 @@ def nodes():
 
 
 @contextlib.contextmanager
-def lagging_read(nodes, path, headers, change, method="GET"):
+def lagging_read(nodes, path, headers, change, method="GET", query=""):
     """The response of a follower that was frozen while `change` ran at the leader and the request arrived."""
     first = leader(nodes)
     follower = next(node for node in nodes if node is not first)
@@ -35,7 +39,7 @@ def lagging_read(nodes, path, headers, change, method="GET"):
         follower.process.send_signal(signal.SIGSTOP)
         try:
             change(first)
-            connection.request(method, path, headers=headers)
+            connection.request(method, path + query, headers=headers)
         finally:
             follower.process.send_signal(signal.SIGCONT)
         yield connection.getresponse()
@@ -82,3 +86,56 @@ def test_a_read_on_a_lagging_follower_is_limited_to_the_remaining_scopes(nodes):
         with lagging_read(nodes, f"/hearth/v1/changes?after={start}", bearer(key), restrict) as response:
             assert response.status == 200
             assert [event["subject"] for event in json.load(response)["events"]] == [f"groups/team{attempt}"]
+
+
+def test_a_former_administrator_reads_nothing_in_the_console_of_a_lagging_follower(nodes):
+    for _ in range(ATTEMPTS):
+        name = account(nodes[0])
+        cli_output(nodes[0], "user", "grant", name, "--administrator")
+        cookie = "; ".join(f"{key}={value}" for key, value in Console(nodes[0], "secret", name).session.cookies.items())
+
+        def revoke(node, name=name):
+            assert node.api("POST", f"/lockouts/{name}").ok
+            create_user(node, f"confidential-{name}")
+
+        with lagging_read(nodes, "/console/users", {"Cookie": cookie}, revoke) as response:
+            assert response.status in (303, 403) and b"confidential" not in response.read()
+
+
+def test_a_deleted_key_gets_no_dry_run_on_a_lagging_follower(nodes):
+    ann = account(nodes[0])
+    for _ in range(ATTEMPTS):
+        name, key = create_key(nodes[0], "users:write")
+
+        def revoke(node, name=name):
+            assert call(node, "DELETE", f"/keys/{name}").ok
+
+        with lagging_read(nodes, f"/plugins/restapi/v1/users/{ann}", bearer(key), revoke, "DELETE", "?dryRun=true") as response:
+            assert response.status in (401, 429)
+
+
+def test_a_locked_users_client_reads_nothing_on_a_lagging_follower(nodes):
+    first, follower = leader_and_follower(nodes)
+    for _ in range(ATTEMPTS):
+        client = User(follower)
+        follower.process.send_signal(signal.SIGSTOP)
+        try:
+            assert first.api("POST", f"/lockouts/{client.user}").ok
+            contact = {"jid": "confidential@example.org", "subscriptionType": 0}
+            assert first.api("POST", f"/users/{client.user}/roster", json=contact).ok
+            client.send("<iq type='get' id='roster'><query xmlns='jabber:iq:roster'/></iq>")
+        finally:
+            follower.process.send_signal(signal.SIGCONT)
+        assert "confidential" not in client.rest()
+
+
+@pytest.mark.parametrize("accept", ["text/event-stream", "application/json"], ids=["stream", "poll"])
+def test_a_waiting_reader_of_a_single_node_gets_nothing_after_its_key_is_deleted(node, accept):
+    ann, (name, key) = account(node), create_key(node, "archive:read")
+    start = call(node, "GET", "/messages").json()["next"]
+    with contextlib.closing(http.client.HTTPConnection(node.url.removeprefix("http://"), timeout=TIMEOUT)) as connection:
+        connection.request("GET", f"/hearth/v1/messages?after={start}&wait=30", headers=bearer(key) | {"Accept": accept})
+        eventually(lambda: call(node, "GET", f"/keys/{name}").json()["used"], "the request")
+        assert call(node, "DELETE", f"/keys/{name}").ok
+        send(node, ann, "confidential")
+        assert b"confidential" not in connection.getresponse().read()

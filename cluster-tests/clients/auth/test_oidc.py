@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import datetime
 import html
 import re
 import time
@@ -17,8 +18,9 @@ from harness.chat_api import bearer
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.console import Fields, Visitor, audit, stored, text
+from harness.faults.clock import Clock
 from harness.health import expect
-from harness.node import Node
+from harness.node import PASSWORD, Node
 from harness.rest import create_user
 from harness.servers.identity_provider import AUDIENCE, CLIENT_SECRET, Provider
 from harness.waiting import TIMEOUT, eventually
@@ -301,6 +303,7 @@ def test_a_callback_must_belong_to_the_login_of_this_browser(nodes, provider):
     assert_refused(Browser(nodes[0], provider).finish(callback), "started in another browser", 400)
     assert_refused(browser.finish(with_parameter(callback, state="wrong")), "belongs to another login")
     assert_refused(browser.finish(with_parameter(callback, iss="https://elsewhere.example")), "another issuer")
+    assert_refused(browser.finish(re.sub("&iss=[^&]*", "", callback)), "does not name its issuer")
     assert_refused(browser.finish(provider.authorize(with_parameter(url, nonce="wrong"), subject)), "claim nonce")
     assert_refused(browser.finish(provider.authorize(with_parameter(url, code_challenge="A" * 43), subject)), "invalid_grant")
     assert_refused(browser.finish(provider.authorize(url, "")), "access_denied")
@@ -415,6 +418,53 @@ def test_rotated_keys_are_fetched_at_most_once_a_minute(standalone):
     assert [status(node, provider.access_token()), provider.control("key-fetches")] == [401, 2]
     assert run_cli(node, "oidc", "check", via="data-dir").returncode == 0
     assert status(node, provider.access_token()) == 200
+
+
+def test_a_withdrawn_key_stops_working_after_ten_minutes_without_any_request(modules, authority):
+    clock = Clock()
+    node = Node(f'[oidc]\nca = "{authority.root.cert}"\n', faults=[clock]).serving()
+    with contextlib.ExitStack() as stack:
+        stack.callback(node.kill)
+        provider = stack.enter_context(connected(node, modules, authority))
+        token = provider.sign(exp=int(time.time()) + 3600)
+        assert status(node, token) == 200
+        provider.control("rotate")
+        clock.advance(datetime.timedelta(minutes=10))
+        eventually(lambda: node.api("GET", "/users").ok, "that the node has caught up")
+        assert status(node, token) == 401
+
+
+def test_a_login_needs_the_required_claims(standalone):
+    node, provider = standalone
+    subject = employee(node, provider, "ann")
+    set_property(node, "oidc.requiredClaims", "hd=corp.example")
+    for claims in ({}, {"hd": "elsewhere.example"}):
+        provider.control("tamper", claims=claims)
+        assert_refused(Browser(node, provider).log_in(subject), "lacks the claim hd")
+    provider.control("tamper", claims={"hd": "corp.example"})
+    assert "Logged in as ann" in text(Browser(node, provider).log_in(subject))
+
+
+def test_administrators_can_be_restricted_to_single_sign_on(standalone):
+    node, provider = standalone
+    subject = administrator(node, provider, "ann")
+    set_property(node, "oidc.requiredForAdmins", "true")
+    for name, password, is_admitted in (("ann", "secret", False), ("admin", PASSWORD, True)):
+        assert requests.get(f"{node.url}/hearth/v1/cluster", auth=(name, password), timeout=TIMEOUT).ok == is_admitted
+        assert Visitor(node, name, password).get("about").url.endswith("/about") == is_admitted
+    browser = Browser(node, provider)
+    browser.log_in(subject)
+    assert browser.is_logged_in()
+
+
+def test_an_erasure_leaves_nothing_of_the_identity(standalone):
+    node, provider = standalone
+    create_user(node, "ann")
+    provider.control("account", subject="ZQXJKVWPHB", claims={"preferred_username": "ann"})
+    Browser(node, provider).log_in("ZQXJKVWPHB")
+    assert "ZQXJKVWPHB" in node.api("GET", "/users/ann/export", own=True).text
+    assert node.api("POST", "/users/ann/erasure", own=True).ok
+    assert b"ZQXJKVWPHB" not in node.api("GET", "/backup", own=True).content + node.api("GET", "/logs/security").content
 
 
 def test_the_password_login_works_while_the_provider_is_down(standalone):

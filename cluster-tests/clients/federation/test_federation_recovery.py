@@ -7,6 +7,7 @@ import time
 import pytest
 
 from federation import fixtures
+from federation.fixtures import befriend
 from harness.chat_api import get
 from harness.node import DOMAIN, is_listening
 from harness.servers.internet import STARTTLS_PORT
@@ -18,19 +19,6 @@ from harness.xmpp.streams import MUC, PUBSUB, form
 pytestmark = pytest.mark.needs("dnsmasq", "namespaces")
 
 hearth, start_peer = fixtures.hearth, fixtures.start_peer
-
-
-def befriend(ann, peer):
-    """A mutual subscription with the peer's user `bob`. Returns his bare JID."""
-    bob = f"bob@{peer.domain}"
-    ann.presence(bob, "subscribe")
-    peer.take("presence", type="subscribe", sender=ann.jid)
-    for kind in ("subscribed", "subscribe"):
-        peer.send(f"<presence type='{kind}' from='{bob}' to='{ann.jid}'/>")
-    ann.take("presence", type="subscribe", sender=bob)
-    ann.presence(bob, "subscribed")
-    peer.take("presence", type=None, sender=ann.full)
-    return bob
 
 
 def show(peer, ann, client):

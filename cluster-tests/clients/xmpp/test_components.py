@@ -638,3 +638,15 @@ def test_a_user_chats_in_an_irc_channel_through_biboumi(nodes, biboumi, irc):
     ann.socket.close()
     irc.until(":ann!")
     assert irc.until("\r\n").split()[1] in ("PART", "QUIT")
+
+
+def test_a_component_learns_of_a_deleted_account_when_it_connects_again(nodes):
+    node = nodes[0]
+    domain, ann = register(node), User(node)
+    contact = {"jid": f"bot@{domain}", "subscriptionType": 3}
+    assert node.api("POST", f"/users/{ann.user}/roster", json=contact).ok
+    assert node.api("DELETE", f"/users/{ann.user}").ok
+    gateway = connect(node, domain)
+    assert [gateway.expect("presence", sender=ann.jid).get("type") for _ in range(2)] == ["unsubscribe", "unsubscribed"]
+    gateway.close()
+    assert connect(node, domain).settle() == []

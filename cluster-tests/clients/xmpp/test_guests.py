@@ -459,3 +459,16 @@ def test_upgrade_admits_no_guest_until_the_value_of_a_release_is_set_again(clean
     node.halt()
     node.resume(os.environ["HEARTH_BIN"])
     assert_must_be_set_again(node)
+
+
+def test_a_guest_reaches_no_component_and_no_vcard_through_a_room(nodes):
+    owner, guest = online(nodes[0]), Guest(nodes[1])
+    gateway = component.connect(nodes[2], component.register(nodes[0]))
+    room = create_room(nodes[0], owner.jid, publicRoom=True, canOccupantsInvite=True)
+    owner.join(room, "Owner")
+    guest.join(room, "Guest")
+    for content in ("invite", "decline"):
+        guest.message(room, f"<x xmlns='{MUC}#user'><{content} to='bot@{gateway.domain}'/></x>", kind="normal")
+        assert guest.rejection() == "not-allowed"
+    assert ask(guest, VCARD, f"{room}/Owner").error == "not-allowed"
+    assert gateway.settle() == []

@@ -21,8 +21,8 @@ def coded(data):
 class Device:
     """What the client remembers from one login to the next."""
 
-    def __init__(self, user):
-        self.user, self.id, self.token = user, uuid.uuid4(), ""
+    def __init__(self, user, name=None):
+        self.user, self.id, self.token, self.name = user, uuid.uuid4(), "", name or f"{user}'s phone"
 
     def open(self, node):
         """A stream that names its account."""
@@ -43,7 +43,7 @@ class Device:
 
     def log_in(self, client, mechanism, message, more):
         """Sends one request, and leaves the answer in the client."""
-        agent = f"<user-agent id='{self.id}'><software>Tea</software><device>{self.user}'s phone</device></user-agent>"
+        agent = f"<user-agent id='{self.id}'><software>Tea</software><device>{self.name}</device></user-agent>"
         response = f"<initial-response>{coded(message)}</initial-response>"
         client.send(f"<authenticate xmlns='{SASL2}' mechanism='{mechanism}'>{response}{agent}{more}</authenticate>")
         client.answer = client.until(f"xmlns='{SASL2}'")

@@ -1,0 +1,223 @@
+"""After any history, an export has everything that a user wrote, and after an erasure none of it is left anywhere."""
+
+import os
+import random
+import re
+
+import pytest
+
+from api.jobs import failures, submit
+from harness import uploads
+from harness.chat_api import call, get
+from harness.login_tokens import issue
+from harness.node import DOMAIN, Node, jid
+from harness.paths import ROOT
+from harness.rest import create_user
+from harness.xmpp import component
+from harness.xmpp.client import wait_for_pubsub
+from harness.xmpp.device import BIND, Device
+from harness.xmpp.muc import MUC, form
+from harness.xmpp.pubsub import PUBSUB
+from harness.xmpp.stanzas import change
+from harness.xmpp.user import User, body, create_room
+
+SEED = int(os.environ.get("HEARTH_TEST_SEED", "0"))
+pytestmark = pytest.mark.smoke
+
+
+class Author:
+    """A user who stores texts in every way. `friend` is online, and `absent` is not."""
+
+    def __init__(self, node, name):
+        self.node, self.name, self.profile = node, name, {}
+        self.client, self.friend = User(node, name), User(node)
+        self.friend.send("<presence/>").settle()
+        self.absent = f"{name}-absent"
+        create_user(node, self.absent)
+
+    def rename(self):
+        old, self.name = self.name, f"{self.name}x"
+        assert self.node.api("PUT", f"/users/{old}", json={"username": self.name, **self.profile}).ok
+        self.client = User(self.node, self.name)
+
+    def edit(self, **fields):
+        self.profile |= fields
+        assert self.node.api("PUT", f"/users/{self.name}", json=self.profile).ok
+
+    def room(self, **settings):
+        room = create_room(self.node, self.friend.jid, canOccupantsInvite=True, registrationEnabled=True, **settings)
+        self.friend.join(room, "Friend")
+        self.client.join(room, "Author")
+        return room
+
+    def full_name(self, text):
+        self.edit(name=text)
+
+    def user_property(self, text):
+        self.edit(properties=[{"key": "note", "value": text}])
+
+    def replaced_email(self, text):
+        self.edit(email=f"{text}@mail.example")
+        self.edit(email="later@mail.example")
+
+    def email_from_a_job(self, text):
+        line = {"method": "PUT", "path": f"/users/{self.name}", "body": self.profile | {"email": f"{text}@mail.example"}}
+        assert failures(self.node, submit(self.node, [line])) == {}
+
+    def contact_name(self, text):
+        contact = {"jid": jid(self.absent), "nickname": text, "subscriptionType": 0}
+        assert self.node.api("POST", f"/users/{self.name}/roster", json=contact).ok
+
+    def subscription_request(self, text):
+        self.client.send(f"<presence type='subscribe' to='{self.friend.jid}'><status>{text}</status></presence>")
+
+    def vcard(self, text):
+        change(self.client, f"<vCard xmlns='vcard-temp'><DESC>{text}</DESC></vCard>")
+
+    def room_message(self, text):
+        self.client.say(self.room(), body(text))
+
+    def unlogged_room_message(self, text):
+        self.client.message(self.room(logEnabled=False), body(text))
+
+    def subject(self, text):
+        self.client.message(self.room(), f"<subject>{text}</subject>")
+
+    def reserved_nickname(self, text):
+        change(self.client, f"<query xmlns='jabber:iq:register'>{form('register', muc__register_roomnick=text)}</query>", self.room())
+
+    def invitation(self, text):
+        invite = f"<invite to='{jid(self.absent)}'><reason>{text}</reason></invite>"
+        self.client.message(self.room(), f"<x xmlns='{MUC}#user'>{invite}</x>", kind="normal")
+
+    def message_in_a_destroyed_room(self, text):
+        room = self.room()
+        self.client.say(room, body(text))
+        assert self.node.api("DELETE", f"/chatrooms/{room.partition('@')[0]}").ok
+
+    def private_room_message(self, text):
+        self.client.message(f"{self.room()}/Friend", body(text))
+
+    def chat(self, text):
+        self.client.message(self.friend.jid, body(text))
+
+    def offline_message(self, text):
+        self.client.message(jid(self.absent), body(text))
+
+    def message_without_a_body(self, text):
+        self.client.message(jid(self.absent), f"<note xmlns='urn:example:notes'>{text}</note>", kind="normal")
+
+    def message_to_a_component(self, text):
+        gateway = component.connect(self.node, component.register(self.node))
+        self.client.message(f"bot@{gateway.domain}", body(text))
+        gateway.expect("message")
+
+    def status(self, text):
+        self.client.send(f"<presence><status>{text}</status></presence>")
+
+    def private_xml(self, text):
+        change(self.client, f"<query xmlns='jabber:iq:private'><notes xmlns='urn:example:notes'>{text}</notes></query>")
+
+    def privacy_list(self, text):
+        change(self.client, f"<query xmlns='jabber:iq:privacy'><list name='{text}'><item action='allow' order='1'/></list></query>")
+
+    def publish(self, text, to=""):
+        item = f"<item><note xmlns='urn:example:notes'>{text}</note></item>"
+        change(self.client, f"<pubsub xmlns='{PUBSUB}'><publish node='{self.friend.user}'>{item}</publish></pubsub>", to)
+
+    def post_in_a_shared_node(self, text):
+        service, is_open = f"pubsub.{DOMAIN}", "<field var='pubsub#publish_model'><value>open</value></field>"
+        create = f"<create node='{self.friend.user}'/><configure><x xmlns='jabber:x:data' type='submit'>{is_open}</x></configure>"
+        change(self.friend, f"<pubsub xmlns='{PUBSUB}'>{create}</pubsub>", service)
+        self.publish(text, service)
+
+    def device_name(self, text):
+        assert "<success" in Device(self.name, text).by_password(self.node, more=BIND).answer
+
+    def file(self, text):
+        uploads.put(self.node, uploads.People(), self.name, f"{text}.txt", text.encode())
+
+    def app_password(self, text):
+        issue(self.node, self.name, name=text)
+
+
+# The ways in which each collection of the state gets a user's text. A new collection fails the test until it is listed here.
+WRITERS = {
+    "users": [Author.full_name, Author.user_property],
+    "rosters": [Author.contact_name, Author.subscription_request],
+    "vcards": [Author.vcard],
+    "rooms": [Author.room_message, Author.unlogged_room_message, Author.subject, Author.reserved_nickname],
+    "sessions": [Author.status],
+    "messages": [
+        Author.chat,
+        Author.offline_message,
+        Author.message_without_a_body,
+        Author.private_room_message,
+        Author.invitation,
+        Author.message_in_a_destroyed_room,
+    ],
+    "audit": [Author.replaced_email],
+    "private": [Author.private_xml],
+    "blocks": [Author.privacy_list],
+    "pubsub": [Author.publish, Author.post_in_a_shared_node],
+    "devices": [Author.device_name],
+    "jobs": [Author.email_from_a_job],
+    "files": [Author.file],
+    "login_tokens": [Author.app_password],
+    "components": [Author.message_to_a_component],
+}
+# These hold only names, which the state crate's `name_reuse` test covers, and what administrators have written.
+WITHOUT_USER_TEXT = {"lockouts", "groups", "services", "properties", "nodes", "logins", "keys", "changes", "webhooks", "cleanups", "certificates"}
+# These need another server: see `test_oidc.py` and `test_federation_rights.py`.
+TESTED_ELSEWHERE = {"identities", "federation"}
+
+
+def test_every_collection_is_covered():
+    collections = re.findall(r"(\w+): \w+ = \d+,", (ROOT / "src/state/lib.rs").read_text())
+    assert sorted(collections) == sorted([*WRITERS, *WITHOUT_USER_TEXT, *TESTED_ELSEWHERE])
+
+
+def readable(node, starts):
+    """A backup, which has the state and the tables, and what the feeds and the audit log return."""
+    feeds = [call(node, "GET", path, params={"after": start, "limit": 1000}) for path, start in starts.items()]
+    answers = [*feeds, call(node, "GET", "/backup"), node.api("GET", "/logs/security?limit=5000")]
+    assert all(answer.ok for answer in answers)
+    return b"".join(answer.content for answer in answers)
+
+
+@pytest.mark.parametrize("seed", [SEED, SEED + 1])
+def test_an_export_has_every_text_and_an_erasure_leaves_none(seed):
+    choice = random.Random(seed)
+    node = Node(uploads.LISTENER + component.LISTENER).serving()
+    try:
+        wait_for_pubsub(node, User(node).user)
+        starts = {path: get(node, path)["next"] for path in ("/changes", "/messages")}
+        erased, bystander = Author(node, "erased"), Author(node, "bystander")
+        steps = [(author, writer) for author in (erased, bystander) for writers in WRITERS.values() for writer in writers]
+        steps += [(erased, Author.rename)] * (seed % 2 * 2)
+        choice.shuffle(steps)
+        # A rename would end the session that has the status.
+        steps.sort(key=lambda step: step[1] is Author.status)
+        texts = {erased: {}, bystander: {}}
+        for author, step in steps:
+            if step is Author.rename:
+                author.rename()
+                continue
+            # Compression leaves such a text as it is.
+            texts[author][step.__name__] = text = "".join(choice.choices("BCDFGHJKLMNPQRSTVWXZ", k=12))
+            step(author, text)
+            author.client.settle()
+
+        def found(author, data):
+            return {name for name, text in texts[author].items() if text.encode() in data}
+
+        assert found(erased, call(node, "GET", f"/users/{erased.name}/export").content) == set(texts[erased])
+        before = readable(node, starts)
+        assert found(erased, before) == set(texts[erased])
+        assert call(node, "POST", f"/users/{erased.name}/erasure?messages=true").ok
+        after = readable(node, starts)
+        assert found(erased, after) == set()
+        assert found(bystander, after) == set(texts[bystander])
+        assert get(node, "/audit/verification")["intact"]
+    finally:
+        node.kill()
