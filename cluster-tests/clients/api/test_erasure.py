@@ -203,13 +203,13 @@ def test_an_export_has_every_text_and_an_erasure_leaves_none(seed):
             if step is Author.rename:
                 author.rename()
                 continue
-            # Compression leaves such a text as it is.
-            texts[author][step.__name__] = text = "".join(choice.choices("BCDFGHJKLMNPQRSTVWXZ", k=12))
+            texts[author][step.__name__] = text = "".join(choice.choices("BCDFGHJKLMNPQRSTVWXZ", k=20))
             step(author, text)
             author.client.settle()
 
         def found(author, data):
-            return {name for name, text in texts[author].items() if text.encode() in data}
+            # Compression can merge the ends of a random text with what surrounds it, but not its middle.
+            return {name for name, text in texts[author].items() if text[5:15].encode() in data}
 
         assert found(erased, call(node, "GET", f"/users/{erased.name}/export").content) == set(texts[erased])
         before = readable(node, starts)
@@ -221,3 +221,18 @@ def test_an_export_has_every_text_and_an_erasure_leaves_none(seed):
         assert get(node, "/audit/verification")["intact"]
     finally:
         node.kill()
+
+
+def test_an_export_has_no_audit_entries_of_an_earlier_holder_of_the_name(node):
+    def create(name, full_name):
+        assert node.api("POST", "/users", json={"username": name, "password": "secret", "name": full_name}).ok
+
+    create("mira", "Mira Holt")
+    create("taken", "First Holder")
+    assert node.api("DELETE", "/users/taken").ok
+    create("taken", "Second Holder")
+    assert "First Holder" not in call(node, "GET", "/users/taken/export").text
+    assert node.api("DELETE", "/users/taken").ok
+    assert node.api("PUT", "/users/mira", json={"username": "taken"}).ok
+    export = call(node, "GET", "/users/taken/export").text
+    assert "created new user mira" in export and "Holder" not in export

@@ -1,5 +1,6 @@
 //! The security audit log: queries, search and hash chain verification.
 
+mod account_history;
 mod expiry;
 
 use std::io;
@@ -12,6 +13,7 @@ use hearth_state::audit::{Audit, Entry};
 use hearth_store::{Keyspace, Order, TableReader};
 use tokio::sync::Semaphore;
 
+pub(crate) use self::account_history::{each_about, rename_text};
 use super::ServiceError;
 use crate::Backend;
 
@@ -189,31 +191,6 @@ fn mentions(text: &str, name: &str) -> bool {
     text.match_indices(name).any(|(at, _)| {
         let (before, after) = (&text[..at], &text[at + name.len()..]);
         !before.ends_with(is_part) && !after.starts_with(is_part)
-    })
-}
-
-/// Visits the entries by or about a user, oldest first.
-///
-/// # Errors
-/// The log cannot be read, or `visit` fails.
-pub(crate) fn each_about(
-    table: &dyn TableReader,
-    audit: &Audit,
-    username: &str,
-    mut visit: impl FnMut(&Entry) -> io::Result<()>,
-) -> io::Result<()> {
-    let is_by = |entry: &Entry| entry.text.username == username;
-    let about = Search {
-        about: username.to_owned(),
-        ..Search::default()
-    };
-    each_entry(table, audit.first()..audit.last() + 1, |entry| {
-        if !is_by(entry) && !about.matches(entry) {
-            return Ok(());
-        }
-        let mut entry = entry.clone();
-        audit.reveal(&mut entry);
-        visit(&entry)
     })
 }
 

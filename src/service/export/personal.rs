@@ -132,7 +132,8 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     write_room_texts(account, xml)?;
     account.items_elsewhere(xml)?;
     let tables = &*account.source.tables;
-    each_about(tables, &state.audit, account.username, |one| {
+    let created = user.map(|user| user.created).unwrap_or_default();
+    each_about(tables, &state.audit, (account.username, created), |one| {
         entry(xml, one)
     })?;
     xml.close("person")

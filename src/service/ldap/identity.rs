@@ -9,7 +9,8 @@ use hearth_state::{Command, State};
 use super::LdapManager;
 use super::settings::Settings;
 use super::user_entry::UserEntry;
-use crate::{AuditText, Caller, ServiceError};
+use crate::audit::rename_text;
+use crate::{Caller, ServiceError};
 
 /// An index from directory entries to their accounts.
 #[derive(Debug, Default)]
@@ -71,10 +72,7 @@ impl LdapManager {
         caller: &Caller,
         rename: EntryRename,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with_details(
-            format!("edited user {}", rename.from),
-            format!("renamed to {} in the directory", rename.to),
-        );
+        let text = rename_text(&rename.from, &rename.to, " in the directory");
         self.backend
             .execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
             .await

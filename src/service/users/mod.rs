@@ -27,6 +27,7 @@ use hearth_state::{Command, Refusal, State};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::archive::ArchiveManager;
+use crate::audit::rename_text;
 use crate::backend::passwords;
 
 /// The maximum length of a username, in characters.
@@ -182,8 +183,7 @@ impl UserManager {
             .prefer_refusal(caller, username(&raw_username).map_err(Into::into), exists)
             .await?;
         check_not_reserved(&self.backend.local_for(caller), &to)?;
-        let text =
-            AuditText::with_details(format!("edited user {from}"), format!("renamed to {to}"));
+        let text = rename_text(&from, &to, "");
         let changes = self.changes(caller, &from, account, Blank::Keeps).await;
         let changes = self.backend.prefer_refusal(caller, changes, exists).await?;
         let rename = User::Rename {
