@@ -73,6 +73,7 @@ pub(crate) fn encode<G: RaftClient>(
         precondition: None,
         authority: Authority::Full,
         quotas: Default::default(),
+        credential: None,
     };
     let entry = LogEntry {
         format: format.unwrap_or_else(|| state.nodes.format()),

@@ -232,7 +232,9 @@ since! {
     /// Commands name the administrator who proposed them. API keys, webhooks, jobs and login tokens
     /// record their issuer, and follow its rename or deletion.
     records_issuers,
-    /// A caller can change or delete only the API keys whose permissions they have.
+    /// A write names the credentials that authenticated it, and is refused if they have been replaced.
+checks_credentials,
+/// A caller can change or delete only the API keys whose permissions they have.
     protects_stronger_keys,
     /// Login tokens and messages in the name of a delegated administrator need none of their scopes.
     treats_delegated_admins_as_chat_users,

@@ -133,6 +133,7 @@ pub use apply::collection::{
     Collection, Context, IndexKey, Output, Records, Report, Table, TablePut, Task,
 };
 pub use apply::command::{CollectionId, Command, Step};
+pub use apply::credential::Credential;
 pub use apply::effect::Effect;
 pub use apply::event::Event;
 pub(crate) use apply::lookups::LookupResult;

@@ -114,6 +114,18 @@ def test_a_deleted_key_gets_no_dry_run_on_a_lagging_follower(nodes):
             assert response.status in (401, 429)
 
 
+def test_a_replaced_key_writes_nothing_through_a_lagging_follower(nodes):
+    for _ in range(ATTEMPTS):
+        ann, (name, key) = account(nodes[0]), create_key(nodes[0], "users:write")
+
+        def replace(node, name=name):
+            assert call(node, "DELETE", f"/keys/{name}").ok
+            assert call(node, "POST", "/keys", json={"name": name, "scopes": ["users:write"], "expires": None}).ok
+
+        with lagging_read(nodes, f"/plugins/restapi/v1/users/{ann}", bearer(key), replace, "DELETE") as response:
+            assert response.status in (401, 403, 429)
+
+
 def test_a_locked_users_client_reads_nothing_on_a_lagging_follower(nodes):
     first, follower = leader_and_follower(nodes)
     for _ in range(ATTEMPTS):

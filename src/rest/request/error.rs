@@ -143,6 +143,7 @@ impl From<ServiceError> for ApiError {
                 | Refusal::KeyRevoked
                 | Refusal::DelegationRevoked
                 | Refusal::AdministratorRevoked
+                | Refusal::CredentialsRevoked
                 | Refusal::LacksScope(_)
                 | Refusal::ExceedsOwnPermissions),
             ) => Self {

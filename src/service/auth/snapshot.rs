@@ -7,12 +7,12 @@
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
-use hearth_state::State;
 use hearth_state::keys::Key;
 use hearth_state::users::User;
+use hearth_state::{Authority, Credential, State};
 
 use super::AuthManager;
-use crate::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SECRET};
+use crate::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SECRET, AuthKinds};
 use crate::{Caller, oidc};
 
 /// Stays equal until the API key, the account or the API access settings change. Up to a thousand
@@ -24,7 +24,21 @@ pub struct AuthSnapshot {
     is_admin: bool,
     is_locked: bool,
     needs_single_sign_on: bool,
-    settings: [Option<String>; 4],
+    shared_secret: Option<String>,
+    is_enabled: bool,
+    accepted_kinds: AuthKinds,
+    allowed_addresses: Vec<String>,
+}
+
+impl AuthSnapshot {
+    /// What a write by this caller is checked against when it is applied.
+    pub(crate) fn credential(&self, authority: &Authority) -> Option<Credential> {
+        match authority {
+            Authority::Full => Some(Credential::of_shared_secret(self.shared_secret.as_deref())),
+            Authority::Key(_) => self.key.as_ref().map(Credential::of_key),
+            _ => self.user.as_deref().map(Credential::of_account),
+        }
+    }
 }
 
 impl AuthManager {
@@ -52,12 +66,7 @@ impl AuthManager {
 
     fn snapshot(&self, caller: &Caller, state: &State) -> AuthSnapshot {
         let (key, account) = (caller.api_key.as_ref(), caller.authority.account());
-        let settings = [
-            API_ENABLED.key,
-            API_SECRET.key,
-            API_AUTH.key,
-            API_ALLOWED_IPS.key,
-        ];
+
         AuthSnapshot {
             key: key.and_then(|(name, _)| Some(state.keys.get(name)?.without_last_used())),
             user: account.and_then(|name| state.users.get(name).cloned()),
@@ -66,7 +75,14 @@ impl AuthManager {
             is_locked: account.is_some_and(|name| state.lockouts.contains(name)),
             needs_single_sign_on: account
                 .is_some_and(|name| oidc::Settings::is_required_for(state, name)),
-            settings: settings.map(|key| state.properties.value(key).map(str::to_owned)),
+            shared_secret: API_SECRET.get(state).map(str::to_owned),
+            is_enabled: API_ENABLED.get(state),
+            accepted_kinds: API_AUTH.get(state),
+            allowed_addresses: API_ALLOWED_IPS
+                .get(state)
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
         }
     }
 }

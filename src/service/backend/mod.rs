@@ -29,7 +29,9 @@ use hearth_state::TagKey;
 use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
 use hearth_state::issuer::Issuer;
 use hearth_state::quotas::QuotaLimits;
-use hearth_state::{Authority, Command, Precondition, Proposal, Refusal, Reply, RequestId, State};
+use hearth_state::{
+    Authority, Command, Credential, Precondition, Proposal, Refusal, Reply, RequestId, State,
+};
 use hearth_store::{ArchiveIndex, TableReader};
 use uuid::Uuid;
 
@@ -109,6 +111,13 @@ impl Backend {
         caller.authority.under(self.local().rules())
     }
 
+    fn credential(&self, caller: &Caller) -> Option<Credential> {
+        let snapshot = caller.authenticated.as_ref()?;
+        snapshot
+            .credential(&caller.authority)
+            .filter(|_| self.local().rules().checks_credentials())
+    }
+
     /// The caller as the issuer of a webhook or a job.
     pub(crate) fn issuer(&self, caller: &Caller) -> Issuer {
         Issuer {
@@ -164,6 +173,7 @@ impl Backend {
     ) -> Result<Reply, ServiceError> {
         let proposal = Proposal {
             authority: self.authority(caller),
+            credential: self.credential(caller),
             ..self.tracked_proposal(caller.idempotency_key, None, command)
         };
         Ok(self.write(caller, proposal).await??)
@@ -182,6 +192,7 @@ impl Backend {
     ) -> Result<Reply, ServiceError> {
         let proposal = Proposal {
             authority: self.authority(caller),
+            credential: self.credential(caller),
             quotas: QuotaLimits::default(),
             ..self.tracked_proposal(None, None, command)
         };
@@ -327,6 +338,7 @@ impl Backend {
         Ok(Proposal {
             precondition: caller.condition.as_deref().map(Condition::propose),
             authority: self.authority(caller),
+            credential: self.credential(caller),
             quotas: QuotaLimits::default(),
             ..self.tracked_proposal(caller.idempotency_key, Some(entry), command)
         })
@@ -365,6 +377,7 @@ impl Backend {
             command,
             precondition: None,
             authority: Authority::Full,
+            credential: None,
         }
     }
 

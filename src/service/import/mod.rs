@@ -138,6 +138,7 @@ impl Importer {
         // It may also lock the caller's own account, and must not stop halfway then.
         let caller = &Caller {
             authority: Authority::Full,
+            authenticated: None,
             ..caller.clone()
         };
         let mut done = ImportResult::default();

@@ -66,6 +66,7 @@ impl<'s> Simulation<'s> {
                 precondition: request.precondition,
                 authority: self.backend.authority(&self.caller),
                 quotas: Default::default(),
+                credential: None,
             };
             if let Ok(Err(refusal)) = self.backend.write(&self.caller, proposal).await {
                 return Some(refusal);

@@ -86,7 +86,7 @@ properties! {
         fallback: AuthKinds::None,
     };
     /// The shared secret of the REST API; a random one replaces a blank or deleted value.
-    API_SECRET: Text = "plugin.restapi.secret", Text::OPTIONAL;
+    API_SECRET: Text = stored::SHARED_SECRET, Text::OPTIONAL;
     /// The IP addresses and ranges that may use the REST API and the console; if empty, all may.
     API_ALLOWED_IPS: List = "plugin.restapi.allowedIPs", List::new("", checks::ip_range);
     /// Whether creating a room also creates its chat service.

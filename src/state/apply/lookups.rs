@@ -56,6 +56,8 @@ pub enum Lookup {
     Contact { owner: BareJid, contact: BareJid },
     /// Whether this user of the server is an administrator.
     IsAdmin(BareJid),
+    /// The shared secret of the API.
+    SharedSecret,
     /// The API key of this name.
     Key(String),
     /// The API key of this name, and all keys that it has issued.
@@ -125,9 +127,11 @@ impl Lookup {
             Self::IsUp(..) => CollectionId::Nodes,
             Self::Privacy { .. } => CollectionId::Blocks,
             Self::Contact { .. } => CollectionId::Rosters,
-            Self::IsAdmin(_) | Self::HasDirectory | Self::IsAdminGroup(_) | Self::Welcome => {
-                CollectionId::Properties
-            }
+            Self::IsAdmin(_)
+            | Self::HasDirectory
+            | Self::IsAdminGroup(_)
+            | Self::Welcome
+            | Self::SharedSecret => CollectionId::Properties,
             Self::PendingCleanups => CollectionId::Cleanups,
             Self::DailyUsage(_) => CollectionId::Messages,
             Self::Component(_) => CollectionId::Components,
@@ -331,7 +335,11 @@ impl ReadSet {
 
     /// See [`Lookup::Welcome`].
     pub(crate) fn welcome(&self) -> Option<&str> {
-        match self.get(&Lookup::Welcome) {
+        self.text(&Lookup::Welcome)
+    }
+
+    pub(crate) fn text(&self, lookup: &Lookup) -> Option<&str> {
+        match self.get(lookup) {
             LookupResult::Text(text) => text.as_deref(),
             _ => None,
         }

@@ -9,6 +9,7 @@
 //! event               changes that clients may need to be notified of
 //! appends             what a request adds to the audit log and the change feed
 //! authority           checks the caller's permissions
+//! credential          checks that the caller's credentials have not been replaced
 //! precondition        entity tags and conditional requests
 //! ldap_ownership      rejects changes to data that the LDAP directory owns
 //! refusal             why a command was refused
@@ -19,6 +20,7 @@ mod appends;
 pub(crate) mod authority;
 pub(crate) mod collection;
 pub(crate) mod command;
+pub(crate) mod credential;
 pub(crate) mod effect;
 pub(crate) mod event;
 mod ldap_ownership;

@@ -7,6 +7,7 @@ use hearth_base::jid::Domain;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::Credential;
 use crate::encoding::{self, DecodeError};
 use crate::quotas::QuotaLimits;
 use crate::{Authority, Command, Precondition, audit};
@@ -38,6 +39,9 @@ pub struct Proposal {
     /// The quota limits of the account that the command is charged to.
     #[serde(with = "Since::<3>")]
     pub quotas: QuotaLimits,
+    /// The command is executed only if this is still valid.
+    #[serde(with = "Since::<4>")]
+    pub credential: Option<Credential>,
 }
 
 /// A proposal as it is stored in the log.

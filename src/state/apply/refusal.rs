@@ -219,4 +219,7 @@ pub enum Refusal {
     #[error("the caller is no longer an administrator")]
     #[serde(serialize_with = "Since::<4>::unit")]
     AdministratorRevoked,
+    #[error("the caller's credentials are no longer valid")]
+    #[serde(serialize_with = "Since::<4>::unit")]
+    CredentialsRevoked,
 }

@@ -26,9 +26,9 @@ use crate::jobs::Batch;
 use crate::requests::Requests;
 use crate::util::vec;
 use crate::{
-    Authority, CollectionId, Command, Context, Effect, Event, LogEntry, Lookup, Outcome, Output,
-    Precondition, Proposal, ReadSet, Refusal, Reply, Report, RequestId, Step, Table, TablePut,
-    cleanups,
+    Authority, CollectionId, Command, Context, Credential, Effect, Event, LogEntry, Lookup,
+    Outcome, Output, Precondition, Proposal, ReadSet, Refusal, Reply, Report, RequestId, Step,
+    Table, TablePut, cleanups,
 };
 
 /// An entry starts no further line of a job once it has produced this many events, effects and
@@ -111,6 +111,7 @@ pub struct Transaction {
     command: Option<Command>,
     precondition: Option<Box<Precondition>>,
     authority: Authority,
+    credential: Option<Credential>,
     effects: VecDeque<(CollectionId, Effect)>,
     appends: Appends,
     /// The remaining lines of a job.
@@ -156,6 +157,7 @@ impl Transaction {
             precondition,
             authority,
             quotas,
+            credential,
         } = entry.proposal;
         let cx = Context {
             index,
@@ -163,10 +165,11 @@ impl Transaction {
             domain,
             format,
         };
-        let lookups = match is_new {
+        let mut lookups = match is_new {
             true => lookups(&command, &authority, precondition.as_deref(), &cx),
             false => Vec::new(),
         };
+        lookups.extend(Credential::lookup(&authority).filter(|_| is_new && credential.is_some()));
         Self {
             cx,
             id: id.filter(|_| is_new),
@@ -176,6 +179,7 @@ impl Transaction {
             command: is_new.then_some(command),
             precondition,
             authority,
+            credential,
             effects: VecDeque::new(),
             appends: Appends::new(audit.filter(|_| is_new)),
             batch: None,
@@ -214,7 +218,7 @@ impl Transaction {
             return true;
         };
         let (command, precondition) = (request.command, request.precondition);
-        self.authority = batch.authority.clone();
+        (self.authority, self.credential) = (batch.authority.clone(), None);
         self.lookups = lookups(&command, &self.authority, precondition.as_deref(), &self.cx);
         self.read_set = ReadSet::default();
         self.command = Some(command);
@@ -259,6 +263,9 @@ impl Transaction {
 
     fn allow(&self, command: &Command, read_set: &ReadSet) -> Result<(), Refusal> {
         self.authority.check(command, read_set, &self.cx)?;
+        if let Some(credential) = self.credential {
+            credential.check(&self.authority, read_set, self.cx.at)?;
+        }
         ldap_ownership::check(command, read_set)?;
         cleanups::check(command, read_set)?;
         let precondition = self.precondition.as_ref();

@@ -53,9 +53,9 @@ pub struct JwtBinding {
 pub struct Key {
     pub permissions: Permissions,
     pub created: Timestamp,
-    secret: Digest,
+    pub(crate) secret: Digest,
     /// The secret before the last rotation, and until when it stays valid.
-    previous: Option<(Digest, Timestamp)>,
+    pub(crate) previous: Option<(Digest, Timestamp)>,
     /// When it was last used. Nodes report this periodically.
     #[serde(with = "Since::<2>")]
     pub last_used: Option<Timestamp>,
@@ -294,7 +294,9 @@ impl Collection for Keys {
             } => {
                 self.change(&name, |key| {
                     let was_expired = key.permissions.is_expired(cx.at);
-                    if was_expired || !key.permissions.has_scopes_of(&permissions) {
+                    let is_taken_over = by.is_none() && key.by.is_some();
+                    if was_expired || is_taken_over || !key.permissions.has_scopes_of(&permissions)
+                    {
                         key.reissue(&name, provenance)?;
                     }
                     // A delegated administrator who reactivates an expired key becomes its holder.

@@ -34,6 +34,9 @@ use super::{
 /// The bare JIDs of the administrators, comma-separated.
 pub const ADMINS: &str = "admin.authorizedJIDs";
 
+/// The secret that gives API clients an administrator's rights.
+pub const SHARED_SECRET: &str = "plugin.restapi.secret";
+
 /// The account that a new installation starts with.
 pub const FIRST_ADMIN: &str = "admin";
 /// The name of a group whose members are also administrators. The key is Openfire's.
@@ -362,6 +365,9 @@ impl Collection for Properties {
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
             Lookup::Welcome => LookupResult::Text(self.welcome().map(str::to_owned)),
+            Lookup::SharedSecret => {
+                LookupResult::Text(self.value(SHARED_SECRET).map(str::to_owned))
+            }
             Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
             Lookup::IsAdminGroup(name) => LookupResult::Is(self.value(ADMIN_GROUP) == Some(name)),
             _ => LookupResult::Unknown,

@@ -48,6 +48,7 @@ fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
         precondition: None,
         authority: Authority::Full,
         quotas: Default::default(),
+        credential: None,
     }
 }
 

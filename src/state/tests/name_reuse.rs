@@ -153,6 +153,9 @@ impl Generator {
             // Otherwise no room would be left after a while.
             Command::Rooms(rooms::Command::Destroy { retire, .. }) => *retire = false,
             Command::Rooms(rooms::Command::Retire(addresses)) => addresses.clear(),
+            Command::Federation(federation::Command::AddDirected(new)) => {
+                new.session.serial = serial_of(&new.session.jid)
+            }
             Command::Jobs(jobs::Command::Begin(job)) if state.users.contains(REUSED) => {
                 job.issuer = issuer
             }

@@ -11,9 +11,12 @@ use crate::cleanups::CLEANUP_SLICE_SIZE;
 use crate::issuer::Issuer;
 use crate::keys::{Command as Keys, Digest};
 use crate::login_tokens::arbitrary::issue;
-use crate::properties::{ADMINS, Command as Properties};
+use crate::properties::{ADMINS, Command as Properties, SHARED_SECRET};
 use crate::testing::{World, arbitrary, domain, empty_with_format, name};
-use crate::{Authority, Command, LogEntry, Refusal, jobs, nodes, sessions, users, webhooks};
+use crate::{
+    Authority, Command, Credential, LogEntry, Proposal, Refusal, jobs, nodes, sessions, users,
+    webhooks,
+};
 
 const AREAS: [Area; 3] = [Area::Keys, Area::Logins, Area::Users];
 
@@ -334,4 +337,61 @@ fn an_upgrade_takes_webhooks_from_later_holders_of_a_name() {
         .iter()
         .map(|(_, one)| one.owner.recorded().is_some());
     assert_eq!(Vec::from_iter(recorded), [true, true, false]);
+}
+
+#[test]
+fn a_write_is_refused_once_its_credentials_have_been_replaced() {
+    let mut world = world();
+    world.apply(set_admins("ann@example.org"));
+    let of_key = |world: &World, name| Credential::of_key(world.state.keys.get(name).unwrap());
+    let callers = [
+        (key("top"), of_key(&world, "top")),
+        (key("other"), of_key(&world, "other")),
+        (
+            Authority::Administrator(name("ann")),
+            Credential::of_account(world.state.users.get("ann").unwrap()),
+        ),
+        (Authority::Full, Credential::of_shared_secret(None)),
+    ];
+    let outcomes = |world: &World| {
+        callers.clone().map(|(authority, credential)| {
+            let proposal = Proposal {
+                authority,
+                credential: Some(credential),
+                ..arbitrary::command(arbitrary::create("new"))
+            };
+            world
+                .state
+                .clone()
+                .apply(1000, proposal.into())
+                .outcome
+                .err()
+        })
+    };
+    let rotate = |until| Keys::Rotate {
+        name: "other".into(),
+        secret: Digest::of("new"),
+        until: Timestamp(until),
+        by: None,
+    };
+    let mut overlapping = World {
+        state: world.state.clone(),
+    };
+    overlapping.apply(rotate(i64::MAX));
+    assert_eq!(outcomes(&overlapping), [const { None }; 4]);
+
+    world.apply(Keys::Delete("top".into()));
+    world.apply(create("top", permissions(&AREAS)));
+    world.apply(rotate(0));
+    world.apply(users::Command::Delete(name("ann")));
+    world.apply(arbitrary::create("ann"));
+    world.apply(set_admins("ann@example.org"));
+    world.apply(Properties::Set {
+        key: SHARED_SECRET.into(),
+        value: "new".into(),
+    });
+    assert_eq!(
+        outcomes(&world),
+        [const { Some(Refusal::CredentialsRevoked) }; 4]
+    );
 }

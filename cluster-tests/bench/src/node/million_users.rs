@@ -193,6 +193,7 @@ impl Log {
             precondition: None,
             authority: Authority::Full,
             quotas: Default::default(),
+            credential: None,
         };
         self.proposer
             .propose_within(Budget::ADMINISTRATIVE, proposal)

@@ -142,6 +142,7 @@ impl Client {
             precondition: None,
             authority: Authority::Full,
             quotas: Default::default(),
+            credential: None,
         };
         while now() < until {
             if let Some(server) = self.random_server() {

@@ -123,6 +123,7 @@ async fn propose(backend: &Backend, command: Command) -> Result<(), ServiceError
         precondition: None,
         authority: Authority::Full,
         quotas: Default::default(),
+        credential: None,
     };
     backend.proposer.propose(proposal).await??;
     Ok(())

@@ -170,6 +170,7 @@ fn set(value: &str) -> Proposal {
         precondition: None,
         authority: Authority::Full,
         quotas: Default::default(),
+        credential: None,
     }
 }
 

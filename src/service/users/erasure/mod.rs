@@ -123,6 +123,7 @@ impl UserManager {
         let caller = &match &caller.authority {
             Authority::Administrator(own) if *own == username => Caller {
                 authority: Authority::Full,
+                authenticated: None,
                 ..caller.clone()
             },
             _ => caller.clone(),

@@ -1,0 +1,77 @@
+//! Ties a write to the credentials that authenticated it.
+//!
+//! A node authenticates a request against its own state, which may lag. By the time the entry is applied, the
+//! secret may have been replaced, or another account or key may have the caller's name.
+
+use hearth_base::clock::Timestamp;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use crate::keys::{Digest, Key};
+use crate::users::User;
+use crate::{Authority, Lookup, ReadSet, Refusal, encoding};
+
+/// The format in which the parts of a credential are encoded for its digest. It never changes.
+const DIGEST_FORMAT: u8 = 4;
+
+/// A digest of what a caller has authenticated with. The [`Authority`] says whose it is.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Credential([u8; 16]);
+
+impl std::fmt::Debug for Credential {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Credential(***)")
+    }
+}
+
+impl Credential {
+    fn of(parts: &impl Serialize) -> Self {
+        let digest: [u8; 32] =
+            Sha256::digest(encoding::encode(DIGEST_FORMAT, parts).unwrap_or_default()).into();
+        Self(digest.first_chunk().copied().unwrap_or_default())
+    }
+
+    pub fn of_key(key: &Key) -> Self {
+        Self::of_key_secret(key, &key.secret)
+    }
+
+    fn of_key_secret(key: &Key, secret: &Digest) -> Self {
+        Self::of(&(key.created, secret))
+    }
+
+    /// The directory checks the password of its accounts, and their stored verifier changes with logins.
+    pub fn of_account(user: &User) -> Self {
+        Self::of(&(user.created, user.entry.is_none().then_some(&user.verifier)))
+    }
+
+    pub fn of_shared_secret(secret: Option<&str>) -> Self {
+        Self::of(&secret)
+    }
+
+    /// What [`Self::check`] needs besides the lookups of the authority.
+    pub(crate) fn lookup(authority: &Authority) -> Option<Lookup> {
+        (*authority == Authority::Full).then_some(Lookup::SharedSecret)
+    }
+
+    pub(crate) fn check(
+        self,
+        authority: &Authority,
+        reads: &ReadSet,
+        at: Timestamp,
+    ) -> Result<(), Refusal> {
+        let is_valid = match authority {
+            Authority::Full => self == Self::of_shared_secret(reads.text(&Lookup::SharedSecret)),
+            Authority::Key(name) => reads.key(name).is_some_and(|key| {
+                let previous = key.previous.iter().filter(|(_, until)| at < *until);
+                let mut secrets =
+                    std::iter::once(&key.secret).chain(previous.map(|(secret, _)| secret));
+                secrets.any(|secret| self == Self::of_key_secret(key, secret))
+            }),
+            Authority::Administrator(name) | Authority::DelegatedAdmin(name) => reads
+                .user(name)
+                .is_some_and(|user| self == Self::of_account(user)),
+            Authority::Anonymous | Authority::Deleted => false,
+        };
+        is_valid.then_some(()).ok_or(Refusal::CredentialsRevoked)
+    }
+}
