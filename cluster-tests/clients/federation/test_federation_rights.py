@@ -35,6 +35,31 @@ def test_deleting_a_user_cancels_both_subscriptions_also_while_the_peer_is_down(
         peer.take("presence", type=kind, sender=ann.jid, to=bob)
 
 
+def test_cancellations_outlast_a_denial_and_the_queue_timeout(hearth, start_peer):
+    peer, ann, other = start_peer(), hearth.online(), hearth.online()
+    bob = befriend(ann, peer)
+    peer.stop()
+    with hearth.setting("xmpp.server.queue.seconds", "1"):
+        assert hearth.node.api("DELETE", f"/users/{ann.name}").ok
+        assert other.say(bob, "expires").take("message", type="error").error == "remote-server-timeout"
+    hearth.allow(peer.domain, "deny")
+    hearth.link(peer.domain, state="idle")
+    peer.listen()
+    hearth.allow(peer.domain)
+    for kind in ("unsubscribe", "unsubscribed"):
+        peer.take("presence", type=kind, sender=ann.jid, to=bob)
+
+
+def test_a_rename_does_not_tell_a_blocked_contact_the_new_jid(hearth, start_peer):
+    peer, ann = start_peer(), hearth.online()
+    bob, renamed = befriend(ann, peer), f"{ann.name}-renamed"
+    ann.change(f"<block xmlns='urn:xmpp:blocking'><item jid='{bob}'/></block>")
+    assert hearth.node.api("PUT", f"/users/{ann.name}", json={"username": renamed}).ok
+    hearth.online().say(bob, "later")
+    peer.take("message", body="later")
+    assert peer.pending("presence", sender=f"{renamed}@{DOMAIN}") == []
+
+
 def test_renaming_a_user_ends_the_old_jid_and_asks_again_from_the_new_one(hearth, start_peer):
     peer, ann = start_peer(), hearth.online()
     bob, renamed = befriend(ann, peer), f"{ann.name}-renamed"

@@ -4,9 +4,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
+use hearth_service::rosters::visibility::is_blocked;
 use hearth_state::State;
 use hearth_state::federation::{Item as QueuedItem, Queued};
 use hearth_state::messages::Archived;
+use hearth_state::rosters::SubscriptionStanza;
 use hearth_xml::{StanzaText, StreamError};
 
 use super::backlog::Content;
@@ -77,6 +79,16 @@ impl LinkTask<'_> {
                     .map(|to| unit(Arc::clone(&stanza), Some(to.to_string())));
                 return self.window.ready.extend(copies);
             }
+            // A renamed account asks all its contacts again, also those whom it has blocked.
+            (
+                QueuedItem::Subscription {
+                    from,
+                    to,
+                    stanza: SubscriptionStanza::Subscribe,
+                    ..
+                },
+                _,
+            ) if is_blocked(state, self.server.service.domain(), from, to) => return,
             (
                 QueuedItem::Subscription {
                     from,

@@ -8,12 +8,13 @@ use std::time::Duration;
 use hearth_base::telemetry::LogRateLimit;
 use hearth_service::domains::check_link;
 use hearth_service::properties;
-use hearth_state::federation::{LinkState, Step};
+use hearth_state::federation::{LinkState, Queued, Step};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::dial::{Dial, DialError};
 use super::links::Link;
+use super::returns::is_retained;
 use super::stream::{Closed, Stream};
 use super::window::{Origin, Unit, Window};
 use crate::server::Server;
@@ -97,7 +98,10 @@ impl LinkTask<'_> {
     fn has_work(&self) -> bool {
         let state = self.server.service.local();
         let queue = state.federation.queues.get(&self.link.id);
-        queue.is_some_and(|queue| queue.after(self.window.cursor).next().is_some())
+        let is_allowed =
+            check_link(&state, self.server.service.domain(), &self.link.id, false).is_ok();
+        let is_due = |one: &Queued| is_allowed || !is_retained(&state, &self.link.id, one);
+        queue.is_some_and(|queue| queue.after(self.window.cursor).any(|one| is_due(one)))
             || !self.window.is_empty()
             || !self.link.backlog().is_empty()
             || self.link.needs_recovery.load(Ordering::Relaxed)
@@ -115,7 +119,10 @@ impl LinkTask<'_> {
         }
         self.link.needs_recovery.store(false, Ordering::Relaxed);
         self.window.take_ready(|unit| unit.origin != Origin::Routed);
-        self.server.return_queued(id, |_| true, &why.into()).await;
+        let state = service.local();
+        self.server
+            .return_queued(id, |one| !is_retained(&state, id, one), &why.into())
+            .await;
         Ok(())
     }
 
@@ -253,8 +260,14 @@ impl LinkTask<'_> {
             let error = StanzaError::new(StanzaCondition::RemoteServerNotFound).with_text(text);
             self.abandon(&error);
             self.backoff = None;
+            let state = server.service.local();
+            let stays = |one: &Queued| step == Step::Policy && is_retained(&state, &link.id, one);
             return server
-                .return_queued(&link.id, |one| one.id > self.window.cursor, &error)
+                .return_queued(
+                    &link.id,
+                    |one| one.id > self.window.cursor && !stays(one),
+                    &error,
+                )
                 .await;
         }
         // Queued stanzas have their own timeout, which the leader enforces.

@@ -28,6 +28,21 @@ const INTERVAL: Duration = Duration::from_secs(2);
 const WARNING_AGE: Duration = Duration::from_secs(60);
 const WARNING_LINKS: usize = 3;
 
+/// For how long the cancellations of an ended account wait for a server that is down or denied.
+const CANCELLATION_TIMEOUT: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// Whether a stanza outlasts the queue timeout and a denial. Without it, the next holder of a name would inherit
+/// subscriptions.
+pub(super) fn is_retained(state: &State, link: &LinkId, queued: &Queued) -> bool {
+    matches!(queued.item, Item::Subscription { .. })
+        && state
+            .federation
+            .queues
+            .sender(link, queued.id)
+            .is_some_and(|sender| !sender.has_node())
+        && queued.since >= Timestamp::now().earlier(CANCELLATION_TIMEOUT)
+}
+
 fn parse(stanza: &StanzaText) -> Option<Element> {
     Element::stored(&stanza.to_document()).ok()
 }
@@ -157,12 +172,9 @@ impl Task for Expiry {
         let mut late = Vec::new();
         for (link, queue) in state.federation.queues.iter() {
             let is_older = |one: &Queued, age| one.since < now.earlier(age);
-            let has_older = |age| {
-                queue
-                    .iter()
-                    .next()
-                    .is_some_and(|first| is_older(first, age))
-            };
+            let expires = |one: &Queued| !is_retained(&state, link, one);
+            let first = queue.iter().find(|one| expires(one));
+            let has_older = |age| first.is_some_and(|first| is_older(first, age));
             if has_older(WARNING_AGE) {
                 late.push(describe_delay(&state, link, queue.len()));
             }
@@ -175,7 +187,7 @@ impl Task for Expiry {
                 let error = StanzaError::new(StanzaCondition::RemoteServerTimeout).with_text(text);
                 server.evict_all(link);
                 server
-                    .return_queued(link, |one| is_older(one, timeout), &error)
+                    .return_queued(link, |one| is_older(one, timeout) && expires(one), &error)
                     .await;
             }
         }
