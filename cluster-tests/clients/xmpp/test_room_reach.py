@@ -43,3 +43,10 @@ def test_a_ban_of_the_own_domain_spares_only_those_with_an_affiliation(node):
     assert node.api("POST", f"/chatrooms/{room.partition('@')[0]}/outcasts/{DOMAIN}").ok
     other.expect("presence", type="unavailable", code=301)
     owner.join(room, "Owner")
+
+
+def test_a_name_with_a_dot_is_a_user_unless_it_is_a_known_domain_or_ends_with_a_dot(node):
+    path = f"/chatrooms/{create_room(node, User(node).jid).partition('@')[0]}"
+    for name in ("jim.doe", "spam.example."):
+        assert node.api("POST", f"{path}/outcasts/{name}").ok
+    assert sorted(node.api("GET", path).json()["outcasts"]) == [f"jim.doe@{DOMAIN}", "spam.example"]

@@ -12,6 +12,7 @@ use hearth_state::services::domain_of;
 use hearth_state::{Refusal, State};
 
 use crate::Invalid;
+use crate::properties::FEDERATION_IS_OPEN;
 
 /// A room identified by its service name and room name. If either is invalid, the room does not
 /// exist.
@@ -83,7 +84,8 @@ impl AffiliateName<'_> {
     }
 
     /// Like [`Self::parse`], for an affiliation. Usernames can have dots too, so a name is a domain only if
-    /// no account has it, and it is banned or known to this server.
+    /// no account has it, and it ends with a dot or is known to this server. While any server may federate, so is
+    /// a name that is banned.
     pub(super) fn parse_affiliate(
         self,
         (state, server): (&State, &Domain),
@@ -108,7 +110,8 @@ impl AffiliateName<'_> {
         };
         let is_domain = |jid: &BareJid| {
             !jid.has_node()
-                && (affiliation == Affiliation::Outcast
+                && (name.ends_with('.')
+                    || affiliation == Affiliation::Outcast && FEDERATION_IS_OPEN.get(state)
                     || jid.domain() == server.as_str()
                     || state.federation.rule_for(jid.domain()).is_some()
                     || is_listed(jid))

@@ -270,6 +270,7 @@ fn check_affiliation(
     new: Option<Affiliation>,
 ) -> Result<(), Refusal> {
     let old = room.affiliations.of(&Affiliate::User(user.clone()));
+    let old = old.or_else(|| room.affiliations.of_domain(user));
     // Admins can only manage members and outcasts (XEP-0045 §9).
     let is_admin_or_owner = |affiliation| rank(affiliation) >= 2;
     let is_allowed = match own {
