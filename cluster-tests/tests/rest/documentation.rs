@@ -261,6 +261,7 @@ fn the_examples_of_the_openapi_documents_work() {
         "put /webhooks/{webhook}",
         "delete /webhooks/{webhook}",
         "post /webhooks/{webhook}/rotate",
+        "post /webhooks/{webhook}/takeover",
         // A private key cannot be an example. `test_tls.py` covers both.
         "put /certificate",
         "delete /certificate",

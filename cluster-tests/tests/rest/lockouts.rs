@@ -27,6 +27,13 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
     let admin = node
         .anonymous_client()
         .basic("admin", cluster_tests::node::PASSWORD);
+    // The role does not pass to a new account either.
+    let grant_role = || {
+        let list = r#"{"key":"admin.authorizedJIDs","value":"admin@example.org"}"#;
+        client
+            .body("POST", "/system/properties", list)
+            .assert_status(201);
+    };
     client.post("/lockouts/admin").assert_status(201);
     client
         .body("PUT", "/users/admin", r#"{"username":"boss"}"#)
@@ -41,6 +48,7 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
             ),
         )
         .assert_status(201);
+    grant_role();
     assert_eq!(admin.get("/users").status, 200);
     client.post("/lockouts/admin").assert_status(201);
     client.delete("/users/admin").assert_status(200);
@@ -54,6 +62,7 @@ fn a_lockout_is_renamed_and_deleted_with_its_account() {
             ),
         )
         .assert_status(201);
+    grant_role();
     assert_eq!(admin.get("/users").status, 200);
 }
 
