@@ -97,7 +97,10 @@ impl ImportRun<'_> {
         if kept.is_empty() && !keeps_all {
             return (ImportOutcome::Skipped(None), String::new());
         }
-        let old = self.state.properties.value(key);
+        // The list that the server started with counts as unset.
+        let properties = &self.state.properties;
+        let is_initial = key == ADMINS && properties.has_initial_admins();
+        let old = properties.value(key).filter(|_| !is_initial);
         let stored: BTreeSet<&str> = entries(old.unwrap_or_default()).collect();
         let is_same = stored == kept.iter().copied().collect::<BTreeSet<_>>();
         let outcome = self.planned_outcome(old.map(|_| is_same));

@@ -87,6 +87,11 @@ impl Properties {
         }
     }
 
+    /// Whether the list of administrators is the one that the server has set.
+    pub fn has_initial_admins(&self) -> bool {
+        self.admin_list == AdminList::Initial
+    }
+
     pub(super) fn listed_admins(&self) -> impl Iterator<Item = &str> {
         entries(self.value(ADMINS).unwrap_or_default())
     }
