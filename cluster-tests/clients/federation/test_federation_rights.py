@@ -42,8 +42,9 @@ def test_cancellations_outlast_a_denial_and_the_queue_timeout(hearth, start_peer
     with hearth.setting("xmpp.server.queue.seconds", "1"):
         assert hearth.node.api("DELETE", f"/users/{ann.name}").ok
         assert other.say(bob, "expires").take("message", type="error").error == "remote-server-timeout"
+    other.say(bob, "denied").settle()
     hearth.allow(peer.domain, "deny")
-    hearth.link(peer.domain, state="idle")
+    assert other.take("message", type="error").error == "remote-server-not-found"
     peer.listen()
     hearth.allow(peer.domain)
     for kind in ("unsubscribe", "unsubscribed"):

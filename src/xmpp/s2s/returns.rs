@@ -34,12 +34,15 @@ const CANCELLATION_TIMEOUT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Whether a stanza outlasts the queue timeout and a denial. Without it, the next holder of a name would inherit
 /// subscriptions.
 pub(super) fn is_retained(state: &State, link: &LinkId, queued: &Queued) -> bool {
-    matches!(queued.item, Item::Subscription { .. })
-        && state
-            .federation
-            .queues
-            .sender(link, queued.id)
-            .is_some_and(|sender| !sender.has_node())
+    let is_cancellation = matches!(
+        queued.item,
+        Item::Subscription {
+            stanza: SubscriptionStanza::Unsubscribe | SubscriptionStanza::Unsubscribed,
+            ..
+        }
+    );
+    is_cancellation
+        && state.federation.queues.sender(link, queued.id).is_none()
         && queued.since >= Timestamp::now().earlier(CANCELLATION_TIMEOUT)
 }
 
