@@ -208,8 +208,8 @@ def test_an_export_has_every_text_and_an_erasure_leaves_none(seed):
             author.client.settle()
 
         def found(author, data):
-            # Compression can merge the ends of a random text with what surrounds it, but not its middle.
-            return {name for name, text in texts[author].items() if text[5:15].encode() in data}
+            # Compression can replace a few letters of a random text with a reference to another.
+            return {name for name, text in texts[author].items() if any(text[start : start + 8].encode() in data for start in range(13))}
 
         assert found(erased, call(node, "GET", f"/users/{erased.name}/export").content) == set(texts[erased])
         before = readable(node, starts)

@@ -13,7 +13,7 @@ from harness.browser import WebBrowser
 from harness.cluster import start_cluster
 from harness.console import Fields, Visitor, audit, log_in, stored, text
 from harness.directory import company, gets_in, use, worker
-from harness.node import DOMAIN
+from harness.node import DOMAIN, Node
 from harness.servers import slapd as directory
 from harness.servers.slapd import ACTIVE, OPEN, READER, READERS_PASSWORD, entry
 
@@ -332,12 +332,19 @@ def test_in_a_browser_the_password_is_typed_once(browser, slapd, nodes, admin):
     assert gets_in(nodes[0], "bob")
 
 
-def test_the_list_of_administrators_is_saved_as_typed_or_refused(nodes, admin):
+@pytest.fixture
+def new_node():
+    """Its list of administrators has never been set."""
+    node = Node().serving()
+    yield node
+    node.kill()
+
+
+def test_the_list_of_administrators_is_saved_as_typed_or_refused(new_node):
+    admin = Visitor(new_node)
     key, first, second = "admin.authorizedJIDs", f"admin@{DOMAIN}", f"second@{DOMAIN}"
-    assert nodes[0].api("POST", "/users", json={"username": "second", "password": "secret"}).status_code == 201
-    use(nodes[0], {key: first})
-    assert nodes[0].api("DELETE", f"/system/properties/{key}").status_code == 200
-    before = nodes[0].api("GET", "/rights", own=True).json()
+    assert new_node.api("POST", "/users", json={"username": "second", "password": "secret"}).status_code == 201
+    before = new_node.api("GET", "/rights", own=True).json()
     for value, reason in (
         (f"admn@{DOMAIN}", f"there is no account for admn@{DOMAIN}"),
         (f"{first},second@other.example", "there is no account for second@other.example"),
@@ -348,11 +355,10 @@ def test_the_list_of_administrators_is_saved_as_typed_or_refused(nodes, admin):
             admin.post("setting", admin.form(f"setting?key={key}") | {"value": value}),
         ):
             assert answer.status_code == 422 and reason in text(answer), value
-    assert nodes[0].api("GET", "/rights", own=True).json() == before
+    assert new_node.api("GET", "/rights", own=True).json() == before
 
     # An entry without an account that the API stored does not block other changes.
-    use(nodes[0], {key: f"{first},gone@{DOMAIN}"})
+    use(new_node, {key: f"{first},gone@{DOMAIN}"})
     value = f"{first},gone@{DOMAIN},{second}"
     assert "1 setting was saved" in text(admin.post("topic", admin.form("topic?name=server") | {key: value}))
-    assert stored(nodes[0], key) == value
-    use(nodes[0], {key: first})
+    assert stored(new_node, key) == value

@@ -58,7 +58,9 @@ def test_the_sample_gives_the_answers_of_its_release(sample, load):
         # Later releases know more properties, and a restore adds to the audit log.
         for path in (PROPERTIES, AUDIT_LOG):
             current = entries(found.pop(path))
-            assert [entry for entry in entries(recorded.pop(path)) if entry not in current] == []
+            # Format 4 lists the administrator whom an unset list stood for.
+            expected = [entry | {"value": f"admin@{DOMAIN}"} if entry == {"key": "admin.authorizedJIDs"} else entry for entry in entries(recorded.pop(path))]
+            assert [entry for entry in expected if entry not in current] == []
         assert differences(recorded, found) == {}
         assert requests.get(f"{node.url}/plugins/restapi/v1/users/ann", headers={"Authorization": f"Bearer {key}"}, timeout=TIMEOUT).ok
         assert login is None or "<success" in Raw(node, "tls").plain("jörg", login)

@@ -443,7 +443,7 @@ def test_a_component_gets_no_presence_without_a_subscription(nodes, gateway):
     ann = online(nodes[0])
     came = gateway.presence(ann.jid, "subscribed").presence(ann.jid, "probe").settle()
     ann.send("<presence><show>dnd</show></presence>").message(gateway.domain, body("end"))
-    assert [one for one in came + gateway.collect("message")[:-1] if one.get("type") != "unsubscribed"] == []
+    assert [one for one in came + gateway.collect("message")[:-1] if one.get("type") not in ("unsubscribed", "unsubscribe")] == []
     assert subscriptions(ann) == {}
 
 

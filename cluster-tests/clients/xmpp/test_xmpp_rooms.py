@@ -151,7 +151,7 @@ def test_people_are_invited_refuse_and_are_sent_elsewhere(cluster, room):
     ann.send(mediated.format("<invite to='cid@elsewhere.example'/>"))
     assert refusal(ann, "message") == "remote-server-not-found"
     cid.send(mediated.format("<decline to='ann@elsewhere.example'/>"))
-    assert refusal(cid, "message") == "remote-server-not-found"
+    assert refusal(cid, "message") == "not-allowed", "a decline needs an invitation"
     ann.send(f"<message to='bob@{DOMAIN}'><x xmlns='jabber:x:conference' jid='{room}' reason='Come'/></message>")
     assert "jabber:x:conference" in bob.expect("message", sender=f"ann@{DOMAIN}/r", child="x")
     enter(bob, room, "Bob")

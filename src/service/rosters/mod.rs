@@ -226,7 +226,7 @@ impl RosterManager {
             contact: jid.clone(),
             entry: contact.clone(),
         };
-        let text = self.audit_text(summary, &owner, &jid, &contact.nickname, &contact.groups);
+        let text = self.audit_text(summary, owner, &jid, &contact.nickname, &contact.groups);
         self.backend
             .execute_audited(caller, text, Command::Rosters(add))
             .await
@@ -260,7 +260,7 @@ impl RosterManager {
         };
         let groups = change.groups.as_deref().unwrap_or_default();
         let summary = format!("updated roster item for {owner}");
-        let text = self.audit_text(summary, &owner, &contact, &change.nickname, groups);
+        let text = self.audit_text(summary, owner, &contact, &change.nickname, groups);
         let update = Roster::Update {
             owner: jid,
             contact,

@@ -277,6 +277,7 @@ fn nonce() -> Nonce {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
     use crate::audit::Command;
