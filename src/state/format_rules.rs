@@ -257,6 +257,16 @@ checks_credentials,
     /// Every message that a user writes is indexed by its author, also an invitation or one without a
     /// body, and a room's history and subject name their author's archive.
     tracks_all_authors,
+
+        // Overload
+
+        /// Refusals shorten the input that they quote, and large remembered outcomes have a limit in bytes.
+        bounds_outcomes,
+        /// A session forgets no unacknowledged message. At its limit, it gets no further ones.
+        keeps_unacknowledged_messages,
+        /// Messages from rooms and nodes fill an offline queue no further than those of guests, and a request
+        /// invites each account once.
+        limits_indirect_messages,
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 
+use super::apply::quotes;
 use super::encoding::{self, DecodeError};
 use super::{LogEntry, Outcome, Records, Refusal, Reply, RequestId};
 
@@ -16,6 +17,11 @@ use super::{LogEntry, Outcome, Records, Refusal, Reply, RequestId};
 pub(crate) const MAX_INTERNAL_OUTCOMES: usize = 16_384;
 /// How many outcomes are kept for ids from clients.
 pub(crate) const MAX_KEYED_OUTCOMES: usize = 100_000;
+
+/// An outcome with more bytes of refusals is large. A single shortened refusal is not.
+const MAX_SMALL_OUTCOME_BYTES: usize = 320;
+/// The total size of the large outcomes that are kept.
+const MAX_LARGE_OUTCOMES_BYTES: usize = 16 << 20;
 
 /// See [`super::Proposal::fingerprint`].
 type Fingerprint = Option<[u8; 16]>;
@@ -92,6 +98,9 @@ pub struct Requests {
     own: IdWindow,
     /// From clients.
     keyed: IdWindow,
+    /// The ids and sizes of the large outcomes, by log index. Derived from the above.
+    large: OrdMap<u64, (RequestId, usize)>,
+    large_bytes: usize,
 }
 
 impl Requests {
@@ -125,7 +134,7 @@ impl Requests {
         index: u64,
         id: RequestId,
         fingerprint: Fingerprint,
-        outcome: Outcome,
+        mut outcome: Outcome,
     ) {
         let (ids, max) = match fingerprint {
             Some(_) => (&mut self.keyed, MAX_KEYED_OUTCOMES),
@@ -137,8 +146,29 @@ impl Requests {
         {
             ids.evicted = index;
             self.outcomes.remove(&oldest);
+            self.large_bytes -= self.large.remove(&index).map_or(0, |(_, bytes)| bytes);
+        }
+        let bytes = quotes::size(&mut outcome);
+        if bytes > MAX_SMALL_OUTCOME_BYTES {
+            self.large.insert(index, (id, bytes));
+            self.large_bytes += bytes;
         }
         self.outcomes.insert(id, (fingerprint, outcome.into()));
+    }
+
+    /// Forgets the oldest large outcomes beyond their limit. Their ids are kept, so a retry is refused and not
+    /// executed again. The newest one stays, because its proposer is about to read it.
+    pub(crate) fn forget_large_outcomes(&mut self) {
+        while self.large_bytes > MAX_LARGE_OUTCOMES_BYTES
+            && self.large.len() > 1
+            && let Some(&(index, (id, bytes))) = self.large.get_min()
+        {
+            self.large.remove(&index);
+            self.large_bytes -= bytes;
+            if let Some((_, outcome)) = self.outcomes.get_mut(&id) {
+                *outcome = Err(Refusal::TooLate).into();
+            }
+        }
     }
 
     /// All outcomes, oldest first.
@@ -195,5 +225,33 @@ mod tests {
             matches!(requests.outcomes.get(&id), Some((None, CompactOutcome::Each { refused, .. })) if refused.len() == 3)
         );
         assert_eq!(requests.recall(id, None), Some(outcome));
+    }
+
+    #[test]
+    fn large_outcomes_are_bounded_in_bytes_and_evict_no_small_one() {
+        let id = |number: u64| RequestId(uuid::Uuid::from_u128(number.into()));
+        let large = || Ok(Reply::Each(vec![Some(Refusal::Blocked); 10_000]));
+        let mut requests = Requests::default();
+        requests.remember(1, id(1), None, Err(Refusal::Banned));
+        for index in 2..30 {
+            requests.remember(index, id(index), None, large());
+            requests.forget_large_outcomes();
+        }
+        let recalled = [1, 2, 29].map(|number| requests.recall(id(number), None));
+        assert_eq!(
+            recalled,
+            [
+                Some(Err(Refusal::Banned)),
+                Some(Err(Refusal::TooLate)),
+                Some(large())
+            ]
+        );
+        let mut restored = Requests::default();
+        requests
+            .records()
+            .for_each(|record| assert!(restored.restore(&record).is_ok()));
+        assert!(
+            requests.large_bytes <= MAX_LARGE_OUTCOMES_BYTES && restored.large == requests.large
+        );
     }
 }

@@ -48,7 +48,7 @@ const GUARDED_SECURITY: [&str; 12] = [
 ];
 
 /// On whose behalf a command is proposed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Authority {
     /// The holder of the shared secret or the local socket, a user acting on their own account, or the
     /// server. Before format 4, also an administrator.

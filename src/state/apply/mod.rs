@@ -13,6 +13,7 @@
 //! precondition        entity tags and conditional requests
 //! ldap_ownership      rejects changes to data that the LDAP directory owns
 //! refusal             why a command was refused
+//! quotes              shortens the input that refusals quote
 //! summary             describes an entry for operators
 //! ```
 
@@ -27,6 +28,7 @@ mod ldap_ownership;
 pub(crate) mod lookups;
 pub(crate) mod precondition;
 pub(crate) mod proposal;
+pub(crate) mod quotes;
 pub(crate) mod refusal;
 mod summary;
 pub(crate) mod transaction;

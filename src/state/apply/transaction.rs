@@ -19,7 +19,7 @@ use std::collections::VecDeque;
 use hearth_base::formats;
 
 use super::appends::Appends;
-use super::ldap_ownership;
+use super::{ldap_ownership, quotes};
 use crate::audit::Audit;
 use crate::changes::Changes;
 use crate::jobs::Batch;
@@ -311,15 +311,22 @@ impl Transaction {
             }
             Report::Output(Ok(output)) => self.collect(output),
             Report::Output(Err(refusal)) => {
-                self.applied.outcome = Err(refusal);
+                self.set_outcome(Err(refusal));
                 self.appends.audit = None; // nothing has changed
             }
         }
     }
 
+    fn set_outcome(&mut self, outcome: Outcome) {
+        self.applied.outcome = outcome;
+        if self.cx.rules().bounds_outcomes() {
+            quotes::shorten(&mut self.applied.outcome);
+        }
+    }
+
     fn collect(&mut self, output: Output) {
         if let Some(reply) = output.reply {
-            self.applied.outcome = Ok(reply);
+            self.set_outcome(Ok(reply));
         }
         if let Some(entry) = &mut self.appends.audit {
             entry.changes = output.changes.or(entry.changes.take());
@@ -362,6 +369,9 @@ impl Transaction {
         if let Some(id) = self.id {
             let outcome = self.applied.outcome.clone();
             requests.remember(self.cx.index, id, self.fingerprint, outcome);
+            if self.cx.rules().bounds_outcomes() {
+                requests.forget_large_outcomes();
+            }
         }
         Executed {
             cx: self.cx,

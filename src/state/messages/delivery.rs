@@ -12,7 +12,7 @@ use crate::util::map::update;
 use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
 
 /// Guests and users of other servers can fill only this much of an offline queue, so that they cannot
-/// keep out the messages of local users.
+/// keep out the messages of local users. So can rooms and nodes, which pass on their messages.
 pub(super) const MAX_OFFLINE_FOR_OUTSIDERS: usize = MAX_OFFLINE_MESSAGES * 4 / 5;
 
 impl Messages {
@@ -57,8 +57,16 @@ impl Messages {
         let recipients = recipients.ok_or_else(not_found)?;
         let copied = carbon_recipients(sessions, &message.from, &recipients);
         let filter = reads.privacy_filter(&message.to.bare, &message.from);
-        let (recipients, copied) =
+        let (mut recipients, mut copied) =
             permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
+        if cx.rules().keeps_unacknowledged_messages() {
+            let has_room = |session: &Arc<Session>| !session.deliveries.is_full();
+            if !recipients.is_empty() && !recipients.iter().any(has_room) {
+                return Err(Refusal::TooMany("messages that wait for the user".into()));
+            }
+            recipients.retain(has_room);
+            copied.retain(has_room);
+        }
         if recipients.is_empty() {
             // Nothing waits for a guest.
             let account = account.ok_or_else(not_found)?;
@@ -193,6 +201,14 @@ impl Messages {
             }
         }
         output
+    }
+}
+
+/// The limit for the messages that a room or a node sends.
+pub(super) fn max_offline_for_indirect(cx: &Context) -> usize {
+    match cx.rules().limits_indirect_messages() {
+        true => MAX_OFFLINE_FOR_OUTSIDERS,
+        false => MAX_OFFLINE_MESSAGES,
     }
 }
 

@@ -464,7 +464,8 @@ impl Collection for Messages {
                 copied,
                 author,
             } if !recipients.is_empty()
-                || self.offline(&user) < MAX_OFFLINE_MESSAGES && !cx.is_guest(&user) =>
+                || self.offline(&user) < delivery::max_offline_for_indirect(cx)
+                    && !cx.is_guest(&user) =>
             {
                 if recipients.is_empty() {
                     self.enqueue(&user, &message);

@@ -47,6 +47,10 @@ impl Rooms {
                 Entity::Group(group) => to.extend(group_members(reads, &group)),
             }
         }
+        if cx.rules().limits_indirect_messages() {
+            let mut accounts = BTreeSet::new();
+            to.retain(|jid| accounts.insert(jid.bare.clone()));
+        }
         let mut room = self.find(reads, address)?;
         room.affiliations.follow_rules(cx);
         if let Some((_, serial)) = &by {

@@ -232,7 +232,9 @@ impl Sessions {
             }
             Effect::MessagesDelivered { to, messages } => {
                 for jid in to {
-                    self.update(&jid, |session| session.deliveries.send(&messages));
+                    self.update(&jid, |session| {
+                        session.deliveries.send(cx.rules(), &messages)
+                    });
                 }
                 Output::default()
             }

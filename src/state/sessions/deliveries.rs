@@ -6,8 +6,15 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The maximum number of unacknowledged messages. A node closes the session of a client that stops
-/// reading long before this is reached.
+use crate::FormatRules;
+use crate::limit::Limit;
+
+/// A session with this many unacknowledged messages gets no new ones.
+const MAX_UNACKNOWLEDGED: Limit = Limit {
+    real: 5_000,
+    reduced: 4,
+};
+/// Before format 4, the oldest messages beyond this number are forgotten instead.
 const UNCONFIRMED_MAX: usize = 2_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,13 +26,19 @@ pub struct Deliveries {
 }
 
 impl Deliveries {
-    pub(super) fn send(&mut self, messages: &[u64]) {
+    pub(crate) fn is_full(&self) -> bool {
+        self.unconfirmed.len() >= MAX_UNACKNOWLEDGED.get()
+    }
+
+    pub(super) fn send(&mut self, rules: FormatRules, messages: &[u64]) {
         for message in messages {
             self.sent += 1;
             self.unconfirmed.push((self.sent, *message));
         }
-        let too_many = self.unconfirmed.len().saturating_sub(UNCONFIRMED_MAX);
-        self.unconfirmed.drain(..too_many);
+        if !rules.keeps_unacknowledged_messages() {
+            let too_many = self.unconfirmed.len().saturating_sub(UNCONFIRMED_MAX);
+            self.unconfirmed.drain(..too_many);
+        }
     }
 
     /// Records that the client has acknowledged `count` messages in total. Returns the newly

@@ -54,6 +54,31 @@ fn log_in(world: &mut World, text: &str) -> (u64, Vec<u64>) {
     (serial, available(world, text, serial, 0))
 }
 
+#[test]
+fn a_session_that_acknowledges_nothing_gets_no_more_messages_and_loses_none() {
+    let _limits = crate::limit::reduce();
+    let (mut world, ann) = world();
+    let (serial, _) = log_in(&mut world, "bob@example.org/desk");
+    let sent = send(
+        &mut world,
+        ann,
+        (1..=6)
+            .map(|number| chat(number, "bob@example.org"))
+            .collect(),
+    );
+    let refused = sent
+        .events
+        .iter()
+        .filter(|event| matches!(event, Event::MessageRefused { .. }));
+    assert_eq!(refused.count(), 2);
+    world.apply(Session::Close {
+        jid: jid("bob@example.org/desk"),
+        serial,
+        confirmed: 0,
+    });
+    assert_eq!(log_in(&mut world, "bob@example.org/phone").1.len(), 4);
+}
+
 fn chat(number: u64, to: &str) -> NewMessage {
     NewMessage {
         number,
