@@ -46,11 +46,14 @@ impl ApplyContext {
     ) -> Result<O::Output, FatalError> {
         let mut subscriber = self.subscriber.lock().await;
         let mut batch = self.apply(entries).await?;
-        observer.applied(std::mem::take(&mut batch.applied));
+        let unapplied = batch.take_unapplied();
+        let upto = unapplied.first().map_or(upto, |(index, _)| index - 1);
+        observer.applied(std::mem::take(&mut batch.applied), unapplied);
         let state = Arc::new(self.state(&batch, upto).await?);
         self.views.store(Arc::clone(&state));
         self.pinned_snapshots.prune(upto);
         let events = std::mem::take(&mut batch.events);
+        subscriber.wait_for_room(batch.output_bytes).await;
         subscriber.send(Update::Applied { events, state }).await;
         Ok(observer.published())
     }

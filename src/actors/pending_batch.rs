@@ -16,6 +16,12 @@ use hearth_state::{
 
 use super::replica::FatalError;
 
+/// A batch begins no further entry once its table writes and events have this size. Each entry is within its
+/// budget, but a thousand of them are not.
+const MAX_OUTPUT_BYTES: usize = 8 << 20;
+/// The estimated size of an event, without the text that it shares with a table write.
+const EVENT_BYTES: usize = 256;
+
 /// What a batch needs next.
 #[derive(Debug)]
 pub(crate) enum Next {
@@ -43,6 +49,8 @@ pub(crate) struct PendingBatch {
     /// The collections that may have changed.
     pub changed: BTreeSet<CollectionId>,
     pub events: Vec<(u64, Event)>,
+    /// The estimated size of the table writes and events.
+    pub output_bytes: usize,
 }
 
 impl PendingBatch {
@@ -57,7 +65,13 @@ impl PendingBatch {
             published,
             changed: BTreeSet::new(),
             events: Vec::with_capacity(count),
+            output_bytes: 0,
         }
+    }
+
+    /// The entries that did not fit into the batch.
+    pub(crate) fn take_unapplied(&mut self) -> Vec<(u64, Bytes)> {
+        self.entries.by_ref().collect()
     }
 
     /// Performs the task of the step that the batch has asked for, and advances.
@@ -95,6 +109,8 @@ impl PendingBatch {
                 let mut executed = transaction.finish(&mut self.requests);
                 let index = executed.cx.index;
                 let events = std::mem::take(&mut executed.applied.events);
+                let stored = executed.applied.table.iter().map(|put| put.value.len());
+                self.output_bytes += stored.sum::<usize>() + EVENT_BYTES * events.len();
                 let is_marked = events.contains(&Event::Marked);
                 self.events
                     .extend(events.into_iter().map(|event| (index, event)));
@@ -103,7 +119,8 @@ impl PendingBatch {
                     return Next::Pin(index);
                 }
             }
-            let Some((index, payload)) = self.entries.next() else {
+            let is_full = self.output_bytes >= MAX_OUTPUT_BYTES;
+            let Some((index, payload)) = (!is_full).then(|| self.entries.next()).flatten() else {
                 return Next::Publish;
             };
             match LogEntry::decode(&payload) {

@@ -49,8 +49,9 @@ pub trait BatchObserver: Send + 'static {
     /// The value returned by [`Replica::apply_batch`].
     type Output: Send + 'static;
 
-    /// The batch is applied, but readers do not see it yet.
-    fn applied(&mut self, applied: Vec<Applied>);
+    /// The batch is applied, but readers do not see it yet. If its output grew too large, it has ended
+    /// before the entries `unapplied`, which the next batch must begin with.
+    fn applied(&mut self, applied: Vec<Applied>, unapplied: Vec<(u64, Bytes)>);
 
     /// Readers see the batch.
     fn published(self) -> Self::Output;
@@ -60,7 +61,8 @@ pub trait BatchObserver: Send + 'static {
 pub trait Replica: Send + Sync + 'static {
     type FrozenState: FrozenState;
 
-    /// Applies committed entries, then publishes the state at index `upto` to readers.
+    /// Applies committed entries, then publishes the state at index `upto` to readers. It may stop
+    /// earlier, after at least one entry: see [`BatchObserver::applied`].
     ///
     /// # Errors
     /// The node must stop.

@@ -17,7 +17,8 @@ struct Collector(Vec<Applied>);
 impl BatchObserver for Collector {
     type Output = Vec<Applied>;
 
-    fn applied(&mut self, applied: Vec<Applied>) {
+    fn applied(&mut self, applied: Vec<Applied>, unapplied: Vec<(u64, Bytes)>) {
+        assert!(unapplied.is_empty());
         self.0 = applied;
     }
 

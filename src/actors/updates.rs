@@ -10,6 +10,8 @@ use hearth_state::{Event, State};
 use tokio::sync::mpsc;
 
 const QUEUE_CAPACITY: usize = 64;
+/// A larger update waits for an empty queue, which bounds the queue in bytes.
+const LARGE_UPDATE_BYTES: usize = 256 << 10;
 
 /// A notification for the subscriber. Delivered in log order.
 #[derive(Debug)]
@@ -37,6 +39,13 @@ impl Subscriber {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         self.0 = Some(sender);
         receiver
+    }
+
+    /// Call it before sending an update of this size.
+    pub(crate) async fn wait_for_room(&self, bytes: usize) {
+        if let Some(sender) = self.0.as_ref().filter(|_| bytes > LARGE_UPDATE_BYTES) {
+            let _ = sender.reserve_many(QUEUE_CAPACITY).await; // `send` notices a closed queue
+        }
     }
 
     /// Waits until there is room.

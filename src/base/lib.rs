@@ -6,6 +6,7 @@
 //! config                  the configuration of a node
 //! telemetry               logging, request tracing, metrics and health checks
 //! worker, system          background tasks; TCP listeners and uptime
+//! memory                  the memory budget for work in flight
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
 //! groupjid, userref       references to groups and users
 //! guests                  the usernames of anonymous clients
@@ -31,6 +32,7 @@ pub mod guests;
 pub mod ids;
 pub mod iso_date;
 pub mod jid;
+pub mod memory;
 pub mod position;
 pub mod scopes;
 pub mod secrets;

@@ -12,7 +12,7 @@
 //! local           the Unix socket, authenticated by peer credentials
 //! connections     closes idle connections
 //! body, reading   request and response bodies; reading one within size and time limits
-//! body_budget     limits the memory of the requests whose bodies are being read
+//! body_budget     reads bodies from parties that have not logged in, within the memory budget
 //! stream          rewrites bytes between the socket and the HTTP parser
 //! target          percent-encodes what clients leave unescaped in the request target
 //! refusal         explains the error responses that actix-http sends on its own
@@ -38,7 +38,7 @@ pub mod trust;
 
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
-pub use body_budget::BodyBudget;
+pub use body_budget::read_anonymous;
 pub use connections::Connections;
 pub use encryption::{CertificateSource, is_encrypted, is_secure};
 use futures_util::future::LocalBoxFuture;

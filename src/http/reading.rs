@@ -15,7 +15,7 @@ use tokio::time::timeout;
 pub enum BodyError {
     TooLarge,
     TimedOut,
-    /// The client sent invalid HTTP or closed the connection, or a [`crate::BodyBudget`] is used up.
+    /// The client sent invalid HTTP or closed the connection, or its share of the memory budget is used up.
     Broken,
 }
 

@@ -5,6 +5,7 @@
 //! entries after it.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
@@ -33,6 +34,8 @@ use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// Maximum number of entries applied before they are published to readers.
 const MAX_BATCH: u64 = 1024;
+/// The size from which a batch takes no further entry.
+const MAX_BATCH_BYTES: u64 = 8 << 20;
 
 /// A tracked batch with more table bytes than this counts as applied only once they are written,
 /// because writing them may be what exhausts the memory.
@@ -93,7 +96,8 @@ type Responder = openraft::storage::ApplyResponder<TypeConfig>;
 struct EntryBatch {
     last: Option<LogId>,
     proposals: Vec<(u64, Bytes)>,
-    responders: Vec<Responder>,
+    /// Each with the index of its entry.
+    responders: Vec<(u64, Responder)>,
     size: LogSize,
 }
 
@@ -144,14 +148,19 @@ impl<R: Replica> StateMachine<R> {
         self.applied.last_log_id = Some(entry.log_id);
         batch.last = Some(entry.log_id);
         batch.size.entries += 1;
-        batch.responders.extend(responder);
+        batch
+            .responders
+            .extend(responder.map(|responder| (entry.log_id.index, responder)));
     }
 
     /// Whether the next entry may join the batch.
     fn can_grow(&self, batch: &EntryBatch) -> bool {
         let is_suspect = |index| self.tracker.is_suspect(index);
         let last = batch.last.map_or(0, |id| id.index);
-        batch.size.entries < MAX_BATCH && !is_suspect(last) && !is_suspect(last + 1)
+        batch.size.entries < MAX_BATCH
+            && batch.size.bytes < MAX_BATCH_BYTES
+            && !is_suspect(last)
+            && !is_suspect(last + 1)
     }
 
     async fn apply_batch(&self, batch: EntryBatch) -> io::Result<()> {
@@ -159,25 +168,44 @@ impl<R: Replica> StateMachine<R> {
             return Ok(());
         };
         let started = Instant::now();
-        let first = (last.index + 1).saturating_sub(batch.size.entries);
-        hearth_base::telemetry::trace::note_apply_start(first, last.index);
-        let is_tracked = self.tracker.begin(first, last.index);
+        let mut part = Part {
+            indexes: (last.index + 1).saturating_sub(batch.size.entries)..=last.index,
+            proposals: batch.proposals,
+            responders: batch.responders,
+        };
+        while !part.indexes.is_empty() {
+            part = self.apply_part(part).await?;
+        }
+        let size = LogSize {
+            apply_time: started.elapsed(),
+            ..batch.size
+        };
+        self.deps.growth.applied(size, last.index);
+        Ok(())
+    }
+
+    /// Applies and publishes as many entries as the replica takes at once, and returns the others.
+    async fn apply_part(&self, mut part: Part) -> io::Result<Part> {
+        let (started, first, last) = (Instant::now(), *part.indexes.start(), *part.indexes.end());
+        hearth_base::telemetry::trace::note_apply_start(first, last);
+        let is_tracked = self.tracker.begin(first, last);
+        let proposals = std::mem::take(&mut part.proposals);
         let completion = BatchCompletion {
             tables: self.deps.tables.clone(),
             progress: self.deps.progress.clone(),
-            last: last.index,
             table_writes: StagedWrites::default(),
             table_bytes: 0,
-            responders: batch.responders,
+            rest: part,
         };
-        let (table_writes, table_bytes) = self
-            .deps
-            .replica
-            .apply_batch(batch.proposals, last.index, completion)
-            .await
-            .map_err(log_fatal)?;
+        let applied = self.deps.replica.apply_batch(proposals, last, completion);
+        let BatchCompletion {
+            table_writes,
+            table_bytes,
+            rest,
+            ..
+        } = applied.await.map_err(log_fatal)?;
         APPLY_TIME.record_duration(started.elapsed());
-        APPLY_ENTRIES.record(batch.size.entries);
+        APPLY_ENTRIES.record(rest.indexes.start() - first);
         let writer = &self.deps.writer;
         let mut written = self.deps.tables.queue(writer, table_writes).await;
         if is_tracked {
@@ -189,13 +217,15 @@ impl<R: Replica> StateMachine<R> {
         }
         written?;
         self.deps.note_tables();
-        let size = LogSize {
-            apply_time: started.elapsed(),
-            ..batch.size
-        };
-        self.deps.growth.applied(size, last.index);
-        Ok(())
+        Ok(rest)
     }
+}
+
+/// The entries of a batch that are not applied yet.
+struct Part {
+    indexes: RangeInclusive<u64>,
+    proposals: Vec<(u64, Bytes)>,
+    responders: Vec<(u64, Responder)>,
 }
 
 /// Completes a batch in order: readers see its table writes, then its state, and then its proposers
@@ -203,16 +233,18 @@ impl<R: Replica> StateMachine<R> {
 struct BatchCompletion {
     tables: Tables,
     progress: ApplyProgress,
-    last: u64,
     table_writes: StagedWrites,
     table_bytes: usize,
-    responders: Vec<Responder>,
+    rest: Part,
 }
 
 impl BatchObserver for BatchCompletion {
-    type Output = (StagedWrites, usize);
+    type Output = Self;
 
-    fn applied(&mut self, applied: Vec<Applied>) {
+    fn applied(&mut self, applied: Vec<Applied>, unapplied: Vec<(u64, Bytes)>) {
+        let last = *self.rest.indexes.end();
+        self.rest.indexes = unapplied.first().map_or(last + 1, |(index, _)| *index)..=last;
+        self.rest.proposals = unapplied;
         let count: usize = applied.iter().map(|applied| applied.table.len()).sum();
         let mut puts: Vec<TablePut> = Vec::with_capacity(count);
         for applied in applied {
@@ -222,12 +254,14 @@ impl BatchObserver for BatchCompletion {
         self.table_writes = self.tables.stage(puts);
     }
 
-    fn published(self) -> Self::Output {
-        self.progress.reached(self.last);
-        for responder in self.responders {
-            responder.send(());
-        }
-        (self.table_writes, self.table_bytes)
+    fn published(mut self) -> Self {
+        let (next, responders) = (*self.rest.indexes.start(), &mut self.rest.responders);
+        self.progress.reached(next - 1);
+        let count = responders.partition_point(|(index, _)| *index < next);
+        responders
+            .drain(..count)
+            .for_each(|(_, responder)| responder.send(()));
+        self
     }
 }
 

@@ -8,9 +8,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::engine::{Keyspace, Op, Order, TableReader};
+use super::engine::{Keyspace, Op, TableReader};
 use super::throttle::pause_after_deletion;
 use super::writer::Writer;
+use crate::engine::PAGE_BYTES;
 
 /// Maximum number of records deleted in one step.
 const STEP_RECORDS_MAX: u64 = 256;
@@ -54,7 +55,7 @@ fn end_of_step(reader: &dyn TableReader, space: Keyspace, keys: Range<u64>) -> i
     let end = keys.end.min(keys.start.saturating_add(STEP_RECORDS_MAX));
     let (mut next, mut bytes) = (keys.start, 0);
     while next < end {
-        let records = reader.range(space, next..end, Order::Ascending, READ_BATCH)?;
+        let records = reader.page(space, next..end, READ_BATCH, PAGE_BYTES)?;
         next = records.last().map_or(end, |(last, _)| last + 1);
         for (key, value) in records {
             bytes += value.len();

@@ -14,7 +14,7 @@ use hearth_state::{Table, TablePut};
 use tokio::sync::watch;
 
 use super::append_map::AppendMap;
-use super::engine::{Keyspace, Op, Order, TableReader, first_in_order};
+use super::engine::{Keyspace, Op, Order, TableReader, first_in_order, up_to_bytes};
 use super::index_keys;
 use super::throttle::Throttle;
 use super::writer::{Job, Writer};
@@ -232,21 +232,59 @@ impl TableReader for Tables {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
+        let all = self.with_staged(space, keys.clone(), || {
+            self.engine.range(space, keys, order, limit)
+        })?;
+        Ok(first_in_order(all.into_iter(), order, limit))
+    }
+
+    fn page(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        limit: usize,
+        max_bytes: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut last = None;
+        let mut all = self.with_staged(space, keys.clone(), || {
+            let stored = self.engine.page(space, keys, limit, max_bytes)?;
+            last = stored.last().map(|(key, _)| *key);
+            Ok(stored)
+        })?;
+        // The engine may have further records before the next staged one.
+        all.retain(|(key, _)| last.is_none_or(|last| *key <= last));
+        all.truncate(limit);
+        Ok(up_to_bytes(all, max_bytes))
+    }
+}
+
+impl Tables {
+    /// The staged values of `keys` over the records that `read` returns, in ascending order.
+    fn with_staged(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        read: impl FnOnce() -> io::Result<Vec<(u64, Bytes)>>,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
         // Read staged values first. A value reaches the engine before it is unstaged, so none is
         // missed.
         let staged: Vec<(u64, Bytes)> = self
             .staged()
             .values
-            .range(space, keys.clone())
+            .range(space, keys)
             .map(|(key, (_, value))| (*key, value.clone()))
             .collect();
-        let stored = self.engine.range(space, keys, order, limit)?;
+        let mut stored = read()?;
         if staged.is_empty() {
+            stored.sort_by_key(|(key, _)| *key);
             return Ok(stored);
         }
         let mut all: BTreeMap<u64, Bytes> = stored.into_iter().collect();
         all.extend(staged);
-        Ok(first_in_order(all.into_iter(), order, limit))
+        Ok(all.into_iter().collect())
     }
 }
 
@@ -280,6 +318,19 @@ impl TableReader for TableValues {
             .map(|(key, stored)| Ok((key, strip_index_keys(space, stored)?)))
             .collect()
     }
+
+    fn page(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        limit: usize,
+        max_bytes: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        let stored = self.0.page(space, keys, limit, max_bytes)?.into_iter();
+        stored
+            .map(|(key, stored)| Ok((key, strip_index_keys(space, stored)?)))
+            .collect()
+    }
 }
 
 #[cfg(test)]
@@ -299,6 +350,33 @@ mod tests {
             drop(guard);
         }
         assert!(tables.deletions_allowed().now_or_never().is_some());
+    }
+
+    #[test]
+    fn pages_skip_no_record_between_stored_and_staged_ones() {
+        let mut engine = MemoryDisk::new().open().unwrap();
+        let (space, tables) = (Keyspace::Audit, Tables::new(engine.reader()));
+        let ops = (0..5)
+            .map(|key| Op::Put {
+                space,
+                key,
+                value: vec![0; 10].into(),
+            })
+            .collect();
+        engine.write(crate::engine::Batch { ops }).unwrap();
+        let put = |key| TablePut {
+            table: Table::Audit,
+            key,
+            value: vec![1],
+            index_keys: Vec::new(),
+        };
+        let _staged = tables.stage(vec![put(1), put(5)]);
+        let (mut pages, mut next) = (Vec::new(), 0);
+        while let page @ [.., (last, _)] = &tables.page(space, next..9, 100, 20).unwrap()[..] {
+            pages.push(Vec::from_iter(page.iter().map(|(key, _)| *key)));
+            next = last + 1;
+        }
+        assert_eq!(pages, [vec![0, 1], vec![2, 3], vec![4], vec![5]]);
     }
 
     #[test]

@@ -51,7 +51,7 @@ def test_small_unfinished_requests_are_charged_for_their_headers():
             connections = [stack.enter_context(socket.create_connection(("127.0.0.1", port_of(node, "http")), TIMEOUT)) for _ in range(200)]
             for connection in connections:
                 connection.sendall(request)
-            # The share of an address has room for 63 of them, which are held until their timeout.
-            eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="body"}') == 200 - 63, "the refusals")
+            # The share of an address has room for 126 of them, which are held until their timeout.
+            eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="memory"}') == 200 - 126, "the refusals")
     finally:
         node.kill()

@@ -23,6 +23,8 @@ pub struct Limits {
     pub idle_s: u64,
     /// The maximum number of open connections. Further ones wait in the listen backlog.
     pub connections: usize,
+    /// The memory for work in flight, in bytes. 0 derives it from the available memory.
+    pub memory_bytes: usize,
 }
 
 impl Default for Limits {
@@ -36,6 +38,7 @@ impl Default for Limits {
             request_timeout_s: 30,
             idle_s: 75,
             connections: 10_000,
+            memory_bytes: 0,
         }
     }
 }

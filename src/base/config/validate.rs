@@ -130,6 +130,12 @@ impl Config {
         if self.xmpp.cert.is_some() != self.xmpp.key.is_some() {
             return Err(("xmpp.cert", "must be set together with xmpp.key".to_owned()));
         }
+        if (1..crate::memory::MIN_BUDGET).contains(&self.limits.memory_bytes) {
+            return Err((
+                "limits.memory_bytes",
+                format!("must be 0, or at least {}", crate::memory::MIN_BUDGET),
+            ));
+        }
         if self.limits.bulk_body_bytes < self.limits.body_bytes {
             return Err((
                 "limits.bulk_body_bytes",

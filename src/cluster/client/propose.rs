@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_actors::Views;
+use hearth_base::memory;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_state::budget::{Budget, Cost};
 use hearth_state::encoding::DecodeError;
@@ -14,6 +15,9 @@ use crate::{OpenraftGroup, Unavailable};
 
 /// After this timeout the caller gets an error and may retry.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A proposal that replicates and stores up to this much needs no share of the memory budget.
+const UNCOUNTED_BYTES: usize = 64 << 10;
 
 /// Submits proposals to the Raft log. Clones share the same log.
 #[derive(Clone)]
@@ -58,11 +62,20 @@ impl<G: RaftClient> Proposer<G> {
             return known.ok_or(Unavailable::OverBudget(over));
         }
         let (id, fingerprint) = (proposal.id, proposal.fingerprint);
+        let bytes = cost.entry_bytes.saturating_add(cost.stored_bytes);
+        let party = (bytes > UNCOUNTED_BYTES).then(|| proposal.authority.clone());
         let payload = self.encode(proposal)?;
+        let write = async {
+            let _memory = match party {
+                Some(party) => Some(Box::pin(memory::PROPOSALS.reserve(party, bytes)).await),
+                None => None,
+            };
+            self.write_and_await_apply(payload).await
+        };
         tokio::select! {
             biased;
             () = self.group.lease_lost() => return Err(Unavailable::NoQuorum),
-            done = self.group.within(PROPOSE_TIMEOUT, self.write_and_await_apply(payload)) => {
+            done = self.group.within(PROPOSE_TIMEOUT, write) => {
                 done.ok_or(Unavailable::TimedOut)??
             }
         }

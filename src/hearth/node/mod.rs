@@ -118,6 +118,8 @@ impl Node {
     /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
     /// runtime.
     pub(crate) async fn start(config: Config, options: StartOptions) -> Result<Self, StartError> {
+        let bytes = hearth_base::memory::configure(config.limits.memory_bytes);
+        tracing::debug!(bytes, "set the memory budget for work in flight");
         // Check now rather than when the listeners start: before that, a new node may wait long for others.
         tls::check(&config)?;
         let rest = ApiPorts::bind(&config).map_err(StartError::Port)?;

@@ -11,7 +11,7 @@ use futures_util::Stream;
 use hearth_actors::{FrozenState, Replica};
 use hearth_state::Table;
 use hearth_state::files::FileHash;
-use hearth_store::engine::{Keyspace, Order, TableReader};
+use hearth_store::engine::{Keyspace, PAGE_BYTES, TableReader};
 use hearth_store::files::FileStore;
 use hearth_store::tables::{RetentionGuard, Tables};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -190,7 +190,7 @@ impl Backup {
     ) -> io::Result<()> {
         loop {
             let tables = &self.tables;
-            let found = tables.range(space, keys.clone(), Order::Ascending, READ_BATCH)?;
+            let found = tables.page(space, keys.clone(), READ_BATCH, PAGE_BYTES)?;
             let Some((last, _)) = found.last() else {
                 return Ok(());
             };

@@ -6,7 +6,7 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt, stream};
-use hearth_store::engine::{Keyspace, Order, TableReader, damaged};
+use hearth_store::engine::{Keyspace, TableReader, damaged};
 use openraft::storage::RaftLogReader;
 
 use super::LogStore;
@@ -105,7 +105,10 @@ fn read_engine(engine: &dyn TableReader, range: Range<u64>, max_bytes: usize) ->
     let mut left = max_bytes;
     let mut at = range.start;
     while at < range.end {
-        let records = engine.range(Keyspace::Log, at..range.end, Order::Ascending, READ_BATCH)?;
+        if left == 0 && !entries.is_empty() {
+            return Ok(Read::Limited(entries));
+        }
+        let records = engine.page(Keyspace::Log, at..range.end, READ_BATCH, left)?;
         if records.is_empty() {
             return Ok(Read::Hole(at));
         }

@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
-use hearth_store::engine::{Keyspace, Op, Order, TableReader, damaged};
+use hearth_store::engine::{Keyspace, Op, Order, PAGE_BYTES, TableReader, damaged};
 use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 
@@ -155,12 +155,8 @@ impl Log {
         let (mut newest, mut newest_bytes) = (VecDeque::new(), 0);
         let (mut parts, mut part_bytes) = (Vec::new(), 0);
         loop {
-            let records = engine.range(
-                Keyspace::Log,
-                self.next..u64::MAX,
-                Order::Ascending,
-                READ_BATCH,
-            )?;
+            let records =
+                engine.page(Keyspace::Log, self.next..u64::MAX, READ_BATCH, PAGE_BYTES)?;
             if records.is_empty() {
                 break;
             }

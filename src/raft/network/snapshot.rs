@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_state::messages::Erased;
-use hearth_store::engine::{Keyspace, Order, TableReader};
+use hearth_store::engine::{Keyspace, PAGE_BYTES, TableReader};
 use hearth_store::throttle::Throttle;
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
@@ -126,7 +126,7 @@ fn send_table(
     sender: &mut PartSender,
 ) -> io::Result<()> {
     loop {
-        let found = tables.range(space, from..u64::MAX, Order::Ascending, READ_BATCH)?;
+        let found = tables.page(space, from..u64::MAX, READ_BATCH, PAGE_BYTES)?;
         let Some((last, _)) = found.last() else {
             return Ok(());
         };

@@ -133,7 +133,7 @@ impl Replica for TestReplica {
         let applied = entries
             .iter()
             .map(|(index, payload)| self.apply(*index, payload));
-        observer.applied(applied.collect::<Result<_, _>>()?);
+        observer.applied(applied.collect::<Result<_, _>>()?, Vec::new());
         *self.published.lock().unwrap() = self.values.lock().unwrap().clone();
         self.publishes.lock().unwrap().push(upto);
         Ok(observer.published())

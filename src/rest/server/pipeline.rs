@@ -11,6 +11,7 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use hearth_base::memory::{self, Reservation};
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::reading::{self, BodyError};
 use hearth_http::{HttpService, HttpSpan};
@@ -27,6 +28,9 @@ use crate::request::EventStreamRequest;
 use crate::request::error::{ApiError, Result};
 use crate::request::negotiation::{self, BadContentType};
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
+
+/// A body up to this size needs no share of the memory budget.
+const UNCOUNTED_BODY_BYTES: usize = 16 << 10;
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
 static CONSISTENCY_HEADER: HeaderName = HeaderName::from_static("x-hearth-consistency");
@@ -93,6 +97,7 @@ impl Api {
                 .insert_header((header::ALLOW, route.allow()))
                 .finish());
         }
+        let _memory = self.reserve_body(request, path, &caller).await?;
         let incoming = self.incoming(request, heads, Some(payload));
         // A write is authorised again when its log entry is applied.
         let reader = target
@@ -118,6 +123,30 @@ impl Api {
             position::set_header(&mut response, self.service.feed.position(index));
         }
         Ok(response)
+    }
+
+    /// Waits until the caller's share of the memory budget has room for the body. A streamed upload counts
+    /// like the largest body that is buffered.
+    async fn reserve_body(
+        &self,
+        request: &HttpRequest,
+        path: &str,
+        caller: &Caller,
+    ) -> Result<Option<Reservation>> {
+        let limits = &self.service.config().limits;
+        let length = request.headers().get(header::CONTENT_LENGTH);
+        let length = length.and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
+        let bytes = length
+            .unwrap_or(limits.body_bytes)
+            .min(limits.bulk_body_bytes.max(limits.body_bytes));
+        if !has_body(request) || bytes <= UNCOUNTED_BODY_BYTES {
+            return Ok(None);
+        }
+        let reserve = memory::REQUESTS.reserve(&caller.name, bytes);
+        match Box::pin(tokio::time::timeout(limits.request_timeout() / 2, reserve)).await {
+            Ok(reservation) => Ok(Some(reservation)),
+            Err(_) => Err(ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1)),
+        }
     }
 
     fn incoming<'r>(

@@ -18,7 +18,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use hearth_base::telemetry::trace::{self, Phase};
-use hearth_http::reading::{self, BodyError};
+use hearth_http::reading::BodyError;
 use hearth_http::{HttpService, HttpSpan};
 use hearth_service::properties::USER_SERVICE_ENABLED;
 use hearth_service::{Caller, SECRET_HOLDER, Service};
@@ -164,7 +164,10 @@ impl UserService {
         }
         let limits = &self.service.config().limits;
         let timeout = limits.request_timeout();
-        let read = reading::read(request, payload, limits.body_bytes, timeout).await;
+        let address = client_address(&self.service, request);
+        let read =
+            hearth_http::read_anonymous(address, request, payload, limits.body_bytes, timeout)
+                .await;
         read.map_err(|error| match error {
             BodyError::TooLarge => Reply::error(StatusCode::PAYLOAD_TOO_LARGE, Code::Illegal),
             BodyError::TimedOut => Reply::error(StatusCode::REQUEST_TIMEOUT, Code::Illegal),

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use hearth_base::telemetry::trace;
 use hearth_state::State;
 use hearth_state::audit::{Audit, Entry};
+use hearth_store::engine::PAGE_BYTES;
 use hearth_store::{Keyspace, Order, TableReader};
 use tokio::sync::Semaphore;
 
@@ -200,7 +201,7 @@ fn each_entry(
     mut visit: impl FnMut(&Entry) -> io::Result<()>,
 ) -> io::Result<()> {
     loop {
-        let found = table.range(Keyspace::Audit, ids.clone(), Order::Ascending, CHUNK_SIZE)?;
+        let found = table.page(Keyspace::Audit, ids.clone(), CHUNK_SIZE, PAGE_BYTES)?;
         let Some((last, _)) = found.last() else {
             return Ok(());
         };

@@ -196,6 +196,38 @@ pub trait TableReader: Send + Sync {
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<(u64, Bytes)>>;
+
+    /// The first records of `keys` in ascending order, up to `limit` and up to the one that reaches
+    /// `max_bytes`. Only an empty page means that there are no more.
+    ///
+    /// # Errors
+    /// The disk failed or a record is corrupt.
+    fn page(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        limit: usize,
+        max_bytes: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        Ok(up_to_bytes(
+            self.range(space, keys, Order::Ascending, limit)?,
+            max_bytes,
+        ))
+    }
+}
+
+/// The size of a page for a reader that goes through a whole table.
+pub const PAGE_BYTES: usize = 1 << 20;
+
+/// The records up to the one that reaches `max_bytes`.
+pub(crate) fn up_to_bytes(mut records: Vec<(u64, Bytes)>, max_bytes: usize) -> Vec<(u64, Bytes)> {
+    let mut bytes = 0;
+    let last = records.iter().position(|(_, value)| {
+        bytes += value.len();
+        bytes >= max_bytes
+    });
+    records.truncate(last.map_or(usize::MAX, |last| last + 1));
+    records
 }
 
 /// The error for corrupt stored data.

@@ -10,7 +10,8 @@ use tokio::sync::watch;
 
 use super::ArchiveIndex;
 use super::store::IndexPosition;
-use crate::engine::{Keyspace, Order, TableReader};
+use crate::engine::PAGE_BYTES;
+use crate::engine::{Keyspace, TableReader};
 use crate::index_keys;
 use crate::writer::Writer;
 
@@ -110,7 +111,7 @@ impl ArchiveIndex {
     ) -> io::Result<IndexPosition> {
         let ids = position.next.max(archived.start)..archived.end;
         let tables = &self.inner.tables;
-        let messages = tables.range(Keyspace::Archive, ids, Order::Ascending, BATCH_MAX)?;
+        let messages = tables.page(Keyspace::Archive, ids, BATCH_MAX, 8 * PAGE_BYTES)?;
         let position = match messages.last() {
             Some((last, stored)) => IndexPosition {
                 next: last + 1,

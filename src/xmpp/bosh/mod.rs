@@ -24,7 +24,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use hearth_base::ids;
 use hearth_base::telemetry::metrics::xmpp as metrics;
-use hearth_http::BodyBudget;
 use request::{Creation, Request, SessionId};
 pub(crate) use request::{MAX_BODY_BYTES, Security, Terminal};
 use serde::{Deserialize, Serialize};
@@ -41,11 +40,6 @@ const INBOX_CAPACITY: usize = 16;
 const CALL_TIMEOUT: Duration = Duration::from_secs(90);
 /// The release of a request is repeated, because it may overtake the request.
 const RELEASE_INTERVAL: Duration = Duration::from_millis(200);
-
-/// The budget of the request bodies that are being read. One address can use a quarter of it.
-pub(crate) fn body_budget() -> BodyBudget {
-    BodyBudget::new(64 * MAX_BODY_BYTES, 16 * MAX_BODY_BYTES)
-}
 
 /// The sessions of this node, by the secret part of their id.
 #[derive(Default)]

@@ -36,8 +36,13 @@ pub(super) async fn handle(
                 .body("This is the BOSH endpoint of an XMPP server. Clients use POST.");
         }
     }
-    let (budget, address) = (&server.bosh_bodies, origin.address());
-    let read = budget.read(address, request, payload, MAX_BODY_BYTES, BODY_TIMEOUT);
+    let read = hearth_http::read_anonymous(
+        origin.address(),
+        request,
+        payload,
+        MAX_BODY_BYTES,
+        BODY_TIMEOUT,
+    );
     let body = match read.await {
         Ok(body) => {
             let connect = |channels| {

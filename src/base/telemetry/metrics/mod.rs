@@ -81,10 +81,12 @@ pub enum Bound {
     Directory,
     /// The cost of one log entry.
     EntryBudget,
+    /// The memory budget for work in flight.
+    Memory,
 }
 
 impl Bound {
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Connections,
         Self::Body,
         Self::Logins,
@@ -94,6 +96,7 @@ impl Bound {
         Self::LogQueue,
         Self::Directory,
         Self::EntryBudget,
+        Self::Memory,
     ];
 
     /// Counts that the limit was reached.
@@ -116,6 +119,7 @@ impl Bound {
             Self::LogQueue => "log_queue",
             Self::Directory => "directory",
             Self::EntryBudget => "entry_budget",
+            Self::Memory => "memory",
         }
     }
 }

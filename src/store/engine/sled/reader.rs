@@ -10,7 +10,7 @@ use sled::{Db, IVec};
 use super::commit_record::CommitRecord;
 use super::record::{self, Chunks, Record};
 use super::{SharedDb, to_io_error};
-use crate::engine::{Keyspace, Order, TableReader, closed, damaged, first_in_order};
+use crate::engine::{Keyspace, Order, TableReader, closed, damaged, first_in_order, up_to_bytes};
 
 /// Maximum value size, in bytes. A larger length means corruption.
 const MAX_VALUE: u64 = 1 << 30;
@@ -67,7 +67,22 @@ impl TableReader for SledReader {
             let found = meta.into_iter().filter(|(key, _)| keys.contains(key));
             return Ok(first_in_order(found, order, limit));
         }
-        Scan::new(&db, space, keys, order).run(limit)
+        Scan::new(&db, space, keys, order).run(limit, usize::MAX)
+    }
+
+    fn page(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        limit: usize,
+        max_bytes: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        if keys.is_empty() || space == Keyspace::Meta {
+            return self.range(space, keys, Order::Ascending, limit);
+        }
+        let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
+        let found = Scan::new(&*self.db()?, space, keys, Order::Ascending).run(limit, max_bytes)?;
+        Ok(up_to_bytes(found, max_bytes))
     }
 }
 
@@ -78,6 +93,8 @@ struct Scan<'a> {
     keys: Range<u64>,
     order: Order,
     found: Vec<(u64, Bytes)>,
+    /// The size of the values in `found`.
+    bytes: usize,
 }
 
 impl<'a> Scan<'a> {
@@ -88,19 +105,20 @@ impl<'a> Scan<'a> {
             keys,
             order,
             found: Vec::new(),
+            bytes: 0,
         }
     }
 
     /// The records that begin within the range, and the block that begins before it and may reach
     /// into it.
-    fn run(mut self, limit: usize) -> io::Result<Vec<(u64, Bytes)>> {
+    fn run(mut self, limit: usize, max_bytes: usize) -> io::Result<Vec<(u64, Bytes)>> {
         let mut records = self
             .db
             .range(record::key_range(self.space, self.keys.clone()));
         if self.order == Order::Ascending {
             self.read_block_before()?;
         }
-        while self.found.len() < limit {
+        while self.found.len() < limit && (self.found.is_empty() || self.bytes < max_bytes) {
             let next = match self.order {
                 Order::Ascending => records.next(),
                 Order::Descending => records.next_back(),
@@ -120,11 +138,17 @@ impl<'a> Scan<'a> {
 
     /// Adds the values of a record that are within the range.
     fn read_record(&mut self, first: u64, stored: IVec) -> io::Result<()> {
-        let values = read_values(self.db, self.space, first, stored)?;
+        let values = read_values(
+            self.db,
+            self.space,
+            (first, self.keys.contains(&first)),
+            stored,
+        )?;
         let wanted = (first..)
             .zip(values)
             .filter_map(|(key, value)| Some((key, value?)))
-            .filter(|(key, _)| self.keys.contains(key));
+            .filter(|(key, _)| self.keys.contains(key))
+            .inspect(|(_, value)| self.bytes += value.len());
         match self.order {
             Order::Ascending => self.found.extend(wanted),
             Order::Descending => {
@@ -153,11 +177,11 @@ pub(super) fn record_before(db: &Db, space: Keyspace, key: u64) -> io::Result<Op
 }
 
 /// The values of a record. Readers can observe a half-applied sled batch, so if the chunks do not
-/// match the record, this retries with the newer record.
+/// match the record, this retries with the newer record. Chunks are read only if their key is wanted.
 fn read_values(
     db: &Db,
     space: Keyspace,
-    first: u64,
+    (first, is_wanted): (u64, bool),
     mut stored: IVec,
 ) -> io::Result<Vec<Option<Bytes>>> {
     let record_key = record::record_key(space, first);
@@ -165,6 +189,7 @@ fn read_values(
         let error = match record::decode(&record_key, &stored)? {
             Record::Value(value) => return Ok(vec![Some(value)]),
             Record::Block(values) => return Ok(values),
+            Record::Chunked(_) if !is_wanted => return Ok(Vec::new()),
             Record::Chunked(chunks) => match join_chunks(db, space, first, &chunks) {
                 Ok(value) => return Ok(vec![Some(value)]),
                 Err(error) => error,
