@@ -76,7 +76,7 @@ pub struct ServerHeader<'a> {
     /// The domain of the server.
     pub from: &'a Domain,
     /// The JID that the client claimed, if any.
-    pub to: Option<&'a BareJid>,
+    pub to: Option<&'a str>,
     /// An unpredictable stream id.
     pub id: &'a str,
 }

@@ -14,12 +14,16 @@ use hearth_xml::ns;
 use hearth_xml::{Element, Limits, StanzaText};
 use tokio::time::{Instant, sleep_until};
 
+use super::delivery::coalescing;
 use super::delivery::outbox::Outgoing;
 
 /// Hard limit on queued stanzas, regardless of the configured capacity.
 const STANZAS_MAX: usize = 1000;
 /// Hard limit on queued bytes.
 const BYTES_MAX: usize = 512 << 10;
+
+/// The limit on the memory of a detached session's presence.
+const DETACHED_BYTES_MAX: usize = 4 << 20;
 
 /// The stream feature, advertised before resource binding.
 pub(crate) fn feature(state: &State) -> Option<Element> {
@@ -41,7 +45,8 @@ pub(crate) struct CsiQueue {
     capacity: usize,
     max_delay: Duration,
     due: Option<Instant>,
-    stanzas: BTreeMap<u64, (Arc<str>, Outgoing)>,
+    /// Each with its deduplication key and the bytes that it counts.
+    stanzas: BTreeMap<u64, (Arc<str>, usize, Outgoing)>,
     /// The position in `stanzas` of each deduplication key.
     positions: HashMap<Arc<str>, u64>,
     next: u64,
@@ -67,11 +72,35 @@ impl CsiQueue {
         self.due
     }
 
+    /// How many stanzas and bytes are queued.
+    pub(crate) fn size(&self) -> (usize, usize) {
+        (self.stanzas.len(), self.bytes)
+    }
+
     /// Defers a stanza for the client `own`, or returns it if it must be sent immediately.
     pub(crate) fn hold(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
+        let size = one.stanza.size();
+        self.hold_within(own, one, size, (self.capacity, BYTES_MAX))
+    }
+
+    /// Defers a stanza for a detached session, or returns it. The session keeps the newest presence of
+    /// however many contacts, whose text it shares with their other subscribers.
+    pub(crate) fn hold_detached(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
+        let cost = coalescing::ENTRY_BYTES + coalescing::cost(&one.stanza);
+        self.hold_within(own, one, cost, (usize::MAX, DETACHED_BYTES_MAX))
+    }
+
+    fn hold_within(
+        &mut self,
+        own: &Jid,
+        one: Outgoing,
+        size: usize,
+        (capacity, max_bytes): (usize, usize),
+    ) -> Result<(), Outgoing> {
         // Archived messages are acknowledged by position, so they cannot be deferred.
-        let subject = Some(&one.stanza).filter(|_| !one.is_archived);
-        let subject = subject.and_then(|stanza| stanza.subject(dedup_key));
+        let subject = Some(&*one.stanza)
+            .filter(|_| !one.is_archived)
+            .and_then(subject);
         let Some(subject) = subject
             .filter(|subject| !is_from_self(subject, own))
             .cloned()
@@ -79,24 +108,46 @@ impl CsiQueue {
             return Err(one);
         };
         self.forget(&subject);
-        let size = one.stanza.size();
-        if self.stanzas.len() >= self.capacity || self.bytes + size > BYTES_MAX {
+        if self.stanzas.len() >= capacity || self.bytes + size > max_bytes {
             return Err(one);
         }
         self.due
             .get_or_insert_with(|| Instant::now() + self.max_delay);
         self.bytes += size;
         self.positions.insert(Arc::clone(&subject), self.next);
-        self.stanzas.insert(self.next, (subject, one));
+        self.stanzas.insert(self.next, (subject, size, one));
         self.next += 1;
         Ok(())
+    }
+
+    /// Takes the queued stanzas that must precede `next`: those from the same account or room, if it is a
+    /// presence. Any other stanza can overtake them.
+    pub(crate) fn take_before(&mut self, next: &StanzaText) -> Vec<Outgoing> {
+        let stanza = next
+            .as_str()
+            .starts_with("<presence")
+            .then(|| Element::stored(&next.to_document()).ok());
+        let Some(stanza) = stanza.flatten() else {
+            return Vec::new();
+        };
+        let sender = from(&stanza).split('/').next();
+        let is_related = |subject: &str| subject.split(['/', '\n']).next() == sender;
+        let related = self
+            .stanzas
+            .values()
+            .filter(|(subject, ..)| is_related(subject));
+        let related: Vec<_> = related
+            .map(|(subject, _, one)| (Arc::clone(subject), one.clone()))
+            .collect();
+        related.iter().for_each(|(subject, _)| self.forget(subject));
+        related.into_iter().map(|(_, one)| one).collect()
     }
 
     /// Drops the queued stanza with this key, which is superseded.
     fn forget(&mut self, subject: &str) {
         let old = self.positions.remove(subject);
-        if let Some((_, old)) = old.and_then(|position| self.stanzas.remove(&position)) {
-            self.bytes -= old.stanza.size();
+        if let Some((_, size, _)) = old.and_then(|position| self.stanzas.remove(&position)) {
+            self.bytes -= size;
         }
     }
 
@@ -104,7 +155,7 @@ impl CsiQueue {
         (self.due, self.bytes) = (None, 0);
         self.positions.clear();
         let stanzas = std::mem::take(&mut self.stanzas);
-        stanzas.into_values().map(|(_, one)| one).collect()
+        stanzas.into_values().map(|(.., one)| one).collect()
     }
 }
 
@@ -112,6 +163,11 @@ impl CsiQueue {
 fn is_from_self(subject: &str, own: &Jid) -> bool {
     let from = subject.split('\n').next().unwrap_or_default();
     from == own.to_string() || from == own.bare.as_str()
+}
+
+/// [`dedup_key`], computed once for all recipients.
+pub(crate) fn subject(stanza: &StanzaText) -> Option<&Arc<str>> {
+    stanza.subject(dedup_key)
 }
 
 /// The deduplication key of a stanza: its sender and topic. A newer stanza with the same key
@@ -293,6 +349,28 @@ mod tests {
                 .hold(&own(), outgoing(&text))
                 .is_err()
         );
+    }
+
+    #[test]
+    fn a_detached_session_keeps_all_presence_and_only_related_events_wait_for_it() {
+        let mut held = CsiQueue::new(&empty());
+        for n in 0..5 * STANZAS_MAX {
+            held.hold_detached(
+                &own(),
+                outgoing(&format!("<presence from='p{n}@example.org/x'/>")),
+            )
+            .unwrap();
+        }
+        let mut before = |text| held.take_before(&outgoing(text).stanza).len();
+        assert_eq!(
+            before("<message from='p7@example.org/x'><body>hi</body></message>"),
+            0
+        );
+        assert_eq!(
+            before("<presence from='p7@example.org' type='unsubscribed'/>"),
+            1
+        );
+        assert_eq!(held.take().len(), 5 * STANZAS_MAX - 1);
     }
 
     #[test]

@@ -20,6 +20,9 @@ use crate::presence;
 use crate::presence::Transition;
 use crate::server::Server;
 
+/// After this many events, the clients on the same thread get a turn to write what was queued for them.
+const EVENTS_PER_TURN: usize = 128;
+
 /// Dispatches events until the node stops.
 pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
     let state = server.service.local();
@@ -32,7 +35,7 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
     while let Some(update) = updates.recv().await {
         match update {
             Update::Applied { events, state } => {
-                server.dispatch_events(&before, &state, &events);
+                server.dispatch_events(&before, &state, &events).await;
                 server
                     .interests
                     .lock()
@@ -61,10 +64,13 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
 }
 
 impl Server {
-    fn dispatch_events(&self, before: &State, state: &State, events: &[(u64, Event)]) {
+    async fn dispatch_events(&self, before: &State, state: &State, events: &[(u64, Event)]) {
         self.follow_link_owner(state);
         self.follow_domain_rules(before, state, events);
         for (at, (index, event)) in events.iter().enumerate() {
+            if at % EVENTS_PER_TURN == EVENTS_PER_TURN - 1 {
+                tokio::task::yield_now().await;
+            }
             let id = PushId { index: *index, at };
             self.dispatch_event(state, event, id, &events[at + 1..]);
             self.notify_components(before, state, event);

@@ -2,18 +2,18 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hearth_http::BodyBudget;
 use hearth_service::Service;
 use hearth_state::sessions::Activity;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
-use super::bosh::{self, BoshSessions};
+use super::bosh::BoshSessions;
 use super::components::Links;
 use super::connection::admission::Admission;
 use super::delivery::barrier::Barriers;
 use super::delivery::directed::DirectedPresence;
 use super::delivery::requests::Requests;
+use super::presence::PresenceCache;
 use super::pubsub::Interests;
 use super::s2s::{Connector, Federation};
 use super::session::clients::Clients;
@@ -24,7 +24,6 @@ pub(crate) struct Server {
     pub service: Arc<Service>,
     pub clients: Arc<Clients>,
     pub bosh: BoshSessions,
-    pub bosh_bodies: BodyBudget,
     /// The components that are connected to this node.
     pub links: Links,
     pub federation: Federation,
@@ -34,6 +33,7 @@ pub(crate) struct Server {
     pub barriers: Barriers,
     pub directed: DirectedPresence,
     pub interests: Interests,
+    pub presences: PresenceCache,
     pub handovers: Handovers,
     /// The port for HTTP file upload, if this node has one.
     pub files_port: Option<u16>,
@@ -66,11 +66,11 @@ impl Server {
             service,
             clients: Arc::default(),
             bosh: BoshSessions::default(),
-            bosh_bodies: bosh::body_budget(),
             links: Links::default(),
             barriers: Barriers::default(),
             directed: DirectedPresence::default(),
             interests: Interests::default(),
+            presences: PresenceCache::default(),
             handovers: Handovers::default(),
             files_port,
             runtime,

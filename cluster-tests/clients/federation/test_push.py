@@ -53,7 +53,8 @@ class PushService(Inbox, contextlib.AbstractContextManager):
         stanza, reply = Stanza(str(request)), request.reply()
         stanza.arrival = time.monotonic()
         if kind := self.errors.get(stanza.all("publish")[0].get("node")):
-            reply["type"], reply["error"]["type"], reply["error"]["condition"] = "error", kind, "internal-server-error"
+            condition = "item-not-found" if kind == "cancel" else "internal-server-error"
+            reply["type"], reply["error"]["type"], reply["error"]["condition"] = "error", kind, condition
         reply.send()
         self.put(stanza)
 

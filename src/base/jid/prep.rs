@@ -147,3 +147,11 @@ fn bounded(text: Cow<'_, str>, empty: BadJid, too_long: BadJid) -> Result<Cow<'_
         _ => Err(too_long),
     }
 }
+
+/// A prepared domain with U-labels in place of its A-labels.
+pub(super) fn unicode_domain(domain: &str) -> String {
+    match Uts46::new().to_unicode(domain.as_bytes(), DENIED_IN_DOMAIN, Hyphens::Allow) {
+        (unicode, Ok(())) => unicode.into_owned(),
+        _ => domain.to_owned(),
+    }
+}

@@ -146,3 +146,10 @@ impl Resource {
         Self(text.into())
     }
 }
+
+impl Domain {
+    /// The domain with U-labels, as RFC 7622 has it in a JID.
+    pub fn to_unicode(&self) -> String {
+        prep::unicode_domain(self)
+    }
+}

@@ -50,7 +50,7 @@ impl SessionManager {
     ///
     /// # Errors
     /// The command is refused, or the cluster is unavailable. In the latter case the session may
-    /// exist anyway: see [`Self::abandon_session`].
+    /// exist anyway, until its node notices that it has no client.
     pub async fn open_session(
         &self,
         jid: Jid,
@@ -201,25 +201,6 @@ impl SessionManager {
                 .execute_as_node(Command::Sessions(command.clone()))
         };
         let _ = self.backend.until_quorum(attempt).await; // the session has ended, or the node stops
-    }
-
-    /// Closes the session, if any, of a connection that never learned the outcome of opening it.
-    pub async fn abandon_session(&self, jid: Jid, stream: u64) {
-        let Ok(state) = self.backend.until_quorum(|| self.backend.read()).await else {
-            return;
-        };
-        let is_ours = |session: &&Arc<sessions::Session>| {
-            session.node == self.backend.node && session.stream == stream
-        };
-        if let Some(session) = state.sessions.get(&jid).filter(is_ours) {
-            let last = Activity {
-                jid,
-                serial: session.serial,
-                active: session.active,
-                confirmed: 0,
-            };
-            self.close_session(last, false).await;
-        }
     }
 
     /// Marks a session as detached: its client has lost the connection and may resume it

@@ -106,7 +106,7 @@ fn the_server_responds_with_its_header() {
     let to = BareJid::parse("ann@example.org").unwrap();
     let header = ServerHeader {
         from: &from,
-        to: Some(&to),
+        to: Some(to.as_str()),
         id: "<1>",
     };
     let (mut tcp, mut websocket) = (String::new(), String::new());

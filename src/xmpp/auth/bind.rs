@@ -108,13 +108,7 @@ pub(crate) async fn open(
                 serial,
             })
         }
-        Err(error) => {
-            if matches!(error, ServiceError::Unavailable(_)) {
-                let (service, stream) = (server.service.clone(), client.stream);
-                tokio::spawn(async move { service.sessions.abandon_session(jid, stream).await });
-            }
-            Err(error)
-        }
+        Err(error) => Err(error),
     }
 }
 

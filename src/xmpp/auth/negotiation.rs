@@ -166,7 +166,11 @@ impl Negotiation<'_> {
     fn put_header(&mut self, to: Option<&BareJid>) {
         let id = ids::random_uuid().unwrap_or_default().to_string();
         let from = self.server.service.domain();
-        self.channel.put_header(&ServerHeader { from, to, id: &id });
+        self.channel.put_header(&ServerHeader {
+            from,
+            to: to.map(BareJid::as_str),
+            id: &id,
+        });
     }
 
     async fn check(&self, header: &ClientHeader) -> Result<(), StreamError> {

@@ -174,7 +174,12 @@ impl Session {
                 let client = std::sync::Arc::clone(&self.client);
                 channel.when_received(move || client.confirm(written));
             }
-            let due = progress.deferred.as_ref().and_then(|held| held.due());
+            let due = progress
+                .deferred
+                .as_ref()
+                .and_then(|held| held.due())
+                .filter(|_| progress.has_room());
+            let ack_deadline = progress.ack_deadline();
             let sleeps_at = self.sleeps_at(progress);
             let has_room = progress.messages.has_room();
             let is_idle = progress.backlog.is_empty();
@@ -197,6 +202,11 @@ impl Session {
                     self.client.touch();
                     // Boxed for the same reason.
                     Box::pin(self.handle_input(channel, progress, received?)).await?;
+                }
+                () = csi::wait_for_flush(ack_deadline), if ack_deadline.is_some() => {
+                    if let Some(management) = &mut progress.management {
+                        return Err(management.time_out().into());
+                    }
                 }
                 () = csi::wait_for_flush(sleeps_at), if sleeps_at.is_some() => {
                     Box::pin(self.wake_if_missed(progress, Missed::WhileConnected)).await;
@@ -267,7 +277,7 @@ impl Session {
                     self.write_backlog(Some(&mut *channel), progress).await?;
                 }
                 let response = Outgoing::new(StanzaText::addressed(&response).into());
-                if is_here && progress.backlog.is_empty() {
+                if is_here && progress.backlog.is_empty() && progress.can_send(&response) {
                     self.flush_deferred(channel, progress)?;
                     channel.put_stanza(&response.stanza, None);
                     progress.sent(response)?;

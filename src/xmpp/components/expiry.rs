@@ -54,8 +54,14 @@ impl Task for Expiry {
                 .take(BATCH_SIZE)
                 .map(|one| one.message)
                 .collect();
-            if let Some(&last) = expired.last() {
-                self.expire(domain, expired, last).await?;
+            if !expired.is_empty() {
+                return_messages(
+                    &self.0,
+                    domain,
+                    expired,
+                    &StanzaCondition::RemoteServerTimeout.into(),
+                )
+                .await?;
                 next = Next::Continue;
             }
         }
@@ -69,34 +75,33 @@ impl Task for Expiry {
     }
 }
 
-impl Expiry {
-    /// The error goes to the session that sent the message, or else to the user's other sessions.
-    async fn expire(
-        &self,
-        domain: &Domain,
-        messages: Vec<u64>,
-        last: u64,
-    ) -> Result<(), ServiceError> {
-        let (server, service) = (&self.0, &self.0.service);
-        let messages = service.messages.archived(messages).await?;
-        service.components.dequeue(domain.clone(), last).await?;
-        tracing::warn!(component = %domain, count = messages.len(), "messages to a component have expired");
-        let (state, error) = (
-            service.local(),
-            StanzaError::new(StanzaCondition::RemoteServerTimeout),
-        );
-        for (_, archived) in messages {
-            let sender = &archived.message.from;
-            if let Some(reply) = error_reply(&archived.message, &error)
-                && server.route(&state, sender, &reply).is_err()
-            {
-                let sessions: Vec<_> = state.sessions.of_jid(&sender.bare).cloned().collect();
-                server.deliver(
-                    &sessions,
-                    &Outgoing::to_client(StanzaText::new(reply).into()),
-                );
-            }
+/// Takes the first messages from a component's queue. The error goes to the session that sent each, or else to
+/// the user's other sessions.
+pub(super) async fn return_messages(
+    server: &Server,
+    domain: &Domain,
+    messages: Vec<u64>,
+    error: &StanzaError,
+) -> Result<(), ServiceError> {
+    let (service, last) = (
+        &server.service,
+        messages.last().copied().unwrap_or_default(),
+    );
+    let messages = service.messages.archived(messages).await?;
+    service.components.dequeue(domain.clone(), last).await?;
+    tracing::warn!(component = %domain, count = messages.len(), reason = error.condition.name(), "returned messages that a component has not taken");
+    let state = service.local();
+    for (_, archived) in messages {
+        let sender = &archived.message.from;
+        if let Some(reply) = error_reply(&archived.message, error)
+            && server.route(&state, sender, &reply).is_err()
+        {
+            let sessions: Vec<_> = state.sessions.of_jid(&sender.bare).cloned().collect();
+            server.deliver(
+                &sessions,
+                &Outgoing::to_client(StanzaText::new(reply).into()),
+            );
         }
-        Ok(())
     }
+    Ok(())
 }

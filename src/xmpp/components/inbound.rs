@@ -16,7 +16,15 @@ impl ComponentStream<'_> {
         {
             return Err(StreamCondition::UnsupportedStanzaType.into());
         }
-        let from = self.sender(&stanza)?;
+        let Some(from) = self.sender(&stanza)? else {
+            stanza.set_attr("from", self.link.domain.as_str());
+            let error = StanzaError::new(StanzaCondition::JidMalformed)
+                .with_text("from is not a valid JID");
+            error
+                .reply_to(&stanza)
+                .inspect(|response| self.channel.put(response));
+            return Ok(());
+        };
         stanza.set_attr("from", from.to_string());
         let response = match self.recipient(&from, &stanza) {
             Err(error) => error.reply_to(&stanza),
@@ -51,13 +59,21 @@ impl ComponentStream<'_> {
         }
     }
 
-    /// A component can speak only for its own domain.
-    fn sender(&self, stanza: &Element) -> Result<Jid, StreamError> {
+    /// A component can speak only for its own domain. `None` for a malformed address there, as gateways make from
+    /// the identifiers of other networks.
+    fn sender(&self, stanza: &Element) -> Result<Option<Jid>, StreamError> {
         let domain = &self.link.domain;
-        match stanza.attr("from").map(Jid::parse) {
-            None => Ok(BareJid::new(None, domain).into()),
-            Some(Ok(from)) if from.domain() == domain.as_str() => Ok(from),
-            Some(_) => {
+        let Some(text) = stanza.attr("from") else {
+            return Ok(Some(BareJid::new(None, domain).into()));
+        };
+        let claimed = text
+            .split('/')
+            .next()
+            .and_then(|bare| bare.rsplit('@').next());
+        match Jid::parse(text) {
+            Ok(from) if from.domain() == domain.as_str() => Ok(Some(from)),
+            Err(_) if claimed == Some(domain.as_str()) => Ok(None),
+            _ => {
                 let error = StreamError::new(StreamCondition::InvalidFrom);
                 Err(error.with_text(format!("from must be an address at {domain}")))
             }

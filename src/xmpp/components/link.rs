@@ -1,6 +1,6 @@
 //! What this node holds for the connection of a component.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hearth_base::jid::Domain;
@@ -16,6 +16,8 @@ const MAX_QUEUED_BYTES: usize = 8 << 20;
 pub(crate) struct Links {
     all: Mutex<Vec<Arc<Link>>>,
     emptied: Notify,
+    /// For each component, the last message that was unconfirmed when it ended a connection to this node.
+    suspects: Mutex<HashMap<Domain, u64>>,
 }
 
 pub(crate) struct Link {
@@ -77,6 +79,17 @@ impl Links {
         all.iter()
             .rfind(|link| link.domain.as_str() == domain)
             .cloned()
+    }
+
+    pub(super) fn last_suspect(&self, domain: &Domain) -> u64 {
+        lock(&self.suspects)
+            .get(domain)
+            .copied()
+            .unwrap_or_default()
+    }
+
+    pub(super) fn suspect_up_to(&self, domain: &Domain, message: u64) {
+        lock(&self.suspects).insert(domain.clone(), message);
     }
 
     pub(crate) fn wake_all(&self) {

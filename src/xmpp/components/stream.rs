@@ -3,6 +3,9 @@
 //! XEP-0114 has no acknowledgements. Each batch of queued messages is therefore followed by a ping, and
 //! any response to it confirms the batch. The next batch waits for that, so a component that answers
 //! every message cannot block on writing while the server does.
+//!
+//! If a connection ends before a batch is confirmed, its messages are sent again one at a time. One that ends
+//! a connection again is returned to its sender, so that it does not keep the others from the component.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +17,7 @@ use hearth_state::components::CancellationId;
 use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
 use tokio::time::{Instant, sleep_until};
 
+use super::expiry::return_messages;
 use super::link::Link;
 use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::{Channel, StreamEnd};
@@ -21,6 +25,7 @@ use crate::delivery::stanzas::outbound;
 use crate::foreign::Inbox;
 use crate::presence::subscriptions;
 use crate::server::Server;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// How many messages are written before a ping.
 const BATCH_SIZE: usize = 100;
@@ -38,6 +43,8 @@ pub(super) struct ComponentStream<'s> {
     /// The newest message of the queue that was written, and the newest that was confirmed.
     written: u64,
     confirmed: u64,
+    /// The messages up to this one are written one at a time.
+    last_suspect: u64,
     /// The newest cancellation that was written, until it is confirmed.
     cancelled: Option<CancellationId>,
     /// The id of the unanswered ping.
@@ -62,6 +69,7 @@ impl<'s> ComponentStream<'s> {
             inbox: Inbox::default(),
             written: 0,
             confirmed: 0,
+            last_suspect: server.links.last_suspect(&link.domain),
             cancelled: None,
             ping: None,
             pings: 0,
@@ -75,11 +83,33 @@ impl<'s> ComponentStream<'s> {
         let serve = async {
             let Err(end) = self.serve().await;
             // A component may send a message and disconnect at once.
-            self.commit().await.err().unwrap_or(end)
+            let end = self.commit().await.err().unwrap_or(end);
+            if self.confirmed < self.written
+                && is_caused_by_component(&end)
+                && !server.is_stopping()
+            {
+                self.blame_unconfirmed().await;
+            }
+            end
         };
         tokio::select! {
             end = serve => end,
             () = server.quorum_lost() => no_quorum_error().into(),
+        }
+    }
+
+    async fn blame_unconfirmed(&self) {
+        if self.written > self.last_suspect {
+            return self
+                .server
+                .links
+                .suspect_up_to(&self.link.domain, self.written);
+        }
+        let text = "the component has closed its connection twice on receiving this message";
+        let error = StanzaError::new(StanzaCondition::PolicyViolation).with_text(text);
+        let returned = return_messages(self.server, &self.link.domain, vec![self.written], &error);
+        if let Err(error) = returned.await {
+            tracing::warn!(%error, "cannot return a message that a component does not take");
         }
     }
 
@@ -160,10 +190,10 @@ impl<'s> ComponentStream<'s> {
         self.end_directed_presence().await.map_err(failed)?;
         let state = self.server.service.local();
         let unwritten = self.unwritten(&state)?;
-        let count = if self.ping.is_none() {
-            unwritten.len().min(BATCH_SIZE)
-        } else {
-            0
+        let count = match unwritten.first() {
+            _ if self.ping.is_some() => 0,
+            Some(first) if *first <= self.last_suspect => 1,
+            _ => unwritten.len().min(BATCH_SIZE),
         };
         let next = unwritten
             .get(count)
@@ -283,6 +313,11 @@ impl<'s> ComponentStream<'s> {
         (self.ping, self.deadline) = (None, Instant::now() + PING_INTERVAL);
         Ok(())
     }
+}
+
+fn is_caused_by_component(end: &StreamEnd) -> bool {
+    use StreamCondition::{Conflict, HostGone, InternalServerError, Reset, SystemShutdown};
+    !matches!(end, StreamEnd::Error(error) if matches!(error.condition, Conflict | HostGone | InternalServerError | Reset | SystemShutdown))
 }
 
 fn error(condition: StreamCondition, text: &'static str) -> StreamEnd {

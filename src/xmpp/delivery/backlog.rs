@@ -49,14 +49,24 @@ impl Backlog {
         std::mem::take(&mut self.0)
     }
 
-    /// The next part. Everything but single stanzas waits until the client has room for more.
-    pub(crate) fn next(&mut self, has_room: bool) -> Option<BacklogPart> {
+    pub(crate) fn starts_with_stanza(&self) -> bool {
+        matches!(self.0.front(), Some(Item::Stanza(_)))
+    }
+
+    /// The next part. A single stanza waits until `can_send` it, and everything else until the client has room
+    /// for more.
+    pub(crate) fn next(
+        &mut self,
+        has_room: bool,
+        can_send: impl Fn(&Outgoing) -> bool,
+    ) -> Option<BacklogPart> {
         loop {
             let Some(first) = self.0.front_mut() else {
                 self.0 = VecDeque::new(); // frees the buffer of an idle client
                 return None;
             };
             let part = match first {
+                Item::Stanza(one) if !can_send(one) => return None,
                 Item::Stanza(_) => None,
                 _ if !has_room => return None,
                 Item::List(list) => list.next().map(BacklogPart::Stanza),
@@ -106,7 +116,8 @@ mod tests {
         let mut written = Vec::new();
         while !backlog.is_empty() {
             let before = written.len();
-            while let Some(BacklogPart::Stanza(one)) = backlog.next(management.has_room()) {
+            while let Some(BacklogPart::Stanza(one)) = backlog.next(management.has_room(), |_| true)
+            {
                 written.push(one.stanza.as_str().to_owned());
                 management.sent(one).unwrap();
             }
@@ -126,13 +137,13 @@ mod tests {
             Item::Offline(all.clone()),
             Item::History(vec![7]),
         ]));
-        assert!(backlog.next(false).is_none());
+        assert!(backlog.next(false, |_| true).is_none());
         let mut read = Vec::new();
-        while let Some(BacklogPart::Offline(page)) = backlog.next(true) {
+        while let Some(BacklogPart::Offline(page)) = backlog.next(true, |_| true) {
             assert!(page.len() <= ARCHIVE_PAGE_SIZE);
             read.extend(page);
         }
         assert_eq!(read, all);
-        assert!(backlog.next(true).is_none() && backlog.is_empty());
+        assert!(backlog.next(true, |_| true).is_none() && backlog.is_empty());
     }
 }

@@ -11,6 +11,7 @@
 //! stanzas      builds the stanzas that several modules deliver
 //! outbox       the bounded outgoing queue of one client
 //! backlog      the ordered items that are waiting to be written to a client
+//! coalescing   replaces outdated presence in the queues of clients and links
 //! routing      routes stanzas that bypass the Raft log
 //! barrier      waits until routed stanzas have arrived
 //! parcels      what nodes tell each other about other servers and requests
@@ -20,6 +21,7 @@
 
 pub(crate) mod backlog;
 pub(crate) mod barrier;
+pub(crate) mod coalescing;
 pub(crate) mod directed;
 pub(crate) mod handling;
 pub(crate) mod outbox;

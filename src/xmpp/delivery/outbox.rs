@@ -1,7 +1,8 @@
 //! The bounded outgoing queue of one client.
 //!
-//! Pushing never blocks. A client that does not read loses its session instead of exhausting the
-//! server's memory.
+//! Pushing never blocks. A queue can absorb a burst within its share of the memory budget, and outdated
+//! presence is dropped from it. A client loses its session only if it stops reading or acknowledging while
+//! its queue is long, or if it needs more than its share.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,20 +11,27 @@ use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
 use hearth_base::jid::Jid;
+use hearth_base::memory::{self, Reservation};
 use hearth_base::telemetry::metrics;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use super::coalescing;
 use crate::connection::Resumption;
 use crate::connection::channel::StreamEnd;
 use crate::pubsub::Notification;
 use crate::session::fairness::ListScheduler;
 
-/// The limits of one client's queue.
-const MAX_QUEUED_ITEMS: usize = 1000;
-const MAX_QUEUED_BYTES: usize = 1 << 20;
-/// The maximum number of queued lists.
-const MAX_QUEUED_LISTS: usize = 100;
+/// A queue is long beyond these sizes. Availability does not count.
+const LONG_QUEUE_ITEMS: usize = 1000;
+const LONG_QUEUE_BYTES: usize = 1 << 20;
+const LONG_QUEUE_LISTS: usize = 100;
+/// For how long a client with a long queue may make no progress.
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
+/// A queue of this cost needs no share of the memory budget.
+const UNCOUNTED_BYTES: usize = 256 << 10;
+/// The cost of a list, which refers to a state.
+const LIST_BYTES: usize = 4 << 10;
 /// How many stanzas of a list are written at a time.
 const CHUNK_SIZE: usize = 100;
 /// After PubSub events are sent, further ones are coalesced for this long.
@@ -96,6 +104,27 @@ pub(crate) enum Item {
     Notification(Notification),
 }
 
+impl Item {
+    pub(crate) fn stanza(&self) -> Option<&Arc<StanzaText>> {
+        match self {
+            Self::Stanza(one) => Some(&one.stanza),
+            _ => None,
+        }
+    }
+
+    /// An estimate of the memory that it takes in a queue.
+    pub(crate) fn cost(&self) -> usize {
+        match self {
+            Self::Stanza(one) => coalescing::cost(&one.stanza),
+            Self::List(_) => LIST_BYTES,
+            Self::History(ids) | Self::Offline(ids) => {
+                coalescing::ENTRY_BYTES + size_of_val(&ids[..])
+            }
+            Self::Notification(_) => coalescing::ENTRY_BYTES,
+        }
+    }
+}
+
 /// Like [`List`], but of any kind of item.
 type Items = Box<dyn Iterator<Item = Item> + Send>;
 
@@ -110,8 +139,15 @@ pub(crate) struct Outbox {
 struct OutboxQueue {
     items: VecDeque<Item>,
     bytes: usize,
-    /// The size of the largest stanza, in bytes.
+    /// The cost of the items, that of the most expensive one, and their cost after the last coalescing.
+    cost: usize,
     largest: usize,
+    coalesced: usize,
+    /// The cost of the items that were taken last, until the session asks for more.
+    taken: usize,
+    memory: Option<Box<Reservation>>,
+    /// Since when the queue has been long without progress.
+    stalled_since: Option<Instant>,
     /// How many of the items are PubSub events.
     events: usize,
     /// The end of the coalescing window that the last events opened.
@@ -149,7 +185,7 @@ impl Outbox {
         if queue.is_closed() {
             return !queue.is_handed_over;
         }
-        queue.add(outgoing);
+        queue.add(Item::Stanza(outgoing));
         drop(queue);
         self.waker.wake();
         true
@@ -163,7 +199,7 @@ impl Outbox {
             return;
         }
         queue.events += 1;
-        queue.add(outgoing);
+        queue.add(Item::Stanza(outgoing));
         // The first event has already woken the task.
         let is_awake = queue.events > 1 && queue.can_coalesce();
         drop(queue);
@@ -188,9 +224,7 @@ impl Outbox {
             return;
         }
         queue.lists.push_back(list);
-        if queue.lists.len() > MAX_QUEUED_LISTS {
-            queue.drop_client();
-        }
+        queue.reserve();
         drop(queue);
         self.waker.wake();
     }
@@ -206,18 +240,31 @@ impl Outbox {
     }
 
     pub(crate) fn push_item(&self, item: Item) {
-        if let Item::Stanza(outgoing) = item {
-            return self.push(outgoing);
-        }
         let mut queue = self.lock();
         if !queue.is_closed() {
-            queue.items.push_back(item);
-            if queue.items.len() > MAX_QUEUED_ITEMS {
-                queue.drop_client();
-            }
+            queue.add(item);
         }
         drop(queue);
         self.waker.wake();
+    }
+
+    /// Records that the client has read or acknowledged something.
+    pub(crate) fn note_progress(&self) {
+        self.lock().stalled_since = None;
+    }
+
+    /// Ends the session if the queue has been long since an earlier call, without progress.
+    pub(crate) fn check_progress(&self, now: Instant) {
+        let mut queue = self.lock();
+        queue.stalled_since = queue.is_long().then(|| queue.stalled_since.unwrap_or(now));
+        if queue
+            .stalled_since
+            .is_some_and(|since| now >= since + STALL_TIMEOUT)
+        {
+            queue.drop_client();
+            drop(queue);
+            self.waker.wake();
+        }
     }
 
     /// Hands a new connection to a session that is being resumed. Returns it if the session has
@@ -284,6 +331,7 @@ impl Outbox {
     /// Like [`Outbox::items`], but if only events are queued, waits for the coalescing window to
     /// end.
     pub(crate) async fn due_items(&self) -> VecDeque<Item> {
+        self.lock().release_taken();
         self.until(|queue| !queue.items.is_empty()).await;
         let pause = self.lock().coalesce_until();
         if let Some(end) = pause {
@@ -346,15 +394,62 @@ impl std::fmt::Debug for OutboxQueue {
 }
 
 impl OutboxQueue {
-    fn add(&mut self, outgoing: Outgoing) {
-        let size = outgoing.stanza.size();
-        self.bytes += size;
-        self.largest = self.largest.max(size);
-        self.items.push_back(Item::Stanza(outgoing));
-        // The largest stanza is not counted, so that a single response can have any size.
-        if self.items.len() > MAX_QUEUED_ITEMS || self.bytes - self.largest > MAX_QUEUED_BYTES {
+    fn add(&mut self, item: Item) {
+        let cost = item.cost();
+        self.bytes += item.stanza().map_or(0, |stanza| stanza.size());
+        (self.cost, self.largest) = (self.cost + cost, self.largest.max(cost));
+        self.items.push_back(item);
+        if self.cost >= coalescing::FIRST_COALESCING_BYTES.max(2 * self.coalesced) {
+            coalescing::coalesce(&mut self.items, |item| Some(((), &**item.stanza()?)));
+            self.cost = self.items.iter().map(Item::cost).sum();
+            self.coalesced = self.cost;
+        }
+        self.reserve();
+    }
+
+    /// The cost that needs a share of the memory budget. The largest stanza is not counted, so that a single
+    /// response can have any size.
+    fn excess(&self) -> usize {
+        let cost =
+            self.cost.saturating_sub(self.largest) + self.taken + LIST_BYTES * self.lists.len();
+        cost.saturating_sub(UNCOUNTED_BYTES)
+    }
+
+    /// Adjusts the share of the memory budget, in steps. The session ends if it cannot have that much.
+    fn reserve(&mut self) {
+        let bytes = self.excess().next_multiple_of(UNCOUNTED_BYTES / 4);
+        if bytes == 0 {
+            self.memory = None;
+            return;
+        }
+        let party = std::ptr::from_ref(self).addr();
+        let memory = self
+            .memory
+            .get_or_insert_with(|| memory::OUTGOING.reservation(party).into());
+        if !memory.resize(bytes) {
             self.drop_client();
         }
+    }
+
+    fn release_taken(&mut self) {
+        if std::mem::take(&mut self.taken) > 0 && self.memory.is_some() {
+            self.reserve();
+        }
+    }
+
+    fn is_long(&self) -> bool {
+        let is_availability = |item: &&Item| {
+            item.stanza()
+                .is_some_and(|one| coalescing::availability(one).is_some())
+        };
+        let others = self.items.iter().filter(|item| !is_availability(item));
+        let sizes: Vec<usize> = others
+            .map(|item| item.stanza().map_or(0, |one| one.size()))
+            .collect();
+        let bytes = sizes.iter().sum::<usize>() - sizes.iter().max().unwrap_or(&0);
+        sizes.len() > LONG_QUEUE_ITEMS
+            || bytes.max(self.taken) > LONG_QUEUE_BYTES
+            || self.lists.len() > LONG_QUEUE_LISTS
     }
 
     /// Whether the queue holds only a few events.
@@ -374,7 +469,18 @@ impl OutboxQueue {
         if self.events > 0 {
             self.next_events = Some(Instant::now() + EVENT_COALESCE_WINDOW);
         }
-        (self.bytes, self.largest, self.events) = (0, 0, 0);
+        self.taken = self.cost.saturating_sub(self.largest);
+        (
+            self.bytes,
+            self.cost,
+            self.largest,
+            self.coalesced,
+            self.events,
+        ) = (0, 0, 0, 0, 0);
+        self.stalled_since = self.stalled_since.filter(|_| self.items.is_empty());
+        if self.memory.is_some() {
+            self.reserve();
+        }
         std::mem::take(&mut self.items)
     }
 
@@ -417,7 +523,10 @@ impl OutboxQueue {
     }
 
     fn take_all(&mut self) -> (VecDeque<Item>, VecDeque<Items>) {
-        (self.take_items(), std::mem::take(&mut self.lists))
+        self.memory = None;
+        let all = (self.take_items(), std::mem::take(&mut self.lists));
+        self.taken = 0;
+        all
     }
 
     fn drop_client(&mut self) {
@@ -514,15 +623,49 @@ mod tests {
     #[tokio::test]
     async fn a_client_that_does_not_read_loses_its_session() {
         for (count, bytes) in [
-            (MAX_QUEUED_ITEMS + 1, 1),
-            (10, MAX_QUEUED_BYTES / 8),
-            (2, MAX_QUEUED_BYTES + 1),
+            (LONG_QUEUE_ITEMS + 1, 1),
+            (10, LONG_QUEUE_BYTES / 8),
+            (2, LONG_QUEUE_BYTES + 1),
         ] {
             let outbox = Outbox::default();
             (0..count).for_each(|_| outbox.push(stanza(bytes)));
+            let now = Instant::now();
+            outbox.check_progress(now);
+            outbox.note_progress();
+            outbox.check_progress(now + STALL_TIMEOUT);
+            assert!(
+                outbox.ended().now_or_never().is_none(),
+                "it has just made progress"
+            );
+            outbox.check_progress(now + 2 * STALL_TIMEOUT);
             assert_eq!(reason(&outbox).await, StreamCondition::ResourceConstraint);
             assert!(outbox.lock().items.is_empty());
         }
+    }
+
+    #[tokio::test]
+    async fn a_burst_of_presence_ends_no_session_and_leaves_the_newest_of_each_contact() {
+        let (outbox, now) = (Outbox::default(), Instant::now());
+        let presence = |contact: usize, round: usize| {
+            let stanza = Element::new("presence", ns::CLIENT)
+                .with_attr("from", format!("u{contact}@example.org/pc"));
+            Outgoing::from(stanza.with_attr("id", round.to_string()))
+        };
+        for round in 0..10 {
+            (0..3000).for_each(|contact| outbox.push(presence(contact, round)));
+            outbox.check_progress(now + STALL_TIMEOUT * u32::try_from(round).unwrap());
+        }
+        let items = outbox.items().await;
+        let is_newest = |item: &&Item| item.stanza().unwrap().as_str().contains("id='9'");
+        assert!(items.len() <= 2 * 3000 + 100 && items.iter().filter(is_newest).count() == 3000);
+    }
+
+    #[tokio::test]
+    async fn a_queue_cannot_exceed_its_share_of_the_memory_budget() {
+        let outbox = Outbox::default();
+        (0..100).for_each(|_| outbox.push(stanza(1 << 20)));
+        assert_eq!(reason(&outbox).await, StreamCondition::ResourceConstraint);
+        assert!(outbox.lock().memory.is_none());
     }
 
     #[tokio::test]

@@ -24,6 +24,8 @@ pub(crate) enum Parcel {
     /// For the node that made a request: the response as a document, or `None` if the request could not
     /// be sent.
     Response(Uuid, Option<String>),
+    /// For the owner: a connection from this server has broken.
+    PeerLost(LinkId),
 }
 
 impl Server {
@@ -59,6 +61,7 @@ impl Server {
                 }
             }
             Parcel::PeerConnected(domain) => self.federation.retry_now(&domain),
+            Parcel::PeerLost(link) => self.federation.note_lost(link),
             Parcel::Response(id, response) => {
                 let response = response.and_then(|text| Element::stored(&text).ok());
                 self.requests.complete(id, response);

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
-use hearth_service::Service;
 use hearth_service::rosters::visibility::{
     is_blocked, lists_allow_presence, may_see, watched, watchers,
 };
@@ -168,9 +167,10 @@ pub(crate) fn visible_presence(state: &State, watcher: &Jid, user: &BareJid) -> 
 /// What a client receives after its initial presence: pending subscription requests, and the
 /// presence of its contacts (§3.1.3, §4.2.2).
 pub(crate) fn initial_presence_stanzas(
-    service: &Arc<Service>,
+    server: &Arc<Server>,
     client: &Jid,
 ) -> impl Iterator<Item = Outgoing> + use<> {
+    let service = &server.service;
     let state = service.local();
     let name = client.bare.local_user(service.domain());
     let is_allowed = |from: &BareJid| {
@@ -192,18 +192,17 @@ pub(crate) fn initial_presence_stanzas(
     let requests: Vec<_> = requests.collect();
     let own: Arc<[BareJid]> = Arc::new([client.bare.clone()]);
     let contacts = watched(&state, service.domain(), &client.bare).with_jids(own);
-    let (service, client) = (Arc::clone(service), client.clone());
+    let (server, client) = (Arc::clone(server), client.clone());
     let presences = contacts.flat_map(move |contact| {
-        let state = service.local();
+        let state = server.service.local();
         let sessions = state.sessions.of_jid(&contact);
         let available = sessions.filter(|session| session.presence.available);
         let others = available.filter(|session| session.jid != client);
         let watcher = state.sessions.get(&client);
         let seen = others
             .filter(|session| watcher.is_some_and(|watcher| may_see(&state, watcher, session)));
-        seen.map(|session| write(&state, session))
+        seen.map(|session| server.presences.get(&state, session))
             .collect::<Vec<_>>()
     });
-    let presences = presences.map(Outgoing::from);
     requests.into_iter().chain(presences)
 }

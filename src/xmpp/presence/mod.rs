@@ -4,6 +4,7 @@
 //! API.
 
 mod avatar;
+mod cache;
 mod contacts;
 mod groups;
 mod privacy;
@@ -12,6 +13,7 @@ pub(crate) mod subscriptions;
 
 use std::sync::Arc;
 
+pub(crate) use cache::PresenceCache;
 use hearth_base::jid::Jid;
 use hearth_service::domains::DomainOwner;
 use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
@@ -63,7 +65,7 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
         session.end_directed_to_other_domains().await;
     }
     if is_initial {
-        let greeting = contacts::initial_presence_stanzas(service, jid);
+        let greeting = contacts::initial_presence_stanzas(&session.server, jid);
         session.client.outbox.push_all(Box::new(greeting));
         let state = service.local();
         if let Some(text) = Greeting::Motd.text(&state) {

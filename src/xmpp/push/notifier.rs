@@ -32,6 +32,17 @@ const WARNING_AGE: Duration = Duration::from_secs(60);
 /// Push services take any text as a sign that the user should be alerted.
 const PLACEHOLDER: &str = "New message";
 const MAX_BODY_CHARS: usize = 255;
+/// The errors that are about the registration. Services report their own faults as permanent errors too, as
+/// fpush does with `bad-request`.
+const REJECTIONS: [&str; 7] = [
+    "item-not-found",
+    "forbidden",
+    "policy-violation",
+    "not-authorized",
+    "not-allowed",
+    "registration-required",
+    "gone",
+];
 
 pub(crate) fn start(server: &Arc<Server>) {
     let notifier = Notifier {
@@ -253,11 +264,11 @@ async fn publish(server: &Server, target: &Target, due: Due) -> Result<bool, Str
         kind,
         condition_of(response).unwrap_or("undefined-condition"),
     ) {
-        (Some(Some("wait")), condition)
-        | (_, condition @ ("remote-server-not-found" | "remote-server-timeout")) => {
-            Err(condition.chars().take(MAX_BODY_CHARS).collect())
+        _ if response.attr("type") != Some("error") => Ok(false),
+        (kind, condition) if kind != Some(Some("wait")) && REJECTIONS.contains(&condition) => {
+            Ok(true)
         }
-        _ => Ok(response.attr("type") == Some("error")),
+        (_, condition) => Err(condition.chars().take(MAX_BODY_CHARS).collect()),
     }
 }
 

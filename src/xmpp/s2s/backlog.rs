@@ -1,18 +1,22 @@
 //! The stanzas of a link that bypass the log, in the memory of its owner.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::jid::Jid;
+use hearth_base::jid::{BareJid, Jid};
+use hearth_base::memory::{self, Reservation};
+use hearth_state::federation::LinkId;
 use hearth_xml::StanzaText;
 use tokio::time::Instant;
 
+use crate::delivery::coalescing::{self, ENTRY_BYTES, FIRST_COALESCING_BYTES};
 use crate::delivery::outbox::Item;
 
-const MAX_BYTES: usize = 4 << 20;
-/// What an entry costs besides its text.
-const ENTRY_BYTES: usize = 128;
+/// The limit on the stanzas from clients.
+const MAX_ROUTED_BYTES: usize = 4 << 20;
+/// A backlog of this cost needs no share of the memory budget.
+const UNCOUNTED_BYTES: usize = 256 << 10;
 /// How long a stanza from a client waits. Its sender has the error within 30 seconds.
 const ROUTED_TIMEOUT: Duration = Duration::from_secs(25);
 
@@ -21,52 +25,133 @@ pub(super) struct Pending {
     pub index: u64,
     pub since: Instant,
     pub content: Content,
+    cost: usize,
 }
 
 pub(super) enum Content {
     /// A fully addressed IQ, chat state or directed presence. It is not sent twice.
     Routed(Arc<StanzaText>),
-    /// What an event has caused, and its recipient. It waits for as long as messages do.
-    Event(Jid, Item),
+    /// What an event has caused. It waits for as long as messages do.
+    Event {
+        /// The room, account or service that sends it.
+        source: BareJid,
+        to: Jid,
+        item: Item,
+    },
 }
 
 impl Pending {
     pub(super) fn new(index: u64, content: Content) -> Self {
-        let since = Instant::now();
+        let cost = ENTRY_BYTES
+            + match &content {
+                Content::Routed(stanza) => coalescing::cost(stanza),
+                Content::Event { item, .. } => item.cost(),
+            };
         Self {
             index,
-            since,
+            since: Instant::now(),
             content,
+            cost,
         }
     }
 
-    fn size(&self) -> usize {
-        ENTRY_BYTES
-            + match &self.content {
-                Content::Routed(stanza) => stanza.size(),
-                Content::Event(_, Item::Stanza(outgoing)) => outgoing.stanza.size(),
-                // A list holds the occupants of a room.
-                Content::Event(_, Item::List(_)) => 16 * ENTRY_BYTES,
-                Content::Event(..) => ENTRY_BYTES,
-            }
+    fn source(&self) -> Option<&BareJid> {
+        match &self.content {
+            Content::Routed(_) => None,
+            Content::Event { source, .. } => Some(source),
+        }
     }
 }
 
-#[derive(Default)]
 pub(super) struct Backlog {
     items: VecDeque<Pending>,
-    bytes: usize,
+    /// The cost of all items, of the routed ones, and of all after the last coalescing.
+    cost: usize,
+    routed: usize,
+    coalesced: usize,
+    memory: Reservation,
+    /// The sources whose events were dropped.
+    pub overflowed: BTreeSet<BareJid>,
 }
 
 impl Backlog {
-    /// Returns false if there is no room.
-    pub(super) fn push(&mut self, pending: Pending) -> bool {
-        let has_room = self.bytes < MAX_BYTES;
-        if has_room {
-            self.bytes += pending.size();
-            self.items.push_back(pending);
+    pub(super) fn new(link: &LinkId) -> Self {
+        Self::with_memory(memory::OUTGOING.reservation(&link.remote))
+    }
+
+    fn with_memory(memory: Reservation) -> Self {
+        Self {
+            items: VecDeque::new(),
+            cost: 0,
+            routed: 0,
+            coalesced: 0,
+            memory,
+            overflowed: BTreeSet::new(),
         }
-        has_room
+    }
+
+    /// Returns false if there is no room for a routed stanza. If there is none for an event, the sources that
+    /// take the most lose theirs.
+    pub(super) fn push(&mut self, pending: Pending) -> bool {
+        if pending.source().is_none() {
+            if self.routed >= MAX_ROUTED_BYTES || !self.reserve(self.cost + pending.cost) {
+                return false;
+            }
+            self.routed += pending.cost;
+        }
+        self.cost += pending.cost;
+        self.items.push_back(pending);
+        if self.cost >= FIRST_COALESCING_BYTES.max(2 * self.coalesced) {
+            coalescing::coalesce(&mut self.items, |one| match &one.content {
+                Content::Routed(_) => None,
+                Content::Event { to, item, .. } => Some((to.clone(), &**item.stanza()?)),
+            });
+            self.recount();
+        }
+        if !self.reserve(self.cost) {
+            self.drop_largest_sources();
+        }
+        true
+    }
+
+    fn reserve(&mut self, cost: usize) -> bool {
+        self.memory.resize(
+            cost.saturating_sub(UNCOUNTED_BYTES)
+                .next_multiple_of(UNCOUNTED_BYTES),
+        )
+    }
+
+    fn recount(&mut self) {
+        let routed = self.items.iter().filter(|one| one.source().is_none());
+        self.routed = routed.map(|one| one.cost).sum();
+        self.cost = self.items.iter().map(|one| one.cost).sum();
+        self.coalesced = self.cost;
+    }
+
+    /// Frees at least half of what the events take.
+    fn drop_largest_sources(&mut self) {
+        let mut costs = BTreeMap::<&BareJid, usize>::new();
+        for (source, cost) in self
+            .items
+            .iter()
+            .filter_map(|one| Some((one.source()?, one.cost)))
+        {
+            *costs.entry(source).or_default() += cost;
+        }
+        let mut costs = Vec::from_iter(costs);
+        costs.sort_by_key(|(_, cost)| *cost);
+        let (mut dropped, mut freed) = (BTreeSet::new(), 0);
+        while 2 * freed < self.cost - self.routed
+            && let Some((source, cost)) = costs.pop()
+        {
+            dropped.insert(source.clone());
+            freed += cost;
+        }
+        self.items
+            .retain(|one| one.source().is_none_or(|source| !dropped.contains(source)));
+        self.overflowed.append(&mut dropped);
+        self.recount();
+        self.reserve(self.cost);
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -77,37 +162,81 @@ impl Backlog {
     pub(super) fn pop_before(&mut self, index: u64) -> Option<Pending> {
         self.items.front().filter(|first| first.index < index)?;
         let first = self.items.pop_front()?;
-        self.bytes -= first.size();
+        self.cost -= first.cost;
+        self.routed -= first.source().map_or(first.cost, |_| 0);
+        self.coalesced = self.coalesced.min(self.cost);
+        self.reserve(self.cost);
+        if self.items.is_empty() {
+            self.items = VecDeque::new(); // frees the buffer of a burst
+        }
         Some(first)
     }
 
     /// Removes the routed stanzas that have waited too long, and returns them.
     pub(super) fn expire(&mut self) -> Vec<Arc<StanzaText>> {
         let is_old = |one: &Pending| one.since.elapsed() >= ROUTED_TIMEOUT;
-        let mut expired = Vec::new();
-        if self.items.front().is_some_and(is_old) {
-            self.items.retain(|one| match &one.content {
-                Content::Routed(stanza) if is_old(one) => {
-                    self.bytes -= one.size();
-                    expired.push(Arc::clone(stanza));
-                    false
-                }
-                _ => true,
-            });
+        match self.routed > 0 && self.items.front().is_some_and(is_old) {
+            true => self.remove(|one| one.source().is_none() && is_old(one)),
+            false => Vec::new(),
         }
-        expired
     }
 
     /// Empties the backlog, and returns its routed stanzas.
     pub(super) fn clear(&mut self) -> Vec<Arc<StanzaText>> {
-        let routed = |one: Pending| match one.content {
-            Content::Routed(stanza) => Some(stanza),
-            Content::Event(..) => None,
-        };
-        std::mem::take(self)
-            .items
-            .into_iter()
-            .filter_map(routed)
-            .collect()
+        self.overflowed.clear();
+        self.remove(|_| true)
+    }
+
+    /// Returns the routed stanzas among the removed entries.
+    fn remove(&mut self, is_selected: impl Fn(&Pending) -> bool) -> Vec<Arc<StanzaText>> {
+        let mut routed = Vec::new();
+        self.items.retain(|one| {
+            let is_removed = is_selected(one);
+            if let (true, Content::Routed(stanza)) = (is_removed, &one.content) {
+                routed.push(Arc::clone(stanza));
+            }
+            !is_removed
+        });
+        self.recount();
+        self.reserve(self.cost);
+        routed
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_base::memory::Pool;
+    use hearth_xml::{Element, ns};
+
+    use super::*;
+
+    fn presence(room: &str, nick: usize) -> Pending {
+        let source = BareJid::parse(&format!("{room}@conference.example.org")).unwrap();
+        let stanza =
+            Element::new("presence", ns::CLIENT).with_attr("from", format!("{source}/{nick}"));
+        let (to, item) = (
+            Jid::parse("bob@partner.example/pc").unwrap(),
+            Item::Stanza(stanza.into()),
+        );
+        Pending::new(1, Content::Event { source, to, item })
+    }
+
+    #[test]
+    fn changes_of_status_never_overflow_and_an_overflow_affects_only_its_room() {
+        static POOL: Pool = Pool::new(1 << 20);
+        let mut backlog = Backlog::with_memory(POOL.reservation(1));
+        backlog.push(presence("quiet", 0));
+        (0..20_000).for_each(|change| assert!(backlog.push(presence("busy", change % 10))));
+        assert!(backlog.overflowed.is_empty());
+        (0..20_000).for_each(|nick| assert!(backlog.push(presence("busy", nick))));
+        assert_eq!(
+            Vec::from_iter(backlog.overflowed.iter().map(BareJid::node)),
+            [Some("busy")]
+        );
+        assert_eq!(
+            backlog.pop_before(2).unwrap().source().unwrap().node(),
+            Some("quiet")
+        );
     }
 }

@@ -126,7 +126,7 @@ async fn send(
     for batch in stanzas.chunks(BATCH_SIZE) {
         batch
             .iter()
-            .for_each(|stanza| peer.channel.put_stanza(stanza, None));
+            .for_each(|stanza| peer.put_stanza(stanza, None));
         let flushed = peer.channel.flush().await;
         flushed.map_err(|end| DialError::new(Step::Stream, describe_end(&end)))?;
     }

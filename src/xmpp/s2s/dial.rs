@@ -7,20 +7,23 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::BoxFuture;
 use hearth_base::config;
-use hearth_base::jid::BareJid;
 use hearth_http::tls::Purpose;
 use hearth_service::Service;
 use hearth_service::federation::CheckedStep;
 use hearth_state::federation::{Authentication, Failure, LinkId, Step};
+use hearth_xml::StanzaText;
 use hearth_xml::{Element, Limits, Received, ServerHeader, ns};
 use tokio::time::timeout;
 
 use super::dialback::{self, Content};
 use super::dns::{self, Resolver, Target};
+use super::spelling::Spelling;
 use super::tls::Tls;
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::rate_limit::ClientRateLimiter;
 use crate::connection::transport::ClientSocket;
+
+type Attempt<'a, T> = BoxFuture<'a, Result<T, DialError>>;
 
 /// The timeout of TLS with one host, and that of authentication, for which the peer may call back.
 const TLS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -78,6 +81,8 @@ pub(super) struct Peer {
     pub address: SocketAddr,
     id: Box<str>,
     pub features: Element,
+    /// How the peer knows its own domain.
+    spelling: Spelling,
 }
 
 /// One attempt to connect.
@@ -114,11 +119,18 @@ impl<'d> Dial<'d> {
     /// Tries each host. The error is that of the one that got furthest.
     async fn first_working<T>(
         &mut self,
-        attempt: for<'a> fn(&'a mut Self, &'a Target) -> BoxFuture<'a, Result<T, DialError>>,
+        attempt: for<'a> fn(&'a mut Self, &'a (Target, Spelling)) -> Attempt<'a, T>,
     ) -> Result<T, DialError> {
         let mut furthest: Option<(DialError, Vec<CheckedStep>)> = None;
         let mut is_permanent = true;
-        for target in self.connector.resolver.targets(&self.link.remote).await? {
+        let (hosts, spellings) = (
+            self.connector.resolver.targets(&self.link.remote).await?,
+            Spelling::all(&self.link.remote),
+        );
+        let targets = hosts
+            .iter()
+            .flat_map(|host| spellings.iter().map(|one| (host.clone(), one.clone())));
+        for target in Vec::from_iter(targets) {
             let error = match attempt(self, &target).await {
                 Ok(done) => return Ok(done),
                 Err(error) => error,
@@ -144,7 +156,10 @@ impl<'d> Dial<'d> {
         self.passed.push(CheckedStep::passed(step, message));
     }
 
-    async fn encrypt(&mut self, target: &Target) -> Result<Peer, DialError> {
+    async fn encrypt(
+        &mut self,
+        (target, spelling): &(Target, Spelling),
+    ) -> Result<Peer, DialError> {
         self.passed.clear();
         let addresses = self.connector.resolver.addresses(target).await?;
         self.pass(Step::Dns, format!("found {target}"));
@@ -156,6 +171,7 @@ impl<'d> Dial<'d> {
             address,
             id: Box::default(),
             features: Element::new("features", ns::STREAMS),
+            spelling: spelling.clone(),
         };
         let handshake = self.handshake(&mut peer, target.is_direct_tls);
         let chain = within(TLS_TIMEOUT, Step::Tls, handshake).await?;
@@ -219,7 +235,7 @@ impl<'d> Dial<'d> {
 
     async fn authenticate_at(
         &mut self,
-        target: &Target,
+        target: &(Target, Spelling),
     ) -> Result<(Peer, Authentication), DialError> {
         let (mut peer, link) = (self.encrypt(target).await?, self.link);
         let mut refusal = format!(
@@ -303,12 +319,18 @@ pub(super) fn describe_end(end: &StreamEnd) -> String {
 }
 
 impl Peer {
+    /// Queues a stanza. `to` is its recipient, unless it is fully addressed.
+    pub(super) fn put_stanza(&mut self, stanza: &StanzaText, to: Option<&str>) {
+        let to = to.map(|to| self.spelling.jid(to));
+        self.channel
+            .put_stanza(&self.spelling.stanza(stanza), to.as_deref());
+    }
+
     /// Exchanges stream headers, and reads the features.
     async fn open(&mut self, link: &LinkId) -> Result<(), String> {
-        let to = BareJid::new(None, &link.remote);
         let header = ServerHeader {
             from: &link.local,
-            to: Some(&to),
+            to: Some(self.spelling.as_str()),
             id: "",
         };
         self.channel
@@ -370,7 +392,12 @@ impl Peer {
         stream_id: Option<&str>,
         key: &str,
     ) -> Result<(), String> {
-        dialback::put(&mut self.channel, link, stream_id, &Content::Key(key));
+        dialback::put(
+            &mut self.channel,
+            (&link.local, self.spelling.as_str()),
+            stream_id,
+            &Content::Key(key),
+        );
         let name = stream_id.map_or("result", |_| "verify");
         loop {
             let answer = self.receive().await?;

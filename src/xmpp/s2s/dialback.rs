@@ -55,7 +55,7 @@ pub(super) enum Content<'c> {
 /// the prefix.
 pub(super) fn put(
     channel: &mut Channel,
-    link: &LinkId,
+    (from, to): (&str, &str),
     stream_id: Option<&str>,
     content: &Content,
 ) {
@@ -63,10 +63,7 @@ pub(super) fn put(
         |name, value: &str| format!(" {name}='{}'", escaped(value, EscapeContext::Attribute));
     let name = stream_id.map_or("db:result", |_| "db:verify");
     let id = stream_id.map(|id| attribute("id", id)).unwrap_or_default();
-    let (from, to) = (
-        attribute("from", &link.local),
-        attribute("to", &link.remote),
-    );
+    let (from, to) = (attribute("from", from), attribute("to", to));
     let rest = match content {
         Content::Key(key) => format!(">{}</{name}>", escaped(key, EscapeContext::Text)),
         Content::Verdict(true) => " type='valid'/>".into(),

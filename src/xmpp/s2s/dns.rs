@@ -10,7 +10,7 @@ use hearth_base::ids;
 use hearth_state::federation::Step;
 use hickory_resolver::TokioResolver;
 use hickory_resolver::net::NetError;
-use hickory_resolver::proto::rr::{Name, RData};
+use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
@@ -131,13 +131,30 @@ impl Resolver {
         Ok(targets.collect())
     }
 
+    async fn lookup(&self, host: &Name, kind: RecordType) -> Result<Vec<IpAddr>, NetError> {
+        // An SRV target or a domain can be an IP address, which `lookup` would take for a name.
+        if let Ok(address) = text(host).parse::<IpAddr>() {
+            return Ok(Vec::from_iter((kind == RecordType::A).then_some(address)));
+        }
+        let found = self.dns.lookup(host.clone(), kind).await?;
+        Ok(found
+            .answers()
+            .iter()
+            .filter_map(|record| record.data.ip_addr())
+            .collect())
+    }
+
     /// The addresses of a target that may be dialled. Any user can name a domain, so this keeps them
     /// out of the internal network.
     pub(super) async fn addresses(&self, target: &Target) -> Result<Vec<SocketAddr>, DialError> {
-        let found = self.dns.lookup_ip(target.host.clone()).await;
-        let found = found.map_err(|error| lookup_failed(&target.host, &error))?;
+        // Separately, because `lookup_ip` reports only one of two errors, and only one may be temporary.
+        let (v4, v6) = tokio::join!(
+            self.lookup(&target.host, RecordType::A),
+            self.lookup(&target.host, RecordType::AAAA)
+        );
+        let found = either_family(v4, v6).map_err(|error| lookup_failed(&target.host, &error))?;
         let is_allowed = |ip: &IpAddr| is_public(*ip) || self.allowed.contains(*ip);
-        let (allowed, refused): (Vec<_>, Vec<_>) = found.iter().partition(is_allowed);
+        let (allowed, refused): (Vec<_>, Vec<_>) = found.into_iter().partition(is_allowed);
         if let (None, Some(ip)) = (allowed.first(), refused.first()) {
             let host = text(&target.host);
             let message = format!(
@@ -151,6 +168,20 @@ impl Resolver {
             .flatten()
             .map(|ip| (*ip, target.port).into())
             .collect())
+    }
+}
+
+/// The addresses of both families. Without any, a temporary error takes precedence.
+fn either_family(
+    v4: Result<Vec<IpAddr>, NetError>,
+    v6: Result<Vec<IpAddr>, NetError>,
+) -> Result<Vec<IpAddr>, NetError> {
+    match (v4, v6) {
+        (Ok(v4), Ok(v6)) => Ok([v4, v6].concat()),
+        (Ok(some), Err(error)) | (Err(error), Ok(some)) => {
+            Some(some).filter(|some| !some.is_empty()).ok_or(error)
+        }
+        (Err(v4), Err(v6)) => Err(if v4.is_no_records_found() { v6 } else { v4 }),
     }
 }
 
@@ -212,6 +243,19 @@ pub(super) async fn connect(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failed_query_matters_only_if_the_other_family_has_no_address() {
+        let address = IpAddr::from([192, 0, 2, 1]);
+        assert_eq!(
+            either_family(Ok(vec![address]), Err(NetError::Timeout)).ok(),
+            Some(vec![address])
+        );
+        assert!(matches!(
+            either_family(Err(NetError::Timeout), Ok(Vec::new())),
+            Err(NetError::Timeout)
+        ));
+    }
 
     fn ports(records: &[(u16, u16)], random: u32) -> Vec<u16> {
         let target = |(port, &(priority, weight))| Target {

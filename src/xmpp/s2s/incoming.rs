@@ -101,6 +101,12 @@ impl Server {
             Ok(peer) => stream.run(&peer).await,
             Err(end) => end,
         };
+        if matches!(end, StreamEnd::ConnectionLost) {
+            stream
+                .authenticated
+                .iter()
+                .for_each(|link| self.report_peer_lost(link.clone()));
+        }
         if let StreamEnd::Error(StreamError {
             text: Some(reason),
             condition,
@@ -206,7 +212,7 @@ impl Incoming<'_> {
     fn put_header(&mut self, from: &Domain, to: Option<&BareJid>) {
         let header = ServerHeader {
             from,
-            to,
+            to: to.map(BareJid::as_str),
             id: &self.id,
         };
         self.channel
@@ -295,6 +301,11 @@ impl Incoming<'_> {
     /// Answers a question about one of our keys, or the peer's request to be authenticated by its own.
     pub(super) async fn dialback(&mut self, request: &Element) -> Result<(), StreamEnd> {
         let link = dialback::link_of(request).ok_or(StreamCondition::ImproperAddressing)?;
+        // The answer has the peer's own spelling of its domain.
+        let ends = (
+            link.local.as_str(),
+            request.attr("from").unwrap_or_default(),
+        );
         self.dialbacks += usize::from(request.name() == "result");
         if self.dialbacks > MAX_DIALBACKS {
             return Err(error(
@@ -308,7 +319,7 @@ impl Incoming<'_> {
                     dialback::is_own_key(&self.server.service.local(), &link, id, &request.text());
                 dialback::put(
                     &mut self.channel,
-                    &link,
+                    ends,
                     Some(id),
                     &Content::Verdict(is_valid),
                 );
@@ -318,7 +329,7 @@ impl Incoming<'_> {
                 let verified = self.verify_peer(&link, request.text().trim()).await;
                 dialback::put(
                     &mut self.channel,
-                    &link,
+                    ends,
                     None,
                     &Content::Verdict(verified.is_ok()),
                 );

@@ -3,7 +3,7 @@
 //! Events are not stored, and the cluster notices a dead owner only after some seconds. So the other
 //! gateways keep what they would have sent in that time, and the new owner sends it.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
@@ -49,8 +49,6 @@ pub(super) struct Link {
     pub peer_is_back: Notify,
     /// Whether either side may have missed something.
     pub needs_recovery: AtomicBool,
-    /// Whether stanzas from events were dropped.
-    pub has_dropped: AtomicBool,
 }
 
 impl Link {
@@ -60,11 +58,6 @@ impl Link {
 
     pub(super) fn request_recovery(&self) {
         self.needs_recovery.store(true, Ordering::Relaxed);
-    }
-
-    pub(super) fn note_dropped(&self) {
-        self.has_dropped.store(true, Ordering::Relaxed);
-        self.request_recovery();
     }
 }
 
@@ -82,6 +75,8 @@ pub(crate) struct Federation {
     /// How long it takes to replace a dead owner.
     takeover_time: Duration,
     incoming: Mutex<HashMap<Domain, usize>>,
+    /// The idle links whose peer may have crashed.
+    lost: Mutex<BTreeSet<LinkId>>,
 }
 
 enum Ownership {
@@ -114,6 +109,7 @@ impl Federation {
             ownership: Mutex::new(Ownership::Standby(VecDeque::new())),
             takeover_time: Duration::from_millis(config.cluster.down_after_ms) * 2,
             incoming: Mutex::default(),
+            lost: Mutex::default(),
         }
     }
 
@@ -164,12 +160,11 @@ impl Federation {
             let server = self.server()?;
             let link = Arc::new(Link {
                 id: id.clone(),
-                backlog: Mutex::default(),
+                backlog: Mutex::new(Backlog::new(id)),
                 changed: Notify::new(),
                 wanted: Notify::new(),
                 peer_is_back: Notify::new(),
                 needs_recovery: AtomicBool::new(false),
-                has_dropped: AtomicBool::new(false),
             });
             let task = server
                 .runtime
@@ -195,8 +190,10 @@ impl Federation {
 
     fn push_as_owner(&self, ownership: &mut Ownership, id: &LinkId, pending: Pending) {
         self.change_link(ownership, id, |link| {
-            if !link.backlog().push(pending) {
-                link.note_dropped();
+            let mut backlog = link.backlog();
+            backlog.push(pending);
+            if !backlog.overflowed.is_empty() {
+                link.request_recovery();
             }
         });
     }
@@ -215,6 +212,15 @@ impl Federation {
     pub(crate) fn retry_now(&self, domain: &Domain) {
         for link in self.links().iter().filter(|link| link.id.remote == *domain) {
             link.peer_is_back.notify_one();
+        }
+    }
+
+    /// A link that is open notices the crash of its peer by itself.
+    pub(crate) fn note_lost(&self, link: LinkId) {
+        let is_idle = matches!(&*lock(&self.ownership), Ownership::Owner(links) if !links.contains_key(&link));
+        let mut lost = lock(&self.lost);
+        if is_idle && lost.len() < MAX_LINKS {
+            lost.insert(link);
         }
     }
 
@@ -308,6 +314,8 @@ impl Task for Upkeep {
             return Ok(Next::Idle);
         }
         server.expire_backlogs();
+        let lost = std::mem::take(&mut *lock(&server.federation.lost));
+        recovery::request_for(server, &lost);
         server.start_queued_links(&service.local());
         let own = service.federation.own_gateway().await?;
         server

@@ -118,7 +118,7 @@ impl LinkTask<'_> {
                         .ready
                         .push_back(Unit::new(stanza, None, Origin::Routed))
                 }
-                Content::Event(to, item) => {
+                Content::Event { to, item, .. } => {
                     let stanzas = self.render(&to, item).await?;
                     let unit = |one: Outgoing| {
                         Unit::new(

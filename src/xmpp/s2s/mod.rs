@@ -18,6 +18,7 @@
 //! window        the stanzas between the queues and the peer's confirmation
 //! load          fills the window from the queues, in order
 //! recovery      repairs presence and rooms after a broken link
+//! spelling      writes a peer's domain with U-labels or A-labels
 //! denial        ends them when a domain is denied
 //! returns       returns undeliverable stanzas to their senders
 //! check         `hearth federation check`
@@ -37,6 +38,7 @@ mod outgoing;
 mod recovery;
 mod returns;
 mod routing;
+mod spelling;
 mod stream;
 mod tls;
 mod window;

@@ -120,6 +120,19 @@ pub(super) fn request_for_all(server: &Arc<Server>) {
     }
 }
 
+/// Requests the recovery of those of these links that are in use.
+pub(super) fn request_for(server: &Server, links: &BTreeSet<LinkId>) {
+    if links.is_empty() {
+        return;
+    }
+    let (state, own) = (server.service.local(), server.service.domain());
+    for link in links_in_use(&state, own).intersection(links) {
+        if check_link(&state, own, link, false).is_ok() {
+            server.federation.with_link(link, Link::request_recovery);
+        }
+    }
+}
+
 /// Recovers the links that have been allowed since `before`, and ends those that have been denied.
 pub(super) fn follow_rules(server: &Server, before: &State, state: &State) {
     let is_same = before.federation.rules().eq(state.federation.rules())
@@ -188,9 +201,12 @@ pub(super) fn start_if_needed(server: &Arc<Server>, link: &Link) {
     }
     link.needs_recovery.store(false, Ordering::Relaxed);
     // Occupants who have missed presence must join again.
-    if link.has_dropped.swap(false, Ordering::Relaxed) {
-        server.evict_all(&link.id);
-    }
+    let (state, overflowed) = (
+        server.service.local(),
+        std::mem::take(&mut link.backlog().overflowed),
+    );
+    let missed = occupants(&state, &link.id).filter(|(room, _)| overflowed.contains(&room.jid()));
+    server.federation.evictions.add(missed.cloned());
     let (server, link) = (Arc::clone(server), link.id.clone());
     tokio::spawn(async move {
         if link.local == *server.service.domain() {

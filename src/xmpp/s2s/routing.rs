@@ -118,7 +118,14 @@ impl Server {
             local: from.to_domain(),
         };
         if check_link(state, self.service.domain(), &link, false).is_ok() {
-            let pending = Pending::new(index, Content::Event(to.clone(), item));
+            let pending = Pending::new(
+                index,
+                Content::Event {
+                    source: from.clone(),
+                    to: to.clone(),
+                    item,
+                },
+            );
             self.federation.push_event(link, pending);
         }
     }
@@ -215,6 +222,10 @@ impl Server {
 
     pub(super) fn report_peer_connected(&self, domain: &Domain) {
         self.tell_owner(&self.service.local(), Parcel::PeerConnected(domain.clone()));
+    }
+
+    pub(super) fn report_peer_lost(&self, link: LinkId) {
+        self.tell_owner(&self.service.local(), Parcel::PeerLost(link));
     }
 
     fn tell_owner(&self, state: &State, parcel: Parcel) {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_state::federation::{LinkId, Step};
+use hearth_xml::StanzaText;
 use hearth_xml::{Element, Received, ns};
 use tokio::time::{Instant, sleep_until};
 
@@ -168,9 +169,7 @@ impl<'s> Stream<'s> {
             // A node that is cut off may be replaced as the owner.
             self.server.service.lease().acquired().await;
             while let Some(unit) = task.window.send_next() {
-                self.peer
-                    .channel
-                    .put_stanza(&unit.stanza, unit.to.as_deref());
+                self.peer.put_stanza(&unit.stanza, unit.to.as_deref());
                 has_progressed = true;
             }
             if !has_progressed || !task.window.ready.is_empty() {
@@ -187,7 +186,9 @@ impl<'s> Stream<'s> {
         }
         let ping = self.acked.is_none().then(|| ping(self.server, self.link));
         match &ping {
-            Some(ping) => self.peer.channel.put(&ping.stanza),
+            Some(ping) => self
+                .peer
+                .put_stanza(&StanzaText::addressed(&ping.stanza), None),
             None => self.peer.channel.put(&Element::new("r", ns::SM)),
         }
         let reading = Duration::from_millis((bytes / MIN_BYTES_PER_MS) as u64);
@@ -282,7 +283,7 @@ pub(super) async fn round_trip(
     time: Duration,
 ) -> Result<(), DialError> {
     let mut ping = ping(server, link);
-    peer.channel.put(&ping.stanza);
+    peer.put_stanza(&StanzaText::addressed(&ping.stanza), None);
     let answered = async {
         loop {
             tokio::select! {

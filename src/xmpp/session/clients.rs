@@ -16,6 +16,10 @@ use uuid::Uuid;
 use crate::delivery::outbox::Outbox;
 use crate::sm::handover::{Departure, ForwardingTable};
 
+/// After this many, acknowledgements are reported at once. The state refuses messages for a session that seems
+/// to have acknowledged none of thousands.
+const MAX_UNREPORTED_MESSAGES: u64 = 500;
+
 #[derive(Debug)]
 pub(crate) struct Client {
     /// The stream id, which this node never reuses.
@@ -47,10 +51,12 @@ pub(crate) struct Client {
     reported_active: AtomicI64,
     /// The value of `confirmed` that was last reported to the cluster.
     reported_confirmed: AtomicU64,
+    /// See [`Clients::report_due`].
+    report_due: Arc<Notify>,
 }
 
 impl Client {
-    fn new(stream: u64) -> Self {
+    fn new(stream: u64, clients: &Clients) -> Self {
         let now = AtomicI64::new(clock::monotonic());
         Self {
             stream,
@@ -67,6 +73,7 @@ impl Client {
             reported_active: AtomicI64::new(now.load(Ordering::Relaxed)),
             reported_confirmed: AtomicU64::new(0),
             last_active: now,
+            report_due: Arc::clone(&clients.report_due),
         }
     }
 
@@ -89,6 +96,14 @@ impl Client {
     /// Records that the client has acknowledged this many more archived messages.
     pub(crate) fn confirm(&self, messages: u64) {
         self.confirmed.fetch_add(messages, Ordering::Relaxed);
+        if self.is_report_due() {
+            self.report_due.notify_one();
+        }
+    }
+
+    pub(crate) fn is_report_due(&self) -> bool {
+        self.confirmed()
+            >= self.reported_confirmed.load(Ordering::Relaxed) + MAX_UNREPORTED_MESSAGES
     }
 
     pub(crate) fn confirmed(&self) -> u64 {
@@ -115,6 +130,8 @@ pub(crate) struct Clients {
     next: AtomicU64,
     /// Notified when the last client is removed.
     emptied: Notify,
+    /// Notified when the acknowledgements of a client must be reported.
+    pub report_due: Arc<Notify>,
     registry: Mutex<Registry>,
 }
 
@@ -148,6 +165,7 @@ impl Default for Clients {
         Self {
             next: AtomicU64::new(now << 20),
             emptied: Notify::new(),
+            report_due: Arc::default(),
             registry: Mutex::default(),
         }
     }
@@ -157,7 +175,7 @@ impl Clients {
     /// Registers a new client. This precedes opening its session, so that every event about the
     /// session finds the client.
     pub(crate) fn add(self: &Arc<Self>) -> RegisteredClient {
-        self.register(&mut self.lock(), Client::new(self.new_stream_id()))
+        self.register(&mut self.lock(), Client::new(self.new_stream_id(), self))
     }
 
     /// An id for the stream of a client or a component.
@@ -176,7 +194,7 @@ impl Clients {
         let client = Client {
             session: OnceLock::from((session.jid.clone(), session.serial)),
             is_local: AtomicBool::new(false),
-            ..Client::new(session.stream)
+            ..Client::new(session.stream, self)
         };
         Some(self.register(&mut registry, client))
     }

@@ -1,15 +1,17 @@
 //! Periodic maintenance of XMPP sessions, and fencing of sessions when the node loses quorum.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::ids;
-use hearth_base::worker::{Next, RunResult, Worker};
+use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_service::{Service, ServiceError, properties};
 use hearth_state::sessions::Activity;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use tokio::runtime::Handle;
+use tokio::time::Instant;
 
 use super::clients::Client;
 use crate::delivery::outbox::Outgoing;
@@ -17,6 +19,7 @@ use crate::server::Server;
 
 /// How often sessions are checked. The API shows their last activity with up to this delay.
 const SESSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+const ORPHAN_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of sessions in one log entry.
 const ACTIVITY_BATCH_SIZE: usize = 1000;
 
@@ -27,11 +30,90 @@ pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
     let sessions = Arc::clone(server);
     let worker = Worker::per_node("xmpp-sessions").every(SESSION_CHECK_INTERVAL);
     workers.spawn(worker, move || check_sessions(Arc::clone(&sessions)));
+    let orphans = Orphans {
+        server: Arc::clone(server),
+        seen: BTreeSet::new(),
+    };
+    workers.spawn(
+        Worker::per_node("xmpp-orphans").every(ORPHAN_CHECK_INTERVAL),
+        orphans,
+    );
+    runtime.spawn(report_acknowledgements(Arc::clone(server)));
+}
+
+/// Closes the sessions of this node that have no client, such as one that was opened after its request had
+/// timed out.
+struct Orphans {
+    server: Arc<Server>,
+    /// The serials that the last run found. A client that has just gone closes its own session, with what it
+    /// has acknowledged.
+    seen: BTreeSet<u64>,
+}
+
+impl Task for Orphans {
+    async fn run(&mut self) -> RunResult {
+        let (seen, server) = (std::mem::take(&mut self.seen), &self.server);
+        let (service, state) = (&server.service, server.service.local());
+        let own = state
+            .sessions
+            .iter()
+            .filter(|one| one.node == service.own_node());
+        let orphans: Vec<_> = own
+            .filter(|one| server.clients.get(one.stream).is_none())
+            .cloned()
+            .collect();
+        drop(state);
+        if orphans.is_empty() || server.is_stopping() {
+            return Ok(Next::Idle);
+        }
+        // Without a quorum, no client could have closed its session since the last run.
+        let state = service.read().await?;
+        for orphan in orphans {
+            let is_unchanged = state
+                .sessions
+                .latest(&orphan)
+                .is_some_and(|now| now.node == orphan.node);
+            if seen.contains(&orphan.serial)
+                && is_unchanged
+                && server.clients.get(orphan.stream).is_none()
+            {
+                let last = Activity {
+                    jid: orphan.jid.clone(),
+                    serial: orphan.serial,
+                    active: orphan.active,
+                    confirmed: 0,
+                };
+                service.sessions.close_session(last, false).await;
+            }
+            self.seen.insert(orphan.serial);
+        }
+        Ok(Next::Idle)
+    }
+}
+
+async fn report_acknowledgements(server: Arc<Server>) {
+    loop {
+        server.clients.report_due.notified().await;
+        let due = server
+            .clients
+            .all()
+            .into_iter()
+            .filter(|client| client.is_report_due());
+        let activity = due.filter_map(|client| client.take_activity()).collect();
+        if let Err(error) = report_activity(&server, activity).await {
+            tracing::debug!(%error, "cannot report the acknowledgements of clients");
+        }
+    }
 }
 
 async fn check_sessions(server: Arc<Server>) -> RunResult {
     let clients = server.clients.all();
     disconnect_idle(&server.service, &clients);
+    let now = Instant::now();
+    clients
+        .iter()
+        .for_each(|client| client.outbox.check_progress(now));
+    server.presences.clear();
     let activity: Vec<_> = clients
         .iter()
         .filter_map(|client| client.take_activity())

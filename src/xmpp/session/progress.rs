@@ -5,9 +5,11 @@ use std::time::Duration;
 use hearth_base::jid::Jid;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_xml::{Element, StreamError};
+use tokio::time::Instant;
 
 use crate::csi::CsiQueue;
 use crate::delivery::backlog::{Backlog, BacklogPart};
+use crate::delivery::coalescing;
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::Submission;
 use crate::pubsub::Interest;
@@ -65,21 +67,46 @@ impl InFlight {
         management.is_none_or(|management| management.has_room())
     }
 
-    /// The next unit to write.
-    pub(crate) fn next(&mut self) -> Option<BacklogPart> {
-        let has_room = self.has_room();
-        self.backlog.next(has_room)
+    /// Whether a stanza can be written to the connection now.
+    pub(crate) fn can_send(&self, one: &Outgoing) -> bool {
+        can_send(self.management.as_deref(), self.deferred.as_deref(), one)
     }
 
-    /// The stanzas to send when this one arrives: none if it can be deferred, otherwise all
-    /// deferred stanzas followed by this one.
+    /// The next unit to write. A detached session acknowledges nothing, so its stanzas wait for nothing.
+    pub(crate) fn next(&mut self, is_detached: bool) -> Option<BacklogPart> {
+        let (has_room, management, deferred) = (
+            self.has_room(),
+            self.management.as_deref(),
+            self.deferred.as_deref(),
+        );
+        self.backlog.next(has_room, |one| {
+            is_detached || can_send(management, deferred, one)
+        })
+    }
+
+    /// Until when the client must acknowledge something, if a stanza waits for that.
+    pub(crate) fn ack_deadline(&mut self) -> Option<Instant> {
+        let management = self
+            .management
+            .as_mut()
+            .filter(|_| self.backlog.starts_with_stanza());
+        management.map(|management| management.ack_deadline())
+    }
+
+    /// The stanzas to send when this one arrives: none if it can be deferred, otherwise the deferred stanzas
+    /// that must precede it, followed by this one.
     pub(crate) fn due_with(
         &mut self,
         own: &Jid,
         one: Outgoing,
+        is_detached: bool,
     ) -> impl Iterator<Item = Outgoing> + use<> {
         let (before, one) = match &mut self.deferred {
             None => (Vec::new(), Some(one)),
+            Some(deferred) if is_detached => match deferred.hold_detached(own, one) {
+                Ok(()) => (Vec::new(), None),
+                Err(one) => (deferred.take_before(&one.stanza), Some(one)),
+            },
             Some(deferred) => match deferred.hold(own, one) {
                 Ok(()) => (Vec::new(), None),
                 Err(one) => (deferred.take(), Some(one)),
@@ -106,4 +133,19 @@ impl InFlight {
             }
         }
     }
+}
+
+/// Availability takes at most half of the unacknowledged queue, so that messages fit behind it when the
+/// connection is lost.
+fn can_send(
+    management: Option<&StreamManagement>,
+    deferred: Option<&CsiQueue>,
+    one: &Outgoing,
+) -> bool {
+    let Some(management) = management.filter(|management| !management.has_room()) else {
+        return true;
+    };
+    let (count, bytes) = deferred.map_or((0, 0), CsiQueue::size);
+    coalescing::availability(&one.stanza).is_none()
+        && management.fits(count + 1, bytes + one.stanza.size())
 }

@@ -11,8 +11,9 @@ use crate::delivery::outbox::Outgoing;
 use crate::delivery::stanzas::{delayed, room_history_message};
 use crate::server::Server;
 
-/// How many stanzas are written between flushes.
+/// How many stanzas, and about how many bytes, are written between flushes.
 const STANZAS_PER_FLUSH: usize = 100;
+const BYTES_PER_FLUSH: usize = 64 << 10;
 
 impl Session {
     /// Writes the backlog, as far as the client keeps up. Without a connection, the stanzas are
@@ -23,8 +24,8 @@ impl Session {
         progress: &mut InFlight,
     ) -> Result<(), StreamEnd> {
         let own = self.jid.to_string();
-        let mut written = 0;
-        while let Some(part) = progress.next() {
+        let (mut written, mut bytes, is_detached) = (0, 0, channel.is_none());
+        while let Some(part) = progress.next(is_detached) {
             let (one, more) = match part {
                 BacklogPart::Stanza(one) => (Some(one), Vec::new()),
                 BacklogPart::History(messages) => {
@@ -36,15 +37,15 @@ impl Session {
                 BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
             };
             for one in one.into_iter().chain(more) {
-                for one in progress.due_with(&self.jid, one) {
+                for one in progress.due_with(&self.jid, one, is_detached) {
                     if let Some(channel) = &mut channel {
                         channel.put_stanza(&one.stanza, one.is_addressed.then_some(&own));
                     }
+                    (written, bytes) = (written + 1, bytes + one.stanza.size());
                     progress.sent(one)?;
-                    written += 1;
                 }
             }
-            if written >= STANZAS_PER_FLUSH
+            if (written >= STANZAS_PER_FLUSH || bytes >= BYTES_PER_FLUSH)
                 && let Some(channel) = &mut channel
             {
                 // The flush may never finish, because the client may have resumed on another node.
@@ -53,7 +54,8 @@ impl Session {
                     stop = self.client.outbox.disconnected() => return Err(stop),
                     flushed = channel.flush() => flushed?,
                 }
-                written = 0;
+                self.client.outbox.note_progress();
+                (written, bytes) = (0, 0);
             }
         }
         Ok(())

@@ -24,6 +24,9 @@ const UNACKED_MAX: usize = 2_000;
 /// The maximum size of the unacknowledged stanzas, in bytes.
 const UNACKED_BYTES_MAX: usize = 2 << 20;
 
+/// For how long stanzas wait for a client that acknowledges nothing.
+const ACK_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// The counters of a stream, as they are handed over to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StreamCounters {
@@ -50,6 +53,8 @@ pub(crate) struct StreamManagement {
     examined: usize,
     /// When the first of the others was sent, or the client last acknowledged something.
     unexamined_since: Option<Instant>,
+    /// Since when a stanza has waited for an acknowledgement that makes room for it.
+    blocked_since: Option<Instant>,
 }
 
 impl StreamManagement {
@@ -65,6 +70,7 @@ impl StreamManagement {
             is_ack_requested: false,
             examined: 0,
             unexamined_since: None,
+            blocked_since: None,
         }
     }
 
@@ -99,6 +105,7 @@ impl StreamManagement {
             acked: counts.acked,
             is_ack_requested: false,
             unexamined_since: None,
+            blocked_since: None,
         }
     }
 
@@ -128,8 +135,26 @@ impl StreamManagement {
         if self.unacked.len() <= UNACKED_MAX && fits {
             return Ok(());
         }
-        let error = StreamError::new(StreamCondition::ResourceConstraint);
-        Err(error.with_text("too many unacknowledged stanzas"))
+        Err(too_many_unacked())
+    }
+
+    /// Whether [`Self::sent`] would accept this many more stanzas and bytes.
+    pub(crate) fn fits(&self, count: usize, bytes: usize) -> bool {
+        self.unacked.len() + count <= UNACKED_MAX && self.bytes + bytes <= UNACKED_BYTES_MAX
+    }
+
+    /// Records that a stanza waits for an acknowledgement, and returns until when it may.
+    pub(crate) fn ack_deadline(&mut self) -> Instant {
+        *self.blocked_since.get_or_insert_with(Instant::now) + ACK_TIMEOUT
+    }
+
+    /// The error for a client that has missed that deadline. One that can resume may only be asleep.
+    pub(crate) fn time_out(&mut self) -> StreamError {
+        self.blocked_since = None;
+        match self.is_resumable && self.fits(1, 0) {
+            true => StreamCondition::ConnectionTimeout.into(),
+            false => too_many_unacked(),
+        }
     }
 
     /// Whether the unacknowledged queue is less than half full.
@@ -160,6 +185,7 @@ impl StreamManagement {
             return Err(error.with_text("the client acknowledged more stanzas than were sent"));
         }
         self.acked = received;
+        self.blocked_since = self.blocked_since.filter(|_| newly_acked == 0);
         self.is_ack_requested = false;
         let acked = self.unacked.drain(..newly_acked);
         let (mut archived, mut bytes) = (0, 0);
@@ -189,6 +215,11 @@ impl StreamManagement {
         self.is_ack_requested = false;
         self.unacked.iter()
     }
+}
+
+fn too_many_unacked() -> StreamError {
+    StreamError::new(StreamCondition::ResourceConstraint)
+        .with_text("too many unacknowledged stanzas")
 }
 
 fn count(handled: u64, base: u64) -> u32 {

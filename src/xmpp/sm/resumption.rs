@@ -44,6 +44,9 @@ impl Session {
             ("a", Some(management)) => {
                 let received = request.attr("h").and_then(|count| count.parse().ok());
                 let received = received.ok_or(StreamCondition::BadFormat)?;
+                if received != management.counts().acked {
+                    self.client.outbox.note_progress();
+                }
                 self.client.confirm(management.acknowledge(received)?);
             }
             ("enable" | "resume", _) => channel.put(&failed("unexpected-request")),
@@ -79,6 +82,9 @@ impl Session {
         // Defer presence, which may change many times before the client is back.
         let held = || CsiQueue::new(&service.local()).into();
         progress.deferred.get_or_insert_with(held);
+        self.write_backlog(None, progress)
+            .await
+            .map_err(|_| StreamEnd::ConnectionLost)?;
         if self.has_push() {
             // What the log has delivered before it knew that the connection was lost.
             self.server.wait_until_dispatched().await;

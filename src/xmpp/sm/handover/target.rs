@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::jid::Jid;
-use hearth_service::ServiceError;
 use hearth_service::rosters::visibility::watched;
 use hearth_state::sessions::{self, SessionRef};
 use tokio::time::sleep;
@@ -95,12 +94,7 @@ impl Server {
                     .await;
                 None
             }
-            (None, Err(error)) => {
-                if matches!(error, ServiceError::Unavailable(_)) {
-                    self.service.sessions.abandon_session(jid, stream).await;
-                }
-                None
-            }
+            (None, Err(_)) => None,
         }
     }
 

@@ -1,0 +1,33 @@
+"""The crash of a peer is noticed although the link to it was closed as idle."""
+
+import datetime
+
+import pytest
+
+from harness.faults.clock import Clock
+from harness.servers.internet import private_internet
+from harness.servers.peers import Hearth
+from harness.servers.scripted_peer import chat, scripted_peers
+from harness.xmpp.streams import MUC
+
+pytestmark = pytest.mark.needs("dnsmasq", "namespaces")
+
+
+def test_a_reader_of_a_remote_room_learns_that_it_is_gone():
+    with private_internet() as internet:
+        clock, hearth = Clock(), Hearth(internet)
+        hearth.nodes[0].faults.append(clock)
+        with hearth, hearth.setting("xmpp.client.idle", "-1"), scripted_peers(hearth) as start_peer:
+            peer, ann = start_peer(), hearth.online()
+            occupant = f"room@conference.{peer.domain}/ann"
+            ann.presence(occupant, content=f"<x xmlns='{MUC}'/>")
+            peer.take("presence", to=occupant)
+            hearth.link(f"conference.{peer.domain}", state="connected", queued=0)
+            for stream in list(peer.incoming):
+                while not stream.ended.wait(0.5):
+                    clock.advance(datetime.timedelta(minutes=11))
+            peer.send(chat(occupant, ann.full, "still there"))
+            ann.take("message", body="still there")
+            peer.ping_errors[occupant] = "not-acceptable"
+            peer.break_links()
+            assert ann.take("presence", sender=occupant, type="unavailable").codes >= {110, 333}

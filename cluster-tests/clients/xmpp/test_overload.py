@@ -1,0 +1,131 @@
+"""A burst ends no session, a client that stops reading loses its own, and nothing that was accepted is lost."""
+
+import asyncio
+import concurrent.futures
+
+import pytest
+
+from harness.chat_api import account, call, online, post, send
+from harness.faults.memory import memory_usage
+from harness.metrics import metric
+from harness.node import Node, jid
+from harness.rest import create_user
+from harness.waiting import eventually
+from harness.xmpp import component
+from harness.xmpp.conversation import CLIENT
+from harness.xmpp.muc import MUC
+from harness.xmpp.user import User, body, create_room
+from xmpp.resumption import Phone
+
+# More than the queue of a client and its unacknowledged stanzas hold together.
+OCCUPANTS = 3500
+
+
+@pytest.fixture(scope="module")
+def node():
+    node = Node(component.LISTENER + "[limits]\nmemory_bytes = 67108864\n").serving()
+    yield node
+    assert node.stop() == 0, "".join(node.log)
+
+
+def announce_occupants(gateway, to):
+    """The occupants of a large channel, and then a message."""
+    gateway.send("".join(f"<presence from='channel@{gateway.domain}/{number}' to='{to}'/>" for number in range(OCCUPANTS)))
+    gateway.message(to, body("all are here")).settle()
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("is_detached", [False, True], ids=["connected", "detached"])
+def test_a_burst_of_presence_reaches_a_client_that_acknowledges_late(node, is_detached):
+    gateway, phone = component.connect(node, component.register(node)), Phone(account(node))
+    full = f"{jid(phone.name)}/phone"
+
+    async def run():
+        await phone.login(node)
+        await phone.done()
+        if is_detached:
+            phone.stream.writer.transport.abort()
+            await asyncio.to_thread(eventually, lambda: not node.sessions()[full]["secure"], "a detached session")
+        await asyncio.to_thread(announce_occupants, gateway, full)
+        if is_detached:
+            assert (await phone.resume(node)).tag.endswith("resumed")
+        last = f"channel@{gateway.domain}/{OCCUPANTS - 1}"
+        await phone.until(lambda one: one.get("from") == last)
+        if not is_detached:
+            await phone.until(lambda one: one.find(f"{CLIENT}body") is not None)
+
+    asyncio.run(run())
+    assert len({sender for sender, _ in phone.presences if sender.startswith("channel@")}) == OCCUPANTS
+
+
+def test_a_message_that_ends_a_components_connection_twice_is_returned_and_the_next_is_delivered(node):
+    domain, ann, delivered = component.register(node), online(node), []
+    for text in ("deploy", "poison", "status"):
+        ann.message(f"bot@{domain}", body(text), id=text)
+    ann.settle()
+    while "status" not in delivered:
+        gateway = component.connect(node, domain)
+        while (text := gateway.expect("message").body) not in ("poison", "status"):
+            delivered.append(text)
+        delivered.append(text)
+        gateway.socket.close()
+        eventually(lambda: not component.status(node, domain)["connected"], "the end of the connection")
+    assert delivered == ["deploy", "poison", "deploy", "poison", "status"]
+    assert ann.expect("message", type="error", id="poison").error == "policy-violation"
+
+
+def test_a_malformed_address_of_a_component_fails_only_its_stanza(node):
+    gateway, ann = component.connect(node, component.register(node)), online(node)
+    gateway.message(ann.jid, body("odd"), sender="19:thread").message(ann.jid, body("plain"))
+    assert gateway.expect("message", type="error").error == "jid-malformed"
+    assert ann.expect("message").body == "plain"
+
+
+def test_invitations_leave_room_for_the_messages_of_local_users(node):
+    owner, absent = User(node), account(node)
+    room = create_room(node, owner.jid)
+    owner.join(room, "Owner")
+    invitation = f"<x xmlns='{MUC}#user'>" + "".join(f"<invite to='{jid(absent)}/{number}'/>" for number in range(2)) + "</x>"
+    owner.message(room, invitation, kind="normal").settle()
+    assert call(node, "GET", f"/users/{absent}/export").text.count("<invite ") == 1
+    for _ in range(1000):
+        owner.message(room, invitation, kind="normal")
+    owner.settle()
+    send(node, absent, "still arrives")
+
+
+@pytest.mark.smoke
+def test_a_refusal_keeps_little_of_its_input(node):
+    before = len(call(node, "GET", "/backup").content)
+    for number in range(3):
+        member = "x y " + bytes(range(256)).hex() * 200 + str(number)
+        refused = node.api("POST", "/chatrooms", json={"roomName": "refused", "members": [member]})
+        assert refused.status_code == 400 and refused.json()["message"].endswith("...") and len(refused.content) < 1000
+    assert len(call(node, "GET", "/backup").content) < before + 5000
+
+
+def test_large_requests_of_one_caller_wait_for_each_other_and_all_succeed(node):
+    members = [f"member{number}" for number in range(50)]
+    for name in members:
+        create_user(node, name)
+    assert node.api("POST", "/groups", json={"name": "everybody", "members": members}).ok
+    with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        answers = list(pool.map(lambda _: post(node, None, "x" * 30_000, group="everybody"), range(20)))
+    assert {answer.status_code for answer in answers} == {201}
+    assert metric(node, 'hearth_bound_hits_total{bound="memory"}') > 0
+
+
+def test_a_restart_replays_large_entries_in_the_memory_that_applied_them():
+    node = Node("[store]\nsnapshot_log_entries = 100000\n").serving()
+    try:
+        members = [{"username": f"member{number}", "password": "secret"} for number in range(100)]
+        assert node.api("POST", "/users", json={"users": members}).ok
+        assert node.api("POST", "/groups", json={"name": "everybody", "members": [one["username"] for one in members]}).ok
+        for _ in range(100):
+            send(node, None, "x" * 30_000, group="everybody")
+        live = memory_usage(node.process.pid).peak_resident
+        node.restart()
+        # As one batch, the 300 MB of messages would be in memory at once.
+        assert memory_usage(node.process.pid).peak_resident < live + (150 << 20)
+    finally:
+        node.kill()
