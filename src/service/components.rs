@@ -11,6 +11,7 @@ use hearth_state::directed_presence::Directed;
 use hearth_state::messages::{self, Inbound, NewMessage};
 use hearth_state::{Command, Refusal, Reply};
 
+use crate::backend::Request;
 use crate::domains::{self, DomainOwner};
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
@@ -70,7 +71,9 @@ impl ComponentManager {
         }
         let text = AuditText::new(format!("created component {domain}"));
         let command = Command::Components(Change::Create(credentials));
-        self.backend.execute_audited(caller, text, command).await?;
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await?;
         Ok(domain)
     }
 
@@ -87,7 +90,9 @@ impl ComponentManager {
         let domain = self.named(name)?;
         let text = AuditText::new(format!("changed the secret of component {domain}"));
         let command = Command::Components(Change::SetSecret(credentials(domain, secret.expose())?));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Deletes a component, with the messages that wait for it.
@@ -98,7 +103,9 @@ impl ComponentManager {
         let domain = self.named(name)?;
         let text = AuditText::new(format!("deleted component {domain}"));
         let command = Command::Components(Change::Delete(domain));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     fn named(&self, name: &str) -> Result<Domain, Refusal> {
@@ -121,7 +128,11 @@ impl ComponentManager {
             stream,
         };
         let command = Command::Components(Change::Connect((credentials, endpoint)));
-        match self.backend.execute_as_node(command).await? {
+        match self
+            .backend
+            .execute_with_reply(Request::as_node(command))
+            .await?
+        {
             Reply::Number(serial) => Ok(serial),
             other => Err(ServiceError::Internal(format!("{other:?} is no serial"))),
         }
@@ -130,7 +141,10 @@ impl ComponentManager {
     /// Records the end of a connection. Retries until the cluster has applied it.
     pub async fn disconnect(&self, domain: Domain, serial: u64) {
         let command = Command::Components(Change::Disconnect((domain, serial)));
-        let _ = self.backend.execute_until_applied(command).await; // the node is stopping
+        let _ = self
+            .backend
+            .execute(Request::untracked(command).until_applied())
+            .await; // the node is stopping
     }
 
     /// Removes the messages up to `last` from a component's queue.
@@ -139,7 +153,9 @@ impl ComponentManager {
     /// This node has stopped.
     pub async fn dequeue(&self, domain: Domain, last: u64) -> Result<(), ServiceError> {
         let command = Command::Components(Change::Dequeue((domain, last)));
-        self.backend.execute_until_applied(command).await
+        self.backend
+            .execute(Request::untracked(command).until_applied())
+            .await
     }
 
     /// Removes the cancellations that a component has confirmed.
@@ -152,7 +168,9 @@ impl ComponentManager {
         last: CancellationId,
     ) -> Result<(), ServiceError> {
         let command = Command::Components(Change::ConfirmCancellations((domain, last)));
-        self.backend.execute_until_applied(command).await
+        self.backend
+            .execute(Request::untracked(command).until_applied())
+            .await
     }
 
     /// Records that an address of a component has a session's directed presence, or no longer has it.
@@ -173,9 +191,8 @@ impl ComponentManager {
             _ => return Ok(()),
         };
         self.backend
-            .execute_as_node(Command::Components(change))
+            .execute(Request::as_node(Command::Components(change)))
             .await
-            .map(drop)
     }
 
     /// Forgets the directed presence of a session that has ended.
@@ -184,7 +201,10 @@ impl ComponentManager {
     /// This node has stopped.
     pub async fn end_directed(&self, domain: Domain, serial: u64) -> Result<(), ServiceError> {
         self.backend
-            .execute_until_applied(Command::Components(Change::EndDirected((domain, serial))))
+            .execute(
+                Request::untracked(Command::Components(Change::EndDirected((domain, serial))))
+                    .until_applied(),
+            )
             .await
     }
 
@@ -208,7 +228,11 @@ impl ComponentManager {
                 messages: next.to_vec(),
             };
             let command = Command::Messages(messages::Command::Receive(Box::new(inbound)));
-            match self.backend.execute_until_applied(command).await {
+            match self
+                .backend
+                .execute(Request::untracked(command).until_applied())
+                .await
+            {
                 Ok(()) => messages = later,
                 // A recipient has logged in since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,

@@ -20,6 +20,7 @@ use hearth_state::{Command, State};
 use uuid::Uuid;
 
 use crate::Backend;
+use crate::backend::Request;
 use crate::properties::TOKEN_DAYS;
 use crate::{AuditText, Caller, ServiceError};
 
@@ -129,7 +130,7 @@ impl DeviceManager {
             session,
         };
         let command = Command::Devices(Change::LogIn(visit));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend.execute(Request::as_node(command)).await
     }
 
     /// Revokes one device of a user, or all of them. Their sessions are closed, and they need the
@@ -151,7 +152,7 @@ impl DeviceManager {
         };
         let end = Change::End(DeviceRevocation { user, device });
         self.backend
-            .execute_audited(caller, text, Command::Devices(end))
+            .execute(Request::audited(caller, text, Command::Devices(end)))
             .await
     }
 }

@@ -9,6 +9,7 @@ use hearth_state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 
 /// The maximum length of a group name, in characters.
 pub const NAME_MAX: usize = 50;
@@ -62,7 +63,9 @@ impl GroupManager {
         let text =
             AuditText::with_details(format!("created new group {name}"), details(&definition));
         let command = Command::Groups(Group::Create { name, definition });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// # Errors
@@ -84,7 +87,9 @@ impl GroupManager {
             .await?;
         let text = AuditText::with_details(format!("edited group {name}"), details(&definition));
         let command = Command::Groups(Group::Update { name, definition });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// # Errors
@@ -92,7 +97,9 @@ impl GroupManager {
     pub async fn delete_group(&self, caller: &Caller, name: String) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted group {name}"));
         let command = Command::Groups(Group::Delete(name));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Makes a user a member of groups. Missing groups are created.
@@ -113,7 +120,9 @@ impl GroupManager {
             format!("username = {jid}"),
         );
         let command = Command::Groups(Group::Join { jid, groups });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Makes a user a member of exactly these groups. Groups that the user is an admin of are kept.
@@ -133,7 +142,9 @@ impl GroupManager {
             format!("groups = {}", truncated_list(&groups)),
         );
         let command = Command::Groups(Group::JoinOnly { jid, groups });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Removes a user from groups, as a member and as an admin.
@@ -159,7 +170,9 @@ impl GroupManager {
             format!("removed username = {jid}"),
         );
         let command = Command::Groups(Group::Leave { jid, groups });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     fn member(&self, user: &str) -> Result<BareJid, ServiceError> {

@@ -12,6 +12,7 @@ use hearth_state::keys::Digest;
 use hearth_state::login_tokens::{Command as Change, NewToken, Revocation};
 use hearth_state::{Command, Refusal, Reply, State};
 
+use crate::backend::Request;
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
 /// The prefix of every token, so that secret scanners can find leaked ones.
@@ -96,7 +97,7 @@ impl LoginTokenManager {
         let command = Command::LoginTokens(Change::Issue(Box::new(new)));
         let issued = self
             .backend
-            .execute_audited_with_reply(caller, text, command);
+            .execute_with_reply(Request::audited(caller, text, command));
         let Reply::Number(id) = issued.await? else {
             return Err(ServiceError::internal("the new login token has no id"));
         };
@@ -126,7 +127,9 @@ impl LoginTokenManager {
             None => format!("revoked all login tokens of {user}"),
         });
         let command = Command::LoginTokens(Change::Revoke(Revocation { user, id }));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 }
 

@@ -11,6 +11,7 @@ use hearth_state::properties::{
 };
 use hearth_state::{Command, Refusal, State};
 
+use crate::backend::Request;
 use crate::properties::{
     ADMINS, API_SECRET, DOMAIN, MASK, exists, is_listed, is_masked, validation,
 };
@@ -50,7 +51,9 @@ impl PropertyManager {
         let text = AuditText::new(format!("Updated server property {canonical}"));
         let key = key.to_owned(); // the state makes it canonical
         let command = Command::Properties(Change::Set { key, value });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Replaces the value of a property that exists.
@@ -79,7 +82,7 @@ impl PropertyManager {
             registered: is_listed(key),
         };
         self.backend
-            .execute_audited(caller, text, Command::Properties(update))
+            .execute(Request::audited(caller, text, Command::Properties(update)))
             .await
     }
 
@@ -107,7 +110,7 @@ impl PropertyManager {
             ],
         };
         self.backend
-            .execute_audited(caller, text, Command::Properties(delete))
+            .execute(Request::audited(caller, text, Command::Properties(delete)))
             .await
     }
 

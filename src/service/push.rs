@@ -7,6 +7,7 @@ use hearth_state::messages::push::{Command as Change, MAX_RESULTS, PushResult, T
 use hearth_state::sessions::SessionRef;
 use hearth_state::{Command, State, messages};
 
+use crate::backend::Request;
 use crate::{AuditText, Backend, Caller, ServiceError};
 
 /// Whether the cluster writes a format that has push registrations.
@@ -62,7 +63,9 @@ impl PushManager {
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted a push registration of user {user}"));
         let delete = command(Change::Delete(user, id));
-        self.backend.execute_audited(caller, text, delete).await
+        self.backend
+            .execute(Request::audited(caller, text, delete))
+            .await
     }
 
     /// Has the device of a session woken.
@@ -86,8 +89,7 @@ impl PushManager {
 
     async fn execute(&self, change: Change) -> Result<(), ServiceError> {
         self.backend
-            .execute_as_node(command(change))
+            .execute(Request::as_node(command(change)))
             .await
-            .map(drop)
     }
 }

@@ -18,6 +18,7 @@ use hearth_state::{Authority, Command, State};
 use crate::Backend;
 use crate::NamedKey;
 use crate::auth::permissions::{check, describe};
+use crate::backend::Request;
 use crate::oidc;
 use crate::properties::checks;
 use crate::{AuditText, Caller, Invalid, ServiceError};
@@ -66,7 +67,7 @@ impl ApiKeyManager {
             by: delegated_admin(caller),
         };
         self.backend
-            .execute_audited(caller, text, Command::Keys(create))
+            .execute(Request::audited(caller, text, Command::Keys(create)))
             .await?;
         Ok(secret)
     }
@@ -99,7 +100,7 @@ impl ApiKeyManager {
             jwt,
         });
         self.backend
-            .execute_audited(caller, text, Command::Keys(create))
+            .execute(Request::audited(caller, text, Command::Keys(create)))
             .await
     }
 
@@ -124,7 +125,7 @@ impl ApiKeyManager {
             by,
         };
         self.backend
-            .execute_audited(caller, text, Command::Keys(update))
+            .execute(Request::audited(caller, text, Command::Keys(update)))
             .await
     }
 
@@ -151,7 +152,7 @@ impl ApiKeyManager {
         };
         let text = AuditText::new(format!("rotated API key {name}"));
         self.backend
-            .execute_audited(caller, text, Command::Keys(rotate))
+            .execute(Request::audited(caller, text, Command::Keys(rotate)))
             .await?;
         Ok(secret)
     }
@@ -161,7 +162,9 @@ impl ApiKeyManager {
     pub async fn delete_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted API key {name}"));
         let delete = Command::Keys(Change::Delete(name.to_owned()));
-        self.backend.execute_audited(caller, text, delete).await
+        self.backend
+            .execute(Request::audited(caller, text, delete))
+            .await
     }
 
     /// Deletes a key, and revokes the keys, webhooks, jobs and login tokens that it has issued, also through
@@ -177,7 +180,9 @@ impl ApiKeyManager {
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted API key {name} and revoked what it issued"));
         let delete = Command::Keys(Change::DeleteWithIssued(name.to_owned()));
-        self.backend.execute_audited(caller, text, delete).await
+        self.backend
+            .execute(Request::audited(caller, text, delete))
+            .await
     }
 
     /// The key with this secret, if it can be used now and from this address.

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use super::ApiKeyManager;
 use crate::NamedKey;
 use crate::auth::console_logins::TOUCH_INTERVAL_MS;
+use crate::backend::Request;
 
 /// The names of the keys whose use is not recorded in the log yet. Bounded by the number of keys.
 pub(crate) type UsedKeys = watch::Sender<BTreeSet<String>>;
@@ -60,7 +61,7 @@ impl Task for KeyUsage {
             .is_some_and(|key| is_due(key))
         {
             let touch = Command::Keys(Change::Touch(name.clone()));
-            manager.backend.execute_untracked(touch).await?;
+            manager.backend.execute(Request::untracked(touch)).await?;
         }
         manager
             .used_keys

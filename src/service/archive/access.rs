@@ -10,6 +10,7 @@ use hearth_base::scopes::Area;
 use hearth_state::{Command, Refusal, audit};
 
 use super::{ArchiveError, ArchiveManager, ChatMessage, Content, Owner, Query};
+use crate::backend::Request;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// For how long a node does not audit the same read again, so that polling and paging do not flood
@@ -107,7 +108,9 @@ impl ArchiveManager {
             return Ok(());
         }
         let note = Command::Audit(audit::Command::Note);
-        self.backend.execute_audited(caller, text, note).await?;
+        self.backend
+            .execute(Request::audited(caller, text, note))
+            .await?;
         let mut audited = audited();
         if audited.len() >= REMEMBERED_MAX {
             audited.clear();

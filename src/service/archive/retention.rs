@@ -11,6 +11,7 @@ use hearth_store::TableReader;
 use super::ArchiveManager;
 use super::timeline::Timeline;
 use crate::ServiceError;
+use crate::backend::Request;
 
 impl ArchiveManager {
     /// Messages from before the returned time have expired at `now`.
@@ -41,7 +42,9 @@ impl ArchiveManager {
         let before = before.max(over_limit_end);
         if before > archived.start {
             self.backend
-                .execute_as_node(Command::Messages(Messages::Purge { before }))
+                .execute(Request::as_node(Command::Messages(Messages::Purge {
+                    before,
+                })))
                 .await?;
             tracing::info!(before, "old messages are purged from the archive");
         }
@@ -70,7 +73,9 @@ impl ArchiveManager {
                 tokio::task::yield_now().await;
             } else {
                 self.backend
-                    .execute_as_node(Command::Messages(Messages::Erase(erasures)))
+                    .execute(Request::as_node(Command::Messages(Messages::Erase(
+                        erasures,
+                    ))))
                     .await?;
             }
         }

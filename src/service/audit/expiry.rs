@@ -8,6 +8,7 @@ use hearth_store::TableReader;
 use super::AuditManager;
 use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::properties::AUDIT_DAYS;
 
 impl AuditManager {
@@ -40,7 +41,9 @@ impl AuditManager {
             key,
         };
         let expire = Command::Audit(Audited::Expire(upto));
-        self.backend.execute_as_node_if(unchanged, expire).await?;
+        self.backend
+            .execute(Request::as_node(expire).only_if(unchanged))
+            .await?;
         tracing::info!(upto = upto.id, "old audit entries have expired");
         Ok(())
     }

@@ -14,6 +14,7 @@ use hearth_state::{Command, State};
 use sha2::{Digest, Sha256};
 
 use super::AuthManager;
+use crate::backend::Request;
 use crate::{AuditText, Caller, Operator, ServiceError};
 
 /// The minimum time, in milliseconds, between updates of the last-used time of a login or API key.
@@ -72,7 +73,7 @@ impl AuthManager {
         };
         let text = AuditText::new(format!("logged in to the {}", caller.via));
         self.backend
-            .execute_audited(caller, text, Command::Logins(begin))
+            .execute(Request::audited(caller, text, Command::Logins(begin)))
             .await?;
         Ok(token)
     }
@@ -83,7 +84,9 @@ impl AuthManager {
     /// The cluster is unavailable.
     pub async fn touch_login(&self, token: &str) -> Result<(), ServiceError> {
         let touch = Login::Touch(hash(token));
-        self.backend.execute_untracked(Command::Logins(touch)).await
+        self.backend
+            .execute(Request::untracked(Command::Logins(touch)))
+            .await
     }
 
     /// Ends a login on all nodes.
@@ -94,7 +97,7 @@ impl AuthManager {
         let text = AuditText::new(format!("logged out of the {}", caller.via));
         let end = Login::End(hash(token));
         self.backend
-            .execute_audited(caller, text, Command::Logins(end))
+            .execute(Request::audited(caller, text, Command::Logins(end)))
             .await
     }
 }

@@ -5,6 +5,7 @@ use hearth_state::Command;
 use hearth_state::lockouts::Command as Lockout;
 
 use super::AuthManager;
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 impl AuthManager {
@@ -22,7 +23,9 @@ impl AuthManager {
             "start time = now, end time = never",
         );
         let command = Command::Lockouts(Lockout::Lock(username));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// # Errors
@@ -34,6 +37,8 @@ impl AuthManager {
     ) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("unlocked user {username}"));
         let command = Command::Lockouts(Lockout::Unlock(username));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 }

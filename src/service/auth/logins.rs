@@ -15,6 +15,7 @@ use hearth_state::{Command, State};
 use tokio::time::timeout;
 
 use super::AuthManager;
+use crate::backend::Request;
 use crate::ldap::Verdict;
 use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 use crate::{ServiceError, login_tokens};
@@ -268,7 +269,9 @@ impl AuthManager {
 
     async fn replace_verifier(&self, upgrade: HashUpgrade) -> Result<(), ServiceError> {
         self.backend
-            .execute_untracked(Command::Users(Users::Strengthen(upgrade)))
+            .execute(Request::untracked(Command::Users(Users::Strengthen(
+                upgrade,
+            ))))
             .await
     }
 

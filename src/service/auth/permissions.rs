@@ -10,6 +10,7 @@ use hearth_state::properties::{AdminRoleChange, Command as Property};
 use hearth_state::users::{Command as User, Delegation};
 
 use super::AuthManager;
+use crate::backend::Request;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The maximum window of a rate limit, in seconds.
@@ -33,7 +34,7 @@ impl AuthManager {
         };
         let command = Command::Properties(Property::Appoint(AdminRoleChange { jid, is_admin }));
         self.backend
-            .execute_audited(caller, AuditText::new(text), command)
+            .execute(Request::audited(caller, AuditText::new(text), command))
             .await
     }
 
@@ -59,7 +60,9 @@ impl AuthManager {
             }
         };
         let command = Command::Users(User::Entrust(Delegation { jid, permissions }));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Revokes a user's permissions as an administrator or delegated administrator.

@@ -2,6 +2,7 @@
 //! execute commands.
 //!
 //! ```text
+//! request             a command with its authority, audit entry, idempotency key and retry
 //! writes              routes commands to the log, a dry run or a recorder
 //! quota_limits        the quota limits that a proposal carries
 //! hasher, passwords   password hashing on a thread pool; the password policy
@@ -10,13 +11,12 @@
 pub(crate) mod hasher;
 pub(crate) mod passwords;
 pub(crate) mod quota_limits;
+mod request;
 mod writes;
 
-use std::fmt::Write;
 use std::future::Future;
 use std::sync::Arc;
 
-use hearth_base::clock::Timestamp;
 use hearth_base::config::Config;
 use hearth_base::ids::random_bytes;
 use hearth_base::jid::{BareJid, Domain, Localpart};
@@ -26,20 +26,14 @@ use hearth_base::worker::{RunResult, Worker, Workers};
 use hearth_cluster::{Cluster, Gauges, MajorityLease, Proposer, Reads};
 use hearth_raft::backup::Backups;
 use hearth_state::TagKey;
-use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
 use hearth_state::issuer::Issuer;
-use hearth_state::quotas::QuotaLimits;
-use hearth_state::{
-    Authority, Command, Credential, Precondition, Proposal, Refusal, Reply, RequestId, State,
-};
+use hearth_state::{Authority, Credential, Refusal, State};
 use hearth_store::{ArchiveIndex, TableReader};
 use uuid::Uuid;
 
 use self::hasher::Hasher;
-use crate::{AuditText, Caller, Condition, IdempotencyKey, ServiceError};
-
-/// The usual size of the line of an audit entry that names the caller's protocol and address.
-const ORIGIN_BYTES: usize = 48;
+pub(crate) use self::request::Request;
+use crate::{Caller, ServiceError};
 
 /// The components that the service layer is built on.
 pub struct Backend {
@@ -131,152 +125,11 @@ impl Backend {
         TagKey::new(self.local().properties.cluster_key())
     }
 
-    /// Executes a command with the caller's authority, precondition and idempotency key, and writes
-    /// an audit entry. Waits until this node has applied it.
-    ///
-    /// # Errors
-    /// The command is refused, or the cluster is unavailable.
-    pub(crate) async fn execute_audited(
-        &self,
-        caller: &Caller,
-        text: AuditText,
-        command: Command,
-    ) -> Result<(), ServiceError> {
-        let proposal = self.audited_proposal(caller, text, command)?;
-        self.write(caller, proposal).await??;
-        Ok(())
-    }
-
-    /// Like [`Self::execute_audited`], for commands that have a reply.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_audited_with_reply(
-        &self,
-        caller: &Caller,
-        text: AuditText,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = self.audited_proposal(caller, text, command)?;
-        Ok(self.write(caller, proposal).await??)
-    }
-
-    /// Executes a command with the caller's authority and idempotency key, and with the quotas of the
-    /// account that it is charged to. It is not administrative, so it has no audit entry.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_once(
-        &self,
-        caller: &Caller,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = Proposal {
-            authority: self.authority(caller),
-            credential: self.credential(caller),
-            ..self.tracked_proposal(caller.idempotency_key, None, command)
-        };
-        Ok(self.write(caller, proposal).await??)
-    }
-
-    /// Executes a command with the caller's authority but without an audit entry, because an
-    /// earlier entry covers it. It has no idempotency key, so a retried request may execute it
-    /// twice.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_unaudited(
-        &self,
-        caller: &Caller,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = Proposal {
-            authority: self.authority(caller),
-            credential: self.credential(caller),
-            quotas: QuotaLimits::default(),
-            ..self.tracked_proposal(None, None, command)
-        };
-        Ok(self.write(caller, proposal).await??)
-    }
-
-    /// Executes a command with full authority and no audit entry, like [`Self::execute_as_node`], but
-    /// as part of a caller's request, so that dry runs and jobs intercept it.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_privileged(
-        &self,
-        caller: &Caller,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        self.execute_privileged_once(caller, None, command).await
-    }
-
-    /// Like [`Self::execute_privileged`], with the outcome recorded under an idempotency key.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_privileged_once(
-        &self,
-        caller: &Caller,
-        key: Option<IdempotencyKey>,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = self.tracked_proposal(key, None, command);
-        Ok(self.write(caller, proposal).await??)
-    }
-
-    /// Executes a command on behalf of the node itself, with full authority and no audit entry.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_as_node(&self, command: Command) -> Result<Reply, ServiceError> {
-        let proposal = self.tracked_proposal(None, None, command);
-        Ok(self.proposer.propose(proposal).await??)
-    }
-
     /// The log index at which this run of the node was announced.
     pub(crate) async fn incarnation(&self) -> Result<u64, ServiceError> {
         let not_up =
             || ServiceError::Temporary("this node is not an active member of the cluster".into());
         self.cluster.incarnation().await.ok_or_else(not_up)
-    }
-
-    /// Like [`Self::execute_as_node`], provided that the precondition holds when the command is
-    /// executed.
-    ///
-    /// # Errors
-    /// As [`Self::execute_audited`].
-    pub(crate) async fn execute_as_node_if(
-        &self,
-        condition: Precondition,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = Proposal {
-            precondition: Some(Box::new(condition)),
-            ..self.tracked_proposal(None, None, command)
-        };
-        Ok(self.proposer.propose(proposal).await??)
-    }
-
-    /// Executes an idempotent command on behalf of the node. It has no request id, so it may be
-    /// applied more than once and its outcome is unknown.
-    ///
-    /// # Errors
-    /// The cluster is unavailable.
-    pub(crate) async fn execute_untracked(&self, command: Command) -> Result<(), ServiceError> {
-        let proposal = self.proposal(None, None, None, command);
-        self.proposer.propose(proposal).await??;
-        Ok(())
-    }
-
-    /// Like [`Self::execute_untracked`], but waits for a quorum for as long as it takes.
-    ///
-    /// # Errors
-    /// The command is rejected permanently, or this node has stopped.
-    pub(crate) async fn execute_until_applied(&self, command: Command) -> Result<(), ServiceError> {
-        self.until_quorum(|| self.execute_untracked(command.clone()))
-            .await
     }
 
     /// Repeats `attempt` for as long as it fails for lack of a quorum.
@@ -292,92 +145,6 @@ impl Backend {
                 }
                 done => return done,
             }
-        }
-    }
-
-    /// Executes a command on behalf of the node exactly once, and waits for a quorum for as long as it
-    /// takes.
-    ///
-    /// # Errors
-    /// As [`Self::execute_until_applied`].
-    pub(crate) async fn execute_exactly_once(
-        &self,
-        command: Command,
-    ) -> Result<Reply, ServiceError> {
-        let proposal = self.tracked_proposal(None, None, command);
-        let attempt = || async { Ok(self.proposer.propose(proposal.clone()).await??) };
-        self.until_quorum(attempt).await
-    }
-
-    /// A proposal with an audit entry and the caller's authority, precondition and idempotency key.
-    fn audited_proposal(
-        &self,
-        caller: &Caller,
-        text: AuditText,
-        command: Command,
-    ) -> Result<Proposal, ServiceError> {
-        let mut details = text.details.map(|lines| lines + "\n").unwrap_or_default();
-        details.reserve(ORIGIN_BYTES);
-        details.extend(["via ", caller.via, " from "]);
-        let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
-        let personal = match self.local().rules().seals_personal_details() {
-            true => Some(PersonalDetails {
-                seed: KeyBytes(random_bytes().map_err(ServiceError::internal)?),
-                spans: text.personal,
-            }),
-            false => None,
-        };
-        let entry = NewEntry {
-            username: caller.name.clone(),
-            node: self.host.clone(),
-            summary: text.summary,
-            details: Some(details),
-            changes: None,
-            personal,
-        };
-        Ok(Proposal {
-            precondition: caller.condition.as_deref().map(Condition::propose),
-            authority: self.authority(caller),
-            credential: self.credential(caller),
-            quotas: QuotaLimits::default(),
-            ..self.tracked_proposal(caller.idempotency_key, Some(entry), command)
-        })
-    }
-
-    /// A proposal with a request id, under which its outcome is recorded for retries.
-    fn tracked_proposal(
-        &self,
-        key: Option<IdempotencyKey>,
-        audit: Option<NewEntry>,
-        command: Command,
-    ) -> Proposal {
-        // Time-ordered ids (UUIDv7) keep the recorded requests sorted, so that the collection
-        // changes only at its ends.
-        let (id, fingerprint) = key.map_or_else(
-            || (Uuid::now_v7(), None),
-            |key| (key.id, Some(key.fingerprint)),
-        );
-        self.proposal(Some(RequestId(id)), fingerprint, audit, command)
-    }
-
-    fn proposal(
-        &self,
-        id: Option<RequestId>,
-        fingerprint: Option<[u8; 16]>,
-        audit: Option<NewEntry>,
-        command: Command,
-    ) -> Proposal {
-        Proposal {
-            id,
-            fingerprint,
-            at: Timestamp::now(),
-            domain: self.domain().clone(),
-            audit,
-            quotas: quota_limits::limits_for(&self.local(), self.domain(), &command),
-            command,
-            precondition: None,
-            authority: Authority::Full,
-            credential: None,
         }
     }
 

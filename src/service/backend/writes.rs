@@ -10,6 +10,7 @@ use hearth_state::budget::{Budget, Cost};
 use hearth_state::{Command, Outcome, Proposal, Reply, State, keys, users};
 
 use super::Backend;
+use crate::backend::Request;
 use crate::{Caller, ServiceError};
 
 impl Backend {
@@ -66,7 +67,8 @@ impl Backend {
     /// The cluster is unavailable.
     pub(crate) async fn finish_cleanups(&self) -> Result<(), ServiceError> {
         while let Some(next) = self.local().cleanups.next() {
-            self.execute_untracked(Command::Cleanups(next)).await?;
+            self.execute(Request::untracked(Command::Cleanups(next)))
+                .await?;
         }
         Ok(())
     }

@@ -18,6 +18,7 @@ pub use inspection::Inspection;
 
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 use crate::files::FileManager;
 
 /// The file extension of backups.
@@ -66,9 +67,11 @@ impl BackupManager {
     pub async fn start(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
         // A backup exposes all data, so the audit log must record who took it.
         let text = AuditText::new("read a backup of everything");
-        let audited =
-            self.backend
-                .execute_audited(caller, text, Command::Audit(audit::Command::Note));
+        let audited = self.backend.execute(Request::audited(
+            caller,
+            text,
+            Command::Audit(audit::Command::Note),
+        ));
         match audited.await {
             Err(ServiceError::Unavailable(reason)) if is_local => {
                 tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
@@ -106,7 +109,9 @@ impl BackupManager {
     /// The cluster is unavailable, or its store format cannot record this.
     pub async fn record_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
         let note = Command::Nodes(Nodes::BackedUp);
-        self.backend.execute_privileged(caller, note).await?;
+        self.backend
+            .execute(Request::privileged(caller, note))
+            .await?;
         Ok(())
     }
 }

@@ -18,6 +18,7 @@ use hearth_state::certificates::{Command as Change, Installed, Pem};
 use hearth_state::{Authority, Command, Refusal, State};
 pub(crate) use upkeep::start_upkeep;
 
+use crate::backend::Request;
 use crate::{AuditText, Backend, Caller, ServiceError};
 
 /// A cluster certificate, and the result of parsing it.
@@ -103,7 +104,9 @@ impl CertificateManager {
         let details = CertificateDetails::of(&certificate, domain, now).audit_details();
         let text = AuditText::with_details("set the cluster certificate", details);
         let set = Command::Certificates(Change::Set(pem));
-        self.backend.execute_audited(caller, text, set).await
+        self.backend
+            .execute(Request::audited(caller, text, set))
+            .await
     }
 
     /// Removes the cluster certificate. Returns false if there is none.
@@ -118,7 +121,9 @@ impl CertificateManager {
         }
         let text = AuditText::new("deleted the cluster certificate");
         let delete = Command::Certificates(Change::Delete);
-        self.backend.execute_audited(caller, text, delete).await?;
+        self.backend
+            .execute(Request::audited(caller, text, delete))
+            .await?;
         Ok(true)
     }
 

@@ -33,6 +33,7 @@ use self::health::Health;
 use self::history::{NodeHistory, Recording, Window};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 use crate::feed::Feed;
 
 impl From<AdminError> for ServiceError {
@@ -158,7 +159,11 @@ impl ClusterManager {
         what: impl Into<String>,
     ) -> Result<(), ServiceError> {
         self.backend
-            .execute_audited(caller, AuditText::new(what), Command::Audit(Audit::Note))
+            .execute(Request::audited(
+                caller,
+                AuditText::new(what),
+                Command::Audit(Audit::Note),
+            ))
             .await
     }
 }

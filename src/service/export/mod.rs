@@ -30,6 +30,7 @@ use super::users::exists;
 use super::{AuditText, Caller, ServiceError, files};
 use crate::Backend;
 use crate::archive::ArchiveManager;
+use crate::backend::Request;
 use crate::rooms::occupant_id_secret;
 
 const NAMESPACE: &str = "urn:xmpp:pie:0";
@@ -119,7 +120,11 @@ impl Exporter {
         exists(&*self.backend.read().await?, &username)?;
         let text = AuditText::new(format!("read all data of user {username}"));
         self.backend
-            .execute_audited(caller, text, Command::Audit(audit::Command::Note))
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Audit(audit::Command::Note),
+            ))
             .await?;
         let options = ExportOptions {
             secrets: false,
@@ -139,7 +144,11 @@ impl Exporter {
     pub async fn export_all(&self, caller: &Caller) -> Result<Download, ServiceError> {
         let text = AuditText::new("exported all accounts with their keys, and all messages");
         self.backend
-            .execute_audited(caller, text, Command::Audit(audit::Command::Note))
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Audit(audit::Command::Note),
+            ))
             .await?;
         let options = ExportOptions {
             secrets: true,

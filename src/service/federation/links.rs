@@ -9,6 +9,7 @@ use hearth_state::{Command, Reply};
 
 use super::FederationManager;
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::rooms::HISTORY_LENGTH;
 
 impl FederationManager {
@@ -35,7 +36,7 @@ impl FederationManager {
         }
         let change = gateway.map_or(Change::RemoveGateway(node), Change::AddGateway);
         self.backend
-            .execute_untracked(Command::Federation(change))
+            .execute(Request::untracked(Command::Federation(change)))
             .await
     }
 
@@ -45,7 +46,9 @@ impl FederationManager {
     /// This node has stopped.
     pub async fn confirm(&self, link: LinkId, last: u64) -> Result<(), ServiceError> {
         let command = Command::Federation(Change::Confirm((link, last)));
-        self.backend.execute_until_applied(command).await
+        self.backend
+            .execute(Request::untracked(command).until_applied())
+            .await
     }
 
     /// Removes queued stanzas by id, and delivers an error message for each.
@@ -61,7 +64,11 @@ impl FederationManager {
         while !returned.is_empty() {
             let (next, later) = returned.split_at(count.min(returned.len()));
             let command = Command::Federation(Change::Return((link.clone(), next.to_vec())));
-            match self.backend.execute_until_applied(command).await {
+            match self
+                .backend
+                .execute(Request::untracked(command).until_applied())
+                .await
+            {
                 Ok(()) => returned = later,
                 Err(ServiceError::OverBudget(_)) if count > 1 => count /= 2,
                 Err(error) => return Err(error),
@@ -84,7 +91,7 @@ impl FederationManager {
             return Ok(());
         }
         let command = Command::Federation(Change::SetStatus((link.clone(), new)));
-        self.backend.execute_untracked(command).await
+        self.backend.execute(Request::untracked(command)).await
     }
 
     /// Records that an address at another server has a session's directed presence, or no longer has it.
@@ -102,8 +109,10 @@ impl FederationManager {
             (true, false) => Change::RemoveDirected(Box::new(directed)),
             _ => return Ok(()),
         };
-        let executed = self.backend.execute_as_node(Command::Federation(change));
-        executed.await.map(drop)
+        let executed = self
+            .backend
+            .execute(Request::as_node(Command::Federation(change)));
+        executed.await
     }
 
     /// Writes the messages of another server to the log, in order and in as many entries as the budget
@@ -132,7 +141,11 @@ impl FederationManager {
                 history: HISTORY_LENGTH,
             };
             let command = Command::Messages(messages::Command::ReceiveRemote(Box::new(inbound)));
-            let refusals = match self.backend.execute_exactly_once(command).await {
+            let refusals = match self
+                .backend
+                .execute_with_reply(Request::as_node(command).until_applied())
+                .await
+            {
                 Ok(Reply::Each(refusals)) => refusals,
                 Ok(other) => return Err(ServiceError::Internal(format!("{other:?} is no list"))),
                 Err(ServiceError::Refused(refusal)) => vec![Some(refusal); count],

@@ -16,6 +16,7 @@ use hearth_state::federation::{Command as Change, Policy, Rule, Step};
 use hearth_state::{Command, Refusal};
 
 pub use self::report::{CheckedStep, LinkReport, link_reports};
+use crate::backend::Request;
 use crate::domains::{self, DomainOwner};
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
@@ -86,7 +87,9 @@ impl FederationManager {
         let text =
             AuditText::with_details(format!("set the federation rule for {domain}"), details);
         let command = Command::Federation(Change::SetRule((domain, rule)));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// # Errors
@@ -96,7 +99,9 @@ impl FederationManager {
             .map_err(|_| Refusal::FederationRuleNotFound(domain.to_owned()))?;
         let text = AuditText::new(format!("deleted the federation rule for {domain}"));
         let command = Command::Federation(Change::DeleteRule(domain));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     pub fn set_prober(&self, prober: Prober) {

@@ -10,6 +10,7 @@ use hearth_store::{Keyspace, Order, TableReader};
 
 use super::Feed;
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
 
 impl Feed {
@@ -30,7 +31,7 @@ impl Feed {
         let found = found.map_err(ServiceError::internal)?;
         if let Some(upto) = found.map_err(ServiceError::internal)? {
             self.backend
-                .execute_as_node(Command::Changes(Change::Expire(upto)))
+                .execute(Request::as_node(Command::Changes(Change::Expire(upto))))
                 .await?;
             tracing::info!(upto = upto.index, "old changes have expired");
         }

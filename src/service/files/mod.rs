@@ -30,6 +30,7 @@ pub(crate) use upload::Uploads;
 use super::properties::catalog;
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 
 /// The longest media type (RFC 6838).
 const MEDIA_TYPE_MAX: usize = 255;
@@ -169,7 +170,7 @@ impl FileManager {
         let remove = Command::Files(Change::Remove(vec![number]));
         match self
             .backend
-            .execute_audited_with_reply(caller, text, remove)
+            .execute_with_reply(Request::audited(caller, text, remove))
             .await?
         {
             Reply::Count(0) => Err(not_found().into()),
@@ -193,7 +194,7 @@ impl FileManager {
         let old: Vec<u64> = old.map(|(number, _)| number).collect();
         for batch in old.chunks(EXPIRY_BATCH_SIZE) {
             let remove = Command::Files(Change::Remove(batch.to_vec()));
-            self.backend.execute_as_node(remove).await?;
+            self.backend.execute(Request::as_node(remove)).await?;
         }
         if !old.is_empty() {
             tracing::info!(files = old.len(), "removed expired uploaded files");

@@ -14,6 +14,7 @@ use hearth_state::files::{Command as Change, File, FileId, Upload};
 use super::FileManager;
 use super::{Slot, limits};
 use crate::ServiceError;
+use crate::backend::Request;
 
 /// The maximum number of concurrent uploads per node.
 const CONCURRENT_UPLOADS_MAX: usize = 64;
@@ -87,7 +88,7 @@ impl FileManager {
         };
         let limits = limits(&self.backend.local());
         let add = Command::Files(Change::Add(Upload { file, limits }));
-        self.backend.execute_as_node(add).await?;
+        self.backend.execute(Request::as_node(add)).await?;
         Ok(())
     }
 

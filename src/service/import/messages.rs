@@ -17,6 +17,7 @@ use super::line::Message;
 use super::{ImportOutcome, ImportRun, Outcomes, ServiceError, check};
 use crate::Invalid;
 use crate::archive::ExpectedMessage;
+use crate::backend::Request;
 use crate::rooms::HISTORY_LENGTH;
 
 fn describe(ImportedMessage { at, message, .. }: &ImportedMessage) -> String {
@@ -114,7 +115,7 @@ impl ImportRun<'_> {
             match self
                 .importer
                 .backend
-                .execute_unaudited(self.caller, restore)
+                .execute_with_reply(Request::unaudited(self.caller, restore))
                 .await?
             {
                 Reply::Count(_) => {}

@@ -36,6 +36,7 @@ use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::archive::ArchiveManager;
 use crate::audit::AuditManager;
+use crate::backend::Request;
 use crate::ldap::LdapManager;
 use crate::profiles::ProfileManager;
 use crate::property_manager::PropertyManager;
@@ -242,7 +243,9 @@ impl Importer {
         let summary = format!("{}{}", history::BEGIN_SUMMARY, beginning.source);
         let text = AuditText::with_details(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
-        self.backend.execute_audited(caller, text, begin).await?;
+        self.backend
+            .execute(Request::audited(caller, text, begin))
+            .await?;
         // A dry run compares all messages, and a run that may add skipped messages needs all of
         // them too.
         let resume_at = match caller.is_dry_run() || !state.messages.skipped.is_empty() {
@@ -267,7 +270,9 @@ impl Importer {
         let report = [ending.about.clone(), last_batch.lines()].concat();
         let text = AuditText::with_details(history::END_SUMMARY, report);
         let end = Command::Audit(Audit::EndImport(import.id));
-        self.backend.execute_audited(caller, text, end).await
+        self.backend
+            .execute(Request::audited(caller, text, end))
+            .await
     }
 }
 
@@ -297,7 +302,7 @@ impl ImportRun<'_> {
         match self
             .importer
             .backend
-            .execute_unaudited(self.caller, command)
+            .execute_with_reply(Request::unaudited(self.caller, command))
             .await
         {
             Ok(_) => Ok(None),
@@ -311,7 +316,7 @@ impl ImportRun<'_> {
         match self
             .importer
             .backend
-            .execute_unaudited(self.caller, command)
+            .execute_with_reply(Request::unaudited(self.caller, command))
             .await?
         {
             Reply::Each(refusals) => Ok(refusals),

@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use super::history::{BEGIN_SUMMARY, END_SUMMARY};
 use super::{Importer, Tally};
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 const NOTES_SUMMARY: &str = "reported on an import";
@@ -205,7 +206,9 @@ impl Importer {
     ) -> Result<(), ServiceError> {
         let text = AuditText::with_details(NOTES_SUMMARY, note_lines(notes));
         let command = Command::Audit(Audit::Note);
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 }
 

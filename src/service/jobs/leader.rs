@@ -13,6 +13,7 @@ use hearth_state::jobs::{Command as Change, Job, Phase};
 use super::JobManager;
 use super::pacing::Pacer;
 use crate::ServiceError;
+use crate::backend::Request;
 
 /// How often the leader checks for jobs while idle.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -81,7 +82,7 @@ impl JobManager {
             // The next line may reuse the name of an account that the last one has deleted.
             self.backend.finish_cleanups().await?;
             self.backend
-                .execute_untracked(Command::Jobs(change))
+                .execute(Request::untracked(Command::Jobs(change)))
                 .await
                 .inspect_err(|error| tracing::warn!(job, %error, "cannot advance a job"))?;
         }

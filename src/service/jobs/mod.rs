@@ -19,6 +19,7 @@ pub use submission::JobUpload;
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
 use crate::api_keys::ApiKeyManager;
+use crate::backend::Request;
 
 /// Whether the caller may see a job. Full administrators see all jobs, other callers only their
 /// own.
@@ -54,7 +55,11 @@ impl JobManager {
             false => (format!("stopped job {job}"), Change::Stop(job)),
         };
         self.backend
-            .execute_audited(caller, AuditText::new(text), Command::Jobs(change))
+            .execute(Request::audited(
+                caller,
+                AuditText::new(text),
+                Command::Jobs(change),
+            ))
             .await
     }
 }

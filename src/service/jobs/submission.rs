@@ -11,6 +11,7 @@ use hearth_state::{Command, Refusal, Reply};
 use super::JobManager;
 use super::pacing::{Pacer, max_chunk_lines};
 use super::retry::{Step, UploadDigest, recall, was_discarded};
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The maximum number of lines in a chunk, and their approximate maximum size in bytes. One log
@@ -67,7 +68,7 @@ impl<'s> JobUpload<'s> {
             let text = AuditText::new("handed in a job");
             let job = match manager
                 .backend
-                .execute_audited_with_reply(&attempt_caller, text, begin.clone())
+                .execute_with_reply(Request::audited(&attempt_caller, text, begin.clone()))
                 .await?
             {
                 Reply::Number(job) => job,
@@ -114,11 +115,11 @@ impl<'s> JobUpload<'s> {
 
     async fn commit(&self, step: Step, change: Change) -> Result<(), ServiceError> {
         let key = step.key(self.caller, self.job, self.digest);
-        let committed =
-            self.manager
-                .backend
-                .execute_privileged_once(self.caller, key, Command::Jobs(change));
-        committed.await.map(drop)
+        let committed = self
+            .manager
+            .backend
+            .execute(Request::privileged(self.caller, Command::Jobs(change)).with_key(key));
+        committed.await
     }
 
     /// Sets the digest of the upload up to and including the line that is added next.
@@ -197,9 +198,8 @@ impl<'s> JobUpload<'s> {
         let expect = Command::Jobs(Change::Expect(ExpectedErrors { job, errors }));
         self.manager
             .backend
-            .execute_privileged(self.caller, expect)
+            .execute(Request::privileged(self.caller, expect))
             .await
-            .map(drop)
     }
 
     fn close_chunk(&mut self) -> Result<(), ServiceError> {
@@ -264,7 +264,7 @@ impl<'s> JobUpload<'s> {
         let advance = Command::Jobs(Change::GoOn(self.job));
         self.manager
             .backend
-            .execute_privileged(self.caller, advance)
+            .execute(Request::privileged(self.caller, advance))
             .await?;
         Ok(Some(Duration::ZERO))
     }
@@ -283,7 +283,7 @@ impl<'s> JobUpload<'s> {
         let _ = self
             .manager
             .backend
-            .execute_privileged(self.caller, forget)
+            .execute(Request::privileged(self.caller, forget))
             .await; // on failure, the leader removes it later
     }
 }

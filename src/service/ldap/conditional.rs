@@ -8,6 +8,7 @@ use std::sync::Arc;
 use hearth_state::{Command, Item, Precondition, Refusal, State, Tags};
 
 use super::LdapManager;
+use crate::backend::Request;
 use crate::{AuditText, Caller, Condition, ServiceError};
 
 /// How often a write is planned before the sync gives up.
@@ -46,9 +47,9 @@ impl LdapManager {
                 condition: Some(Arc::new(unchanged)),
                 ..caller.clone()
             };
-            let written = self
-                .backend
-                .execute_audited(&caller, write.text, write.command);
+            let written =
+                self.backend
+                    .execute(Request::audited(&caller, write.text, write.command));
             match written.await {
                 Err(ServiceError::Refused(Refusal::PreconditionFailed)) => {}
                 result => return result,

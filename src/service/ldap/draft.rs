@@ -13,6 +13,7 @@ use hearth_state::{Command, State};
 
 use super::settings::{Settings, configured_servers};
 use super::{Check, DirectoryError, LdapManager, Summary, no_servers, not_configured};
+use crate::backend::Request;
 use crate::properties::{
     LDAP_ADMIN_DN, LDAP_ADMIN_PASSWORD, LDAP_HOST, LDAP_PORT, LDAP_START_TLS, LDAP_TLS, Values,
 };
@@ -101,7 +102,7 @@ impl LdapManager {
         let command = Command::Properties(Change::Edit(edits));
         let text = AuditText::default();
         self.backend
-            .execute_audited(&dry_run, text, command)
+            .execute(Request::audited(&dry_run, text, command))
             .await?;
         let edited = self.backend.local_for(&dry_run);
         let mut check = self.check_in(&edited, caller, login).await;

@@ -12,6 +12,7 @@ use hearth_state::users::EntryId;
 use super::groups::DirectoryGroup;
 use super::removal_guard::is_mass_rename;
 use super::sync::SyncRun;
+use crate::backend::Request;
 use crate::{AuditText, ServiceError};
 
 /// The maximum length of a group name, in bytes.
@@ -142,7 +143,7 @@ impl SyncRun<'_> {
             match self
                 .manager
                 .backend
-                .execute_audited(&self.caller, text, command)
+                .execute(Request::audited(&self.caller, text, command))
                 .await
             {
                 Ok(()) => drop(renamed.insert(rename.id)),

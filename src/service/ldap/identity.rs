@@ -10,6 +10,7 @@ use super::LdapManager;
 use super::settings::Settings;
 use super::user_entry::UserEntry;
 use crate::audit::rename_text;
+use crate::backend::Request;
 use crate::{Caller, ServiceError};
 
 /// An index from directory entries to their accounts.
@@ -74,7 +75,11 @@ impl LdapManager {
     ) -> Result<(), ServiceError> {
         let text = rename_text(&rename.from, &rename.to, " in the directory");
         self.backend
-            .execute_audited(caller, text, Command::Users(User::RenameEntry(rename)))
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Users(User::RenameEntry(rename)),
+            ))
             .await
     }
 }

@@ -18,6 +18,7 @@ use super::bind::{Verdict, bind};
 use super::identity::Bindings;
 use super::settings::Settings;
 use super::{DirectoryError, no_servers, user_entry};
+use crate::backend::Request;
 use crate::properties::LDAP_OFFLINE_HOURS;
 use crate::{AuditText, Caller, ServiceError};
 
@@ -345,7 +346,7 @@ impl LdapManager {
             verifier,
         };
         self.backend
-            .execute_untracked(Command::Users(User::Remember(verified)))
+            .execute(Request::untracked(Command::Users(User::Remember(verified))))
             .await
     }
 }

@@ -20,6 +20,7 @@ use super::settings::Settings;
 use super::summary::Summary;
 use super::warnings::Warnings;
 use super::{DirectoryError, dn, no_servers, user_entry};
+use crate::backend::Request;
 use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
 use crate::{AuditText, Caller, ServiceError};
 
@@ -163,7 +164,9 @@ impl LdapManager {
                 summary.held.clone(),
             );
             let note = Command::Audit(hearth_state::audit::Command::Note);
-            self.backend.execute_audited(&caller, text, note).await?;
+            self.backend
+                .execute(Request::audited(&caller, text, note))
+                .await?;
         }
         if !caller.is_dry_run() {
             last.clone_from(&summary);
@@ -185,7 +188,7 @@ impl LdapManager {
             adopts_local: false,
         });
         self.backend
-            .execute_audited(caller, text, Command::Users(command))
+            .execute(Request::audited(caller, text, Command::Users(command)))
             .await
     }
 }

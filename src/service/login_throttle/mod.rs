@@ -15,6 +15,7 @@ use hearth_state::audit::Command as Audit;
 
 use self::throttle::Throttle;
 use crate::Backend;
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The name of callers with the shared secret in the audit log.
@@ -187,7 +188,7 @@ impl LoginThrottle {
             false => AuditText::with_details(summary, details),
         };
         self.backend
-            .execute_audited(&caller, text, Command::Audit(Audit::Note))
+            .execute(Request::audited(&caller, text, Command::Audit(Audit::Note)))
             .await
     }
 }

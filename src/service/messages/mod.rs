@@ -25,6 +25,7 @@ pub use self::post::{Destination, OutgoingMessage};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::archive::ArchiveManager;
+use crate::backend::Request;
 use crate::rooms::HISTORY_LENGTH;
 
 /// How much of a message the audit log shows, in characters.
@@ -80,7 +81,7 @@ impl MessageManager {
             }),
         };
         self.backend
-            .execute_audited(caller, text, Command::Sessions(command))
+            .execute(Request::audited(caller, text, Command::Sessions(command)))
             .await
     }
 
@@ -123,7 +124,11 @@ impl MessageManager {
                 messages: next.to_vec(),
                 history: HISTORY_LENGTH,
             });
-            match self.backend.execute_until_applied(command).await {
+            match self
+                .backend
+                .execute(Request::untracked(command).until_applied())
+                .await
+            {
                 Ok(()) => rest = later,
                 // A recipient has joined since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,

@@ -9,6 +9,7 @@ use hearth_xml::{Element, StanzaText, ns};
 use uuid::Uuid;
 
 use super::MessageManager;
+use crate::backend::Request;
 use crate::rooms::HISTORY_LENGTH;
 use crate::{Caller, Invalid, ServiceError};
 
@@ -60,7 +61,11 @@ impl MessageManager {
             caller: caller.name.as_str().into(),
         };
         let command = Command::Messages(messages::Command::Post(Box::new(post)));
-        match self.backend.execute_once(caller, command).await? {
+        match self
+            .backend
+            .execute_with_reply(Request::metered(caller, command))
+            .await?
+        {
             Reply::Posted(posted) => Ok(*posted),
             _ => Err(ServiceError::internal("the sent message has no id")),
         }

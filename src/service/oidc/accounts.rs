@@ -11,6 +11,7 @@ use hearth_state::{Command, State};
 use super::jwt::{Claims, quoted};
 use super::{LoginError, OidcManager, Settings, check_format};
 use crate::auth::console_logins::hash;
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The name of single sign-on in the audit log.
@@ -88,7 +89,9 @@ impl OidcManager {
         check_format(&self.backend.local())?;
         let text = AuditText::new(format!("removed the single sign-on binding of {username}"));
         let unbind = Command::Identities(Change::Unbind(username));
-        self.backend.execute_audited(caller, text, unbind).await
+        self.backend
+            .execute(Request::audited(caller, text, unbind))
+            .await
     }
 
     /// Ends a self-service login on all nodes.
@@ -99,7 +102,7 @@ impl OidcManager {
         let text = AuditText::new("logged out of the app password page");
         let end = Command::Identities(Change::LogOut(login.username.clone()));
         self.backend
-            .execute_audited(&login.caller(from), text, end)
+            .execute(Request::audited(&login.caller(from), text, end))
             .await
     }
 }

@@ -16,6 +16,7 @@ use super::provider::Metadata;
 use super::settings::Settings;
 use super::{OidcManager, SELF_SERVICE_PAGE, SelfService, VerifyError};
 use crate::auth::console_logins::{hash, new_token};
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The start of a login.
@@ -193,7 +194,11 @@ impl OidcManager {
             address: from,
         }));
         let caller = Caller::new(&username, from, VIA);
-        let login = match self.backend.execute_audited(&caller, text, login).await {
+        let login = match self
+            .backend
+            .execute(Request::audited(&caller, text, login))
+            .await
+        {
             Err(ServiceError::Refused(refusal)) => {
                 return Err(LoginError::refused_user(&username, refusal));
             }

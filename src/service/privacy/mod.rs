@@ -12,6 +12,7 @@ use hearth_state::{Command, State};
 
 use super::ServiceError;
 use crate::Backend;
+use crate::backend;
 
 /// Whether the cluster writes a format that can hold privacy lists.
 pub fn has_privacy_lists(state: &State) -> bool {
@@ -82,9 +83,8 @@ impl PrivacyManager {
             change,
         });
         self.backend
-            .execute_as_node(Command::Blocks(change))
+            .execute(backend::Request::as_node(Command::Blocks(change)))
             .await
-            .map(drop)
     }
 
     /// Adds JIDs to a user's blocklist. The change is not audited.
@@ -94,9 +94,8 @@ impl PrivacyManager {
     pub async fn block(&self, username: Localpart, jids: Vec<Jid>) -> Result<(), ServiceError> {
         let block = Blocks::Block { username, jids };
         self.backend
-            .execute_as_node(Command::Blocks(block))
+            .execute(backend::Request::as_node(Command::Blocks(block)))
             .await
-            .map(drop)
     }
 
     /// Removes JIDs from a user's blocklist. An empty `jids` clears the list.
@@ -109,8 +108,7 @@ impl PrivacyManager {
             false => Blocks::Unblock { username, jids },
         };
         self.backend
-            .execute_as_node(Command::Blocks(unblock))
+            .execute(backend::Request::as_node(Command::Blocks(unblock)))
             .await
-            .map(drop)
     }
 }

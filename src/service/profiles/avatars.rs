@@ -15,6 +15,7 @@ use hearth_xml::spans::ElementSpan;
 use super::ProfileManager;
 use super::photo::{self, Photo};
 use super::vcard4;
+use crate::backend::Request;
 use crate::pubsub::{is_pubsub_available, item_change, may_see_avatar};
 use crate::{AuditText, Caller, ServiceError};
 
@@ -128,7 +129,7 @@ impl ProfileManager {
             None => Vcard::Delete(username),
         };
         self.backend
-            .execute_audited(caller, text, Command::Vcards(command))
+            .execute(Request::audited(caller, text, Command::Vcards(command)))
             .await
     }
 
@@ -168,7 +169,7 @@ impl ProfileManager {
         let split = self.split_vcard(&state, username, vcard);
         let command = Vcard::Split(keep_directory_fields(&state, split));
         self.backend
-            .execute_audited(caller, text, Command::Vcards(command))
+            .execute(Request::audited(caller, text, Command::Vcards(command)))
             .await
     }
 

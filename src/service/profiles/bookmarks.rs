@@ -12,6 +12,7 @@ use hearth_state::{Command, Refusal, State};
 use super::ProfileManager;
 use super::bookmark_list as list;
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::pubsub::{Published, item_change};
 
 /// Namespace and name of the list in private storage.
@@ -112,9 +113,8 @@ impl ProfileManager {
         self.quotas.check_revision(&state, user, &revision)?;
         let command = Private::Split(split(user, new.rest, revision));
         self.backend
-            .execute_as_node(Command::Private(command))
+            .execute(Request::as_node(Command::Private(command)))
             .await
-            .map(drop)
     }
 
     /// Splits a list stored by a legacy client or another server, turning its rooms into items.

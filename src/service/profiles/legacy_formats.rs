@@ -17,6 +17,7 @@ use hearth_state::{Command, State};
 use super::bookmarks::BOOKMARK_LIST;
 use super::{ProfileManager, bookmark_list};
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::pubsub::is_pubsub_available;
 
 /// How often the leader checks whether the cluster writes format 2.
@@ -91,7 +92,7 @@ impl ProfileManager {
         let mut split = self.split_bookmarks(state, user, stored);
         split.element.expected = Some(digest(stored));
         let command = Command::Private(Private::Split(split));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend.execute(Request::as_node(command)).await
     }
 
     /// Publishes a vCard photo stored in format 1 as the avatar, unless the user has published a
@@ -109,7 +110,7 @@ impl ProfileManager {
             Arc::make_mut(&mut split.vcard.revision).changes.clear();
         }
         let command = Command::Vcards(Vcard::Split(split));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend.execute(Request::as_node(command)).await
     }
 }
 

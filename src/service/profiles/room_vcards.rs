@@ -14,6 +14,7 @@ use hearth_state::{Command, State};
 use super::ProfileManager;
 use super::VCARD_MAX;
 use super::photo::{self, Photo};
+use crate::backend::Request;
 use crate::properties::MUC_VCARDS;
 use crate::pubsub::{is_pubsub_available, item_change};
 use crate::{Caller, ServiceError};
@@ -92,7 +93,7 @@ impl ProfileManager {
             revision: revision.into(),
         };
         let command = Command::Rooms(rooms::Command::SetVcard(new));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend.execute(Request::as_node(command)).await
     }
 
     /// The avatar of a room, if it has one.

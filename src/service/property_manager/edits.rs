@@ -4,6 +4,7 @@ use hearth_state::properties::{Command as Change, Edit};
 use hearth_state::{Command, State};
 
 use super::PropertyManager;
+use crate::backend::Request;
 use crate::properties::Values;
 use crate::{AuditText, Caller, ServiceError};
 
@@ -60,7 +61,9 @@ impl PropertyManager {
         };
         let text = AuditText::new(format!("Updated server {noun} {}", keys.join(", ")));
         let command = Command::Properties(Change::Edit(edits));
-        self.backend.execute_audited(caller, text, command).await?;
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await?;
         Ok(count)
     }
 }

@@ -20,6 +20,7 @@ use hearth_store::{Keyspace, TableReader};
 
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 
 /// An item and its payload, which is an element as canonical XML or empty.
 pub type Published = (Arc<Item>, Arc<str>);
@@ -46,7 +47,9 @@ impl PubSubManager {
     /// # Errors
     /// A [`Fault`](hearth_state::pubsub::Fault) or another refusal, or the cluster is unavailable.
     pub async fn execute(&self, command: PubSub) -> Result<Reply, ServiceError> {
-        self.backend.execute_as_node(Command::PubSub(command)).await
+        self.backend
+            .execute_with_reply(Request::as_node(Command::PubSub(command)))
+            .await
     }
 
     /// Reads the payloads of items. Items that were removed in the meantime are omitted.
@@ -78,7 +81,7 @@ impl PubSubManager {
         let text = AuditText::new(format!("removed {}", self.describe(&address)));
         let command = PubSub::Delete(OwnerRequest { address, by: None });
         self.backend
-            .execute_audited(caller, text, Command::PubSub(command))
+            .execute(Request::audited(caller, text, Command::PubSub(command)))
             .await
     }
 
@@ -102,7 +105,7 @@ impl PubSubManager {
             notifies: true,
         });
         self.backend
-            .execute_audited(caller, text, Command::PubSub(command))
+            .execute(Request::audited(caller, text, Command::PubSub(command)))
             .await
     }
 

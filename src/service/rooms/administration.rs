@@ -6,6 +6,7 @@ use hearth_state::rooms::{Command as Chat, Role, Settings};
 
 use super::RoomManager;
 use super::names::NamedRoom;
+use crate::backend::Request;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
 /// The longest reason for a role change, in characters.
@@ -47,7 +48,9 @@ impl RoomManager {
             role,
             reason,
         });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Changes only the settings of a room.
@@ -67,6 +70,8 @@ impl RoomManager {
             by: None,
             settings: Box::new(settings),
         });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 }

@@ -6,6 +6,7 @@ use hearth_state::rooms::{Command as Chat, Grant};
 
 use super::RoomManager;
 use super::names::{AffiliateName, NamedRoom};
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// How an affiliation is granted.
@@ -65,7 +66,11 @@ impl RoomManager {
             invite,
         };
         self.backend
-            .execute_audited(caller, text, Command::Rooms(Chat::Grant(grant)))
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Rooms(Chat::Grant(grant)),
+            ))
             .await
     }
 
@@ -99,7 +104,7 @@ impl RoomManager {
             name,
         };
         self.backend
-            .execute_audited(caller, text, Command::Rooms(revoke))
+            .execute(Request::audited(caller, text, Command::Rooms(revoke)))
             .await
     }
 }

@@ -24,6 +24,7 @@ use services::creates_missing;
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 
 /// Changes MUC services, rooms, affiliations and occupants.
 pub struct RoomManager {
@@ -57,7 +58,9 @@ impl RoomManager {
         };
         let text = AuditText::with_details(format!("{verb} MUC room {room}"), details(&definition));
         let command = Command::Rooms(Chat::Define(Box::new(definition)));
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Creates or replaces many rooms in one log entry. Each room has its own result.
@@ -106,7 +109,7 @@ impl RoomManager {
         let command = Command::Rooms(Chat::DefineEach(definitions));
         match self
             .backend
-            .execute_audited_with_reply(caller, text, command)
+            .execute_with_reply(Request::audited(caller, text, command))
             .await?
         {
             Reply::Each(refusals) => Ok(refusals),
@@ -175,7 +178,9 @@ impl RoomManager {
             alternative,
             password: None,
         });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Invites users and group members to a room.
@@ -218,7 +223,7 @@ impl RoomManager {
             by: None,
         };
         self.backend
-            .execute_audited(caller, text, Command::Rooms(invite))
+            .execute(Request::audited(caller, text, Command::Rooms(invite)))
             .await
     }
 

@@ -16,6 +16,7 @@ use hearth_state::{Command, Refusal, State};
 use super::RoomManager;
 use super::permissions;
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::reach::may_reach;
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
@@ -275,9 +276,8 @@ impl RoomManager {
 
     async fn change_room(&self, command: Chat) -> Result<(), ServiceError> {
         self.backend
-            .execute_as_node(Command::Rooms(command))
+            .execute(Request::as_node(Command::Rooms(command)))
             .await
-            .map(drop)
     }
 }
 

@@ -5,6 +5,7 @@ use hearth_state::services::{Command as Chat, MucService, domain_of, label};
 use hearth_state::{Command, Refusal, State};
 
 use super::RoomManager;
+use crate::backend::Request;
 use crate::properties::API_CREATE_SERVICES;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
@@ -62,6 +63,8 @@ impl RoomManager {
             hidden,
         };
         let command = Command::Services(Chat::Create { domain, service });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 }

@@ -20,6 +20,7 @@ use sha2::{Digest, Sha256};
 use super::users::exists;
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 
 /// The maximum length of a contact's JID, in characters.
 pub(crate) const JID_MAX: usize = 1024;
@@ -228,7 +229,7 @@ impl RosterManager {
         };
         let text = self.audit_text(summary, owner, &jid, &contact.nickname, &contact.groups);
         self.backend
-            .execute_audited(caller, text, Command::Rosters(add))
+            .execute(Request::audited(caller, text, Command::Rosters(add)))
             .await
     }
 
@@ -270,7 +271,7 @@ impl RosterManager {
             replace: omitted == OmittedFields::Clear,
         };
         self.backend
-            .execute_audited(caller, text, Command::Rosters(update))
+            .execute(Request::audited(caller, text, Command::Rosters(update)))
             .await
     }
 
@@ -289,7 +290,7 @@ impl RosterManager {
         let owner = self.backend.jid(owner);
         let remove = Roster::Remove { owner, contact };
         self.backend
-            .execute_audited(caller, text, Command::Rosters(remove))
+            .execute(Request::audited(caller, text, Command::Rosters(remove)))
             .await
     }
 }
@@ -317,9 +318,8 @@ impl RosterManager {
             contact,
         };
         self.backend
-            .execute_as_node(Command::Rosters(set))
+            .execute(Request::as_node(Command::Rosters(set)))
             .await
-            .map(drop)
     }
 
     /// Removes a contact, and ends the subscriptions on both sides (RFC 6121 §2.5).
@@ -329,9 +329,8 @@ impl RosterManager {
     pub async fn drop_contact(&self, owner: BareJid, contact: BareJid) -> Result<(), ServiceError> {
         let remove = Roster::Remove { owner, contact };
         self.backend
-            .execute_as_node(Command::Rosters(remove))
+            .execute(Request::as_node(Command::Rosters(remove)))
             .await
-            .map(drop)
     }
 
     /// Processes a presence subscription stanza (RFC 6121 §3).
@@ -352,9 +351,8 @@ impl RosterManager {
             children,
         };
         self.backend
-            .execute_as_node(Command::Rosters(send))
+            .execute(Request::as_node(Command::Rosters(send)))
             .await
-            .map(drop)
     }
 
     /// Applies a subscription stanza from another domain to its recipient's roster.
@@ -366,7 +364,7 @@ impl RosterManager {
         inbound: hearth_state::rosters::InboundSubscription,
     ) -> Result<(), ServiceError> {
         let command = Command::Rosters(Roster::Receive(Box::new(inbound)));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend.execute(Request::as_node(command)).await
     }
 }
 

@@ -15,6 +15,7 @@ use hearth_state::{Command, Refusal, Reply, State};
 use tokio::time::{Instant, sleep};
 
 use super::SessionManager;
+use crate::backend::Request;
 use crate::{ServiceError, properties};
 
 /// How long to wait for the node that hosts a replaced session to close it.
@@ -93,7 +94,7 @@ impl SessionManager {
         };
         match self
             .backend
-            .execute_as_node(Command::Sessions(open))
+            .execute_with_reply(Request::as_node(Command::Sessions(open)))
             .await?
         {
             Reply::Number(serial) => Ok(serial),
@@ -117,7 +118,7 @@ impl SessionManager {
             incarnation,
         };
         let command = Command::Sessions(Session::Move(to));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend.execute(Request::as_node(command)).await
     }
 
     /// Replicates a session's presence.
@@ -136,9 +137,8 @@ impl SessionManager {
             presence,
         };
         self.backend
-            .execute_as_node(Command::Sessions(command))
+            .execute(Request::as_node(Command::Sessions(command)))
             .await
-            .map(drop)
     }
 
     /// Asks the node that hosts a session to close it, because its client is starting a new one.
@@ -156,7 +156,12 @@ impl SessionManager {
             now.is_some_and(|now| now.serial == serial)
         };
         let replace = Command::Sessions(Session::Replace(named));
-        if self.backend.execute_as_node(replace).await.is_ok() {
+        if self
+            .backend
+            .execute(Request::as_node(replace))
+            .await
+            .is_ok()
+        {
             let deadline = Instant::now() + REPLACE_TIMEOUT;
             while still_exists() && Instant::now() < deadline {
                 sleep(REPLACE_POLL_INTERVAL).await;
@@ -196,11 +201,8 @@ impl SessionManager {
     }
 
     async fn execute_until_applied(&self, command: Session) {
-        let attempt = || {
-            self.backend
-                .execute_as_node(Command::Sessions(command.clone()))
-        };
-        let _ = self.backend.until_quorum(attempt).await; // the session has ended, or the node stops
+        let request = Request::as_node(Command::Sessions(command)).until_applied();
+        let _ = self.backend.execute(request).await; // the session has ended, or the node stops
     }
 
     /// Marks a session as detached: its client has lost the connection and may resume it
@@ -211,9 +213,8 @@ impl SessionManager {
     pub async fn detach_session(&self, jid: Jid, serial: u64) -> Result<(), ServiceError> {
         let command = Session::Detach { jid, serial };
         self.backend
-            .execute_as_node(Command::Sessions(command))
+            .execute(Request::as_node(Command::Sessions(command)))
             .await
-            .map(drop)
     }
 
     /// Resumes a session on a new connection.
@@ -234,9 +235,8 @@ impl SessionManager {
             secure,
         };
         self.backend
-            .execute_as_node(Command::Sessions(command))
+            .execute(Request::as_node(Command::Sessions(command)))
             .await
-            .map(drop)
     }
 
     /// Enables or disables message carbons (XEP-0280) for a session.
@@ -255,9 +255,8 @@ impl SessionManager {
             wanted,
         };
         self.backend
-            .execute_as_node(Command::Sessions(command))
+            .execute(Request::as_node(Command::Sessions(command)))
             .await
-            .map(drop)
     }
 
     /// Replicates the recent activity of sessions.
@@ -266,8 +265,9 @@ impl SessionManager {
     /// The cluster is unavailable.
     pub async fn touch_sessions(&self, sessions: Vec<Activity>) -> Result<(), ServiceError> {
         self.backend
-            .execute_as_node(Command::Sessions(Session::Touch(sessions)))
+            .execute(Request::as_node(Command::Sessions(Session::Touch(
+                sessions,
+            ))))
             .await
-            .map(drop)
     }
 }

@@ -16,6 +16,7 @@ use hearth_state::sessions::Command as Session;
 
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 use crate::property_manager::PropertyManager;
 
 /// Opens, moves and closes client sessions.
@@ -49,7 +50,7 @@ impl SessionManager {
             resource: None,
         };
         self.backend
-            .execute_audited(caller, text, Command::Sessions(kick))
+            .execute(Request::audited(caller, text, Command::Sessions(kick)))
             .await
     }
 
@@ -68,7 +69,7 @@ impl SessionManager {
         let kick = Session::Kick { username, resource };
         let text = AuditText::new(format!("closed session for address {jid}"));
         self.backend
-            .execute_audited(caller, text, Command::Sessions(kick))
+            .execute(Request::audited(caller, text, Command::Sessions(kick)))
             .await
     }
 }

@@ -28,7 +28,7 @@ use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::archive::ArchiveManager;
 use crate::audit::rename_text;
-use crate::backend::passwords;
+use crate::backend::{Request, passwords};
 
 /// The maximum length of a username, in characters.
 pub(crate) const USERNAME_MAX: usize = 64;
@@ -139,7 +139,11 @@ impl UserManager {
             .try_collect()
             .await?;
         self.backend
-            .execute_audited(caller, text, Command::Users(User::Create(new)))
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Users(User::Create(new)),
+            ))
             .await
     }
 
@@ -162,7 +166,9 @@ impl UserManager {
             .prefer_refusal(caller, changes, |state| exists(state, &username))
             .await?;
         let command = Command::Users(User::Update { username, changes });
-        self.backend.execute_audited(caller, text, command).await
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
     }
 
     /// Renames an account, with all its data, to the username in `account`, and applies the other
@@ -193,7 +199,7 @@ impl UserManager {
             changes,
         };
         self.backend
-            .execute_audited(caller, text, Command::Users(rename))
+            .execute(Request::audited(caller, text, Command::Users(rename)))
             .await
     }
 
@@ -211,7 +217,11 @@ impl UserManager {
             format!("full jid was {}", self.backend.jid(&username)),
         );
         self.backend
-            .execute_audited(caller, text, Command::Users(User::Delete(username)))
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Users(User::Delete(username)),
+            ))
             .await
     }
 

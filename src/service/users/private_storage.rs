@@ -6,6 +6,7 @@ use hearth_state::private::Command as Private;
 
 use super::UserManager;
 use crate::ServiceError;
+use crate::backend::Request;
 
 impl UserManager {
     /// Stores a user's element under a key, replacing the previous one. Not audited.
@@ -24,8 +25,7 @@ impl UserManager {
             element: element.into(),
         };
         self.backend
-            .execute_as_node(Command::Private(set))
+            .execute(Request::as_node(Command::Private(set)))
             .await
-            .map(drop)
     }
 }

@@ -27,6 +27,7 @@ use super::WebhookStatus;
 use super::body::{WebhookDelivery, WebhookEvent};
 use super::health::problems;
 use super::post::{ReceiverResponse, agent, post};
+use crate::backend::Request;
 use crate::feed::{Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic};
 use crate::{Caller, ServiceError};
 
@@ -124,7 +125,10 @@ impl Task for Dispatcher {
         let progress = self.progress(&state);
         if !progress.is_empty() {
             let advance = Command::Webhooks(Change::Advance(progress));
-            self.manager.backend.execute_untracked(advance).await?;
+            self.manager
+                .backend
+                .execute(Request::untracked(advance))
+                .await?;
         }
         Ok(Next::Idle)
     }
@@ -217,7 +221,10 @@ impl Delivery {
             status: self.status_tx.borrow().clone(),
         };
         let advance = Command::Webhooks(Change::Advance(vec![progress]));
-        self.manager.backend.execute_untracked(advance).await
+        self.manager
+            .backend
+            .execute(Request::untracked(advance))
+            .await
     }
 
     /// Waits for events and makes one delivery attempt.

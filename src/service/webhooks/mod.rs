@@ -25,6 +25,7 @@ use ureq::http::Uri;
 
 use super::{AuditText, Caller, Invalid, Operator, ServiceError};
 use crate::Backend;
+use crate::backend::Request;
 use crate::feed::{Feed, Topic, describe};
 
 /// The prefix of every secret, as specified by Standard Webhooks.
@@ -92,9 +93,11 @@ impl WebhookManager {
             key: SigningKey(seed.into()),
             position: after.unwrap_or(head),
         };
-        let created =
-            self.backend
-                .execute_audited_with_reply(caller, text, Command::Webhooks(create));
+        let created = self.backend.execute_with_reply(Request::audited(
+            caller,
+            text,
+            Command::Webhooks(create),
+        ));
         match created.await? {
             Reply::Number(id) => Ok((id, secret)),
             _ => Err(ServiceError::internal("the new webhook has no id")),
@@ -130,7 +133,7 @@ impl WebhookManager {
             position,
         };
         self.backend
-            .execute_audited(caller, text, Command::Webhooks(update))
+            .execute(Request::audited(caller, text, Command::Webhooks(update)))
             .await
     }
 
@@ -157,7 +160,7 @@ impl WebhookManager {
         };
         let text = AuditText::new(format!("rotated the secret of webhook {id}"));
         self.backend
-            .execute_audited(caller, text, Command::Webhooks(rotate))
+            .execute(Request::audited(caller, text, Command::Webhooks(rotate)))
             .await?;
         Ok(secret)
     }
@@ -168,7 +171,7 @@ impl WebhookManager {
         let text = AuditText::new(format!("deleted webhook {id}"));
         let delete = Change::Delete(self.target(caller, id));
         self.backend
-            .execute_audited(caller, text, Command::Webhooks(delete))
+            .execute(Request::audited(caller, text, Command::Webhooks(delete)))
             .await
     }
 
@@ -183,7 +186,7 @@ impl WebhookManager {
         let text = AuditText::new(format!("took over webhook {id}"));
         let take_over = Change::TakeOver((id, self.backend.issuer(caller)));
         self.backend
-            .execute_audited(caller, text, Command::Webhooks(take_over))
+            .execute(Request::audited(caller, text, Command::Webhooks(take_over)))
             .await
     }
 

@@ -26,6 +26,7 @@ use self::version::Version;
 pub use self::version::repeatable;
 use super::MessageManager;
 use crate::archive::ArchiveError;
+use crate::backend;
 use crate::rooms::HISTORY_LENGTH;
 use crate::rooms::occupant_id_secret;
 use crate::{AuditText, Caller, ServiceError};
@@ -165,7 +166,11 @@ impl MessageManager {
         for (n, removal) in removals.into_iter().enumerate() {
             let command = Command::Messages(messages::Command::Remove(Box::new(removal)));
             self.backend
-                .execute_audited(&caller.nth(n), text.clone(), command)
+                .execute(backend::Request::audited(
+                    &caller.nth(n),
+                    text.clone(),
+                    command,
+                ))
                 .await?;
         }
         Ok(())
@@ -244,6 +249,8 @@ impl MessageManager {
             room,
         };
         let command = Command::Messages(messages::Command::Retract(Box::new(retraction)));
-        self.backend.execute_as_node(command).await.map(drop)
+        self.backend
+            .execute(backend::Request::as_node(command))
+            .await
     }
 }

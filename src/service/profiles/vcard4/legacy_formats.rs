@@ -9,6 +9,7 @@ use hearth_base::worker::{Next, Worker};
 use super::write::{editable_legacy, legacy_write};
 use super::{is_enabled, is_read_only, merge, owner, parse_item};
 use crate::ServiceError;
+use crate::backend::Request;
 use crate::profiles::ProfileManager;
 
 /// How often the leader checks whether the cluster writes format 3.
@@ -57,6 +58,6 @@ impl ProfileManager {
             return Ok(());
         };
         let write = legacy_write(&state, user, &merged, self.empty_revision(user))?;
-        self.backend.execute_as_node(write).await.map(drop)
+        self.backend.execute(Request::as_node(write)).await
     }
 }

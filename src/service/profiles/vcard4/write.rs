@@ -14,6 +14,7 @@ use hearth_xml::Element;
 use super::{
     DEFAULT_ACCESS, NODE, address, is_enabled, is_read_only, merge, parse_item, parse_legacy,
 };
+use crate::backend::Request;
 use crate::profiles::ProfileManager;
 use crate::profiles::photo;
 use crate::profiles::user_vcards::USER_VCARD_MAX;
@@ -168,7 +169,11 @@ impl ProfileManager {
         write: Command,
     ) -> Result<bool, ServiceError> {
         let text = AuditText::with_details(format!("edited user {user}"), "set vCard");
-        match self.backend.execute_audited(caller, text, write).await {
+        match self
+            .backend
+            .execute(Request::audited(caller, text, write))
+            .await
+        {
             Err(ServiceError::Refused(Refusal::PreconditionFailed)) => Ok(false),
             done => done.map(|()| true),
         }

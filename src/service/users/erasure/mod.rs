@@ -20,6 +20,7 @@ use super::UserManager;
 use super::exists;
 use crate::Backend;
 use crate::archive::ArchiveError;
+use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// Counts of the data stored for a user.
@@ -118,7 +119,9 @@ impl UserManager {
             "until the account is erased",
         );
         let lock = Command::Lockouts(Lockout::Lock(username.clone()));
-        self.backend.execute_audited(caller, text, lock).await?;
+        self.backend
+            .execute(Request::audited(caller, text, lock))
+            .await?;
         // An administrator who erases their own account has just locked it.
         let caller = &match &caller.authority {
             Authority::Administrator(own) if *own == username => Caller {
@@ -139,7 +142,9 @@ impl UserManager {
         }
         if state.rules().seals_personal_details() {
             let erase = Command::Audit(Audit::EraseDetails(username.clone()));
-            self.backend.execute_privileged(caller, erase).await?;
+            self.backend
+                .execute(Request::privileged(caller, erase))
+                .await?;
         }
         let erase = async |batch| {
             on_progress();
@@ -156,7 +161,7 @@ impl UserManager {
         let text = AuditText::with_details(format!("erased user {username}"), details);
         let delete = Command::Users(User::Delete(username));
         self.backend
-            .execute_audited(&caller.nth(1), text, delete)
+            .execute(Request::audited(&caller.nth(1), text, delete))
             .await?;
         Ok(UserDataCounts { messages, ..found })
     }
@@ -186,7 +191,7 @@ impl UserManager {
                 });
                 match self
                     .backend
-                    .execute_privileged(caller, Command::PubSub(retract))
+                    .execute_with_reply(Request::privileged(caller, Command::PubSub(retract)))
                     .await
                 {
                     Ok(_)
@@ -206,9 +211,8 @@ impl UserManager {
     ) -> Result<(), ServiceError> {
         let erase = Command::Messages(Message::Erase(erasures));
         self.backend
-            .execute_privileged(caller, erase)
+            .execute(Request::privileged(caller, erase))
             .await
-            .map(drop)
     }
 
     /// Finds a user's messages and passes them to `on_batch` in batches.

@@ -1,0 +1,208 @@
+//! A command with the choices of how it is executed, and the proposal that results from them.
+
+use std::fmt::Write;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::random_bytes;
+use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
+use hearth_state::quotas::QuotaLimits;
+use hearth_state::{Authority, Command, Precondition, Proposal, Reply, RequestId};
+use uuid::Uuid;
+
+use super::{Backend, quota_limits};
+use crate::{AuditText, Caller, Condition, IdempotencyKey, ServiceError};
+
+/// The usual size of the line of an audit entry that names the caller's protocol and address.
+const ORIGIN_BYTES: usize = 48;
+
+/// A write for [`Backend::execute`].
+pub(crate) struct Request<'a> {
+    command: Command,
+    origin: Origin<'a>,
+    tracking: Tracking,
+    precondition: Option<Box<Precondition>>,
+    waits_for_quorum: bool,
+}
+
+/// On whose behalf a command is executed. Dry runs and jobs intercept the commands of a caller.
+enum Origin<'a> {
+    /// An administrative change with the caller's authority and without quotas, and its audit entry.
+    Administration(&'a Caller, Option<AuditText>),
+    /// The caller's authority, and the quotas of the account that the command is charged to.
+    Metered(&'a Caller),
+    /// Full authority, as a part of the caller's request.
+    Privileged(&'a Caller),
+    Node,
+}
+
+enum Tracking {
+    /// The outcome is recorded for retries, under the key or under a new id.
+    Recorded(Option<IdempotencyKey>),
+    None,
+}
+
+impl<'a> Request<'a> {
+    fn new(origin: Origin<'a>, command: Command) -> Self {
+        Self {
+            command,
+            origin,
+            tracking: Tracking::Recorded(None),
+            precondition: None,
+            waits_for_quorum: false,
+        }
+    }
+
+    /// An administrative change with an audit entry, and the caller's precondition and idempotency key.
+    pub(crate) fn audited(caller: &'a Caller, text: AuditText, command: Command) -> Self {
+        Self {
+            precondition: caller.condition.as_deref().map(Condition::propose),
+            ..Self::new(Origin::Administration(caller, Some(text)), command)
+        }
+        .with_key(caller.idempotency_key)
+    }
+
+    /// An administrative change that an earlier audit entry covers. It has no idempotency key, so a
+    /// retried request may execute it twice.
+    pub(crate) fn unaudited(caller: &'a Caller, command: Command) -> Self {
+        Self::new(Origin::Administration(caller, None), command)
+    }
+
+    /// A change that is not administrative, with quotas and the caller's idempotency key.
+    pub(crate) fn metered(caller: &'a Caller, command: Command) -> Self {
+        Self::new(Origin::Metered(caller), command).with_key(caller.idempotency_key)
+    }
+
+    /// A step of a caller's request that has full authority and no audit entry.
+    pub(crate) fn privileged(caller: &'a Caller, command: Command) -> Self {
+        Self::new(Origin::Privileged(caller), command)
+    }
+
+    /// A change by the node itself, with full authority and no audit entry.
+    pub(crate) fn as_node(command: Command) -> Self {
+        Self::new(Origin::Node, command)
+    }
+
+    /// An idempotent change by the node. It has no request id, so it may be applied more than once.
+    pub(crate) fn untracked(command: Command) -> Self {
+        Self {
+            tracking: Tracking::None,
+            ..Self::as_node(command)
+        }
+    }
+
+    pub(crate) fn with_key(mut self, key: Option<IdempotencyKey>) -> Self {
+        self.tracking = Tracking::Recorded(key);
+        self
+    }
+
+    /// The command is refused unless this holds when it is applied.
+    pub(crate) fn only_if(mut self, precondition: Precondition) -> Self {
+        self.precondition = Some(Box::new(precondition));
+        self
+    }
+
+    /// The node's change waits for a quorum for as long as it takes.
+    pub(crate) fn until_applied(mut self) -> Self {
+        self.waits_for_quorum = true;
+        self
+    }
+}
+
+impl Backend {
+    /// Executes a request, and waits until this node has applied it.
+    ///
+    /// # Errors
+    /// The command is refused, or the cluster is unavailable.
+    pub(crate) async fn execute(&self, request: Request<'_>) -> Result<(), ServiceError> {
+        self.execute_with_reply(request).await.map(drop)
+    }
+
+    /// Like [`Self::execute`], for commands that have a reply.
+    ///
+    /// # Errors
+    /// As [`Self::execute`].
+    pub(crate) async fn execute_with_reply(
+        &self,
+        request: Request<'_>,
+    ) -> Result<Reply, ServiceError> {
+        let caller = match request.origin {
+            Origin::Administration(caller, _)
+            | Origin::Metered(caller)
+            | Origin::Privileged(caller) => Some(caller),
+            Origin::Node => None,
+        };
+        let waits_for_quorum = request.waits_for_quorum;
+        let proposal = self.proposal(request)?;
+        match caller {
+            Some(caller) => Ok(self.write(caller, proposal).await??),
+            // Boxed, so that the future of every other write stays small.
+            None if waits_for_quorum => Box::pin(self.propose_until_applied(proposal)).await,
+            None => Ok(self.proposer.propose(proposal).await??),
+        }
+    }
+
+    async fn propose_until_applied(&self, proposal: Proposal) -> Result<Reply, ServiceError> {
+        let attempt = || async {
+            let attempt = Proposal {
+                at: Timestamp::now(),
+                ..proposal.clone()
+            };
+            Ok(self.proposer.propose(attempt).await??)
+        };
+        self.until_quorum(attempt).await
+    }
+
+    fn proposal(&self, request: Request<'_>) -> Result<Proposal, ServiceError> {
+        let (id, fingerprint) = match request.tracking {
+            Tracking::Recorded(Some(key)) => (Some(key.id), Some(key.fingerprint)),
+            // Time-ordered ids keep the recorded requests sorted, so that the collection changes only at its ends.
+            Tracking::Recorded(None) => (Some(Uuid::now_v7()), None),
+            Tracking::None => (None, None),
+        };
+        let quotas = match request.origin {
+            Origin::Administration(..) => QuotaLimits::default(),
+            _ => quota_limits::limits_for(&self.local(), self.domain(), &request.command),
+        };
+        let (caller, audit) = match request.origin {
+            Origin::Administration(caller, Some(text)) => {
+                (Some(caller), Some(self.audit_entry(caller, text)?))
+            }
+            Origin::Administration(caller, None) | Origin::Metered(caller) => (Some(caller), None),
+            Origin::Privileged(_) | Origin::Node => (None, None),
+        };
+        Ok(Proposal {
+            id: id.map(RequestId),
+            fingerprint,
+            at: Timestamp::now(),
+            domain: self.domain().clone(),
+            audit,
+            quotas,
+            command: request.command,
+            precondition: request.precondition,
+            authority: caller.map_or(Authority::Full, |caller| self.authority(caller)),
+            credential: caller.and_then(|caller| self.credential(caller)),
+        })
+    }
+
+    fn audit_entry(&self, caller: &Caller, text: AuditText) -> Result<NewEntry, ServiceError> {
+        let mut details = text.details.map(|lines| lines + "\n").unwrap_or_default();
+        details.reserve(ORIGIN_BYTES);
+        details.extend(["via ", caller.via, " from "]);
+        let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
+        let personal = match self.local().rules().seals_personal_details() {
+            true => Some(PersonalDetails {
+                seed: KeyBytes(random_bytes().map_err(ServiceError::internal)?),
+                spans: text.personal,
+            }),
+            false => None,
+        };
+        Ok(NewEntry {
+            username: caller.name.clone(),
+            node: self.host.clone(),
+            summary: text.summary,
+            details: Some(details),
+            changes: None,
+            personal,
+        })
+    }
+}
