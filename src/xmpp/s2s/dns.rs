@@ -69,16 +69,27 @@ impl Resolver {
         Ok(Self { dns, allowed })
     }
 
-    /// The hosts to try, in order. Without SRV records it is the domain itself.
+    /// The hosts to try, in order. Without SRV records, or if their query fails, it is the domain itself.
     pub(super) async fn targets(&self, domain: &str) -> Result<Vec<Target>, DialError> {
         let invalid = |_| DialError::permanent(Step::Dns, format!("{domain} is not a DNS name"));
         // With the final dot, so that the resolver's search list does not apply.
         let host = Name::from_utf8(format!("{domain}.")).map_err(invalid)?;
         let found = tokio::join!(self.services(&host, false), self.services(&host, true));
+        let fallback = Target {
+            host: host.clone(),
+            port: DEFAULT_PORT,
+            is_direct_tls: false,
+            priority: 0,
+            weight: 0,
+        };
         let mut targets = match found {
             (Ok(starttls), Ok(direct)) => [starttls, direct].concat(),
             (Ok(some), Err(_)) | (Err(_), Ok(some)) if !some.is_empty() => some,
-            (Err(error), _) | (_, Err(error)) => return Err(lookup_failed(&host, &error)),
+            // RFC 6120 §3.2.1, step 9. A domain without an address may still have SRV records.
+            (Err(error), _) | (_, Err(error)) => match self.addresses(&fallback).await {
+                Ok(_) => Vec::new(),
+                Err(_) => return Err(lookup_failed(&host, &error)),
+            },
         };
         let declines = |one: &Target| one.host.is_root() && !one.is_direct_tls;
         let is_declined = targets.iter().any(declines);
@@ -88,13 +99,7 @@ impl Resolver {
             return Err(DialError::permanent(Step::Dns, message));
         }
         if targets.is_empty() {
-            targets.push(Target {
-                host,
-                port: DEFAULT_PORT,
-                is_direct_tls: false,
-                priority: 0,
-                weight: 0,
-            });
+            targets.push(fallback);
         }
         Ok(in_order(targets, || {
             ids::random_bytes().map_or(0, u32::from_le_bytes)
