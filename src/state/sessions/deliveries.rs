@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::FormatRules;
 use crate::limit::Limit;
 
-/// A session with this many unacknowledged messages gets no new ones.
+/// A session with this many unacknowledged messages gets no new ones from the next entry on.
 const MAX_UNACKNOWLEDGED: Limit = Limit {
     real: 5_000,
     reduced: 4,

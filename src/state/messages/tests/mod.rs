@@ -59,16 +59,8 @@ fn a_session_that_acknowledges_nothing_gets_no_more_messages_and_loses_none() {
     let _limits = crate::limit::reduce();
     let (mut world, ann) = world();
     let (serial, _) = log_in(&mut world, "bob@example.org/desk");
-    let sent = send(
-        &mut world,
-        ann,
-        (1..=6)
-            .map(|number| chat(number, "bob@example.org"))
-            .collect(),
-    );
-    let refused = sent
-        .events
-        .iter()
+    let refused = (1..=6)
+        .flat_map(|number| send(&mut world, ann, vec![chat(number, "bob@example.org")]).events)
         .filter(|event| matches!(event, Event::MessageRefused { .. }));
     assert_eq!(refused.count(), 2);
     world.apply(Session::Close {
