@@ -133,11 +133,11 @@ impl Backend {
         };
         let waits_for_quorum = request.waits_for_quorum;
         let proposal = self.proposal(request)?;
+        // Boxed, so that the futures of all callers stay small and shallow.
         match caller {
-            Some(caller) => Ok(self.write(caller, proposal).await??),
-            // Boxed, so that the future of every other write stays small.
+            Some(caller) => Ok(Box::pin(self.write(caller, proposal)).await??),
             None if waits_for_quorum => Box::pin(self.propose_until_applied(proposal)).await,
-            None => Ok(self.proposer.propose(proposal).await??),
+            None => Ok(Box::pin(self.proposer.propose(proposal)).await??),
         }
     }
 
