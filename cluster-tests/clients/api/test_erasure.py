@@ -46,8 +46,10 @@ class Author:
 
     def room(self, **settings):
         room = create_room(self.node, self.friend.jid, canOccupantsInvite=True, registrationEnabled=True, **settings)
-        self.friend.join(room, "Friend")
-        self.client.join(room, "Author")
+        for user, nick in ((self.friend, "Friend"), (self.client, "Author")):
+            # `join` could take the subject of an earlier room for its answer.
+            user.send(f"<presence to='{room}/{nick}'><x xmlns='{MUC}'/></presence>")
+            user.expect("presence", sender=f"{room}/{nick}", code=110)
         return room
 
     def full_name(self, text):
