@@ -1,6 +1,6 @@
 //! Ends the presence and the room occupancy on both sides of a link that the rules no longer allow.
 //!
-//! The link itself carries nothing any more and may be closed, so the peer is told over one last connection.
+//! The link itself carries nothing any more and may be closed, so these stanzas use a separate connection.
 
 use std::sync::Arc;
 use std::time::Duration;
