@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
+use hearth_service::Service;
 use hearth_state::State;
 use hearth_state::sessions::Session;
 use hearth_xml::ns;
@@ -11,7 +12,6 @@ use hearth_xml::{Element, StanzaText};
 use super::delivery::outbox::Outgoing;
 use super::iq::{IqRequest, IqResult, IqTarget};
 use super::muc;
-use super::server::Server;
 use crate::stanza_error::StanzaCondition;
 
 /// Whether a carbon copies a received message, or one sent by another of the user's clients.
@@ -55,23 +55,21 @@ impl IqRequest<'_> {
     }
 }
 
-impl Server {
-    /// The sender's other sessions that have enabled carbons. None for a message to oneself, which
-    /// reaches all clients anyway.
-    pub(crate) fn sender_carbon_sessions(
-        &self,
-        state: &State,
-        from: &Jid,
-        to: &Jid,
-    ) -> Vec<Arc<Session>> {
-        let sender = from.bare.local_name(self.service.domain());
-        let sender = sender.filter(|_| from.bare != to.bare);
-        let sessions = sender.iter().flat_map(|sender| state.sessions.of(sender));
-        let wants = |one: &&Arc<Session>| {
-            one.carbons && one.jid != *from && muc::receives_carbon(state, to, from, one)
-        };
-        sessions.filter(wants).cloned().collect()
-    }
+/// The sender's other sessions that have enabled carbons. None for a message to oneself, which
+/// reaches all clients anyway.
+pub(crate) fn sender_carbon_sessions(
+    service: &Service,
+    state: &State,
+    from: &Jid,
+    to: &Jid,
+) -> Vec<Arc<Session>> {
+    let sender = from.bare.local_name(service.domain());
+    let sender = sender.filter(|_| from.bare != to.bare);
+    let sessions = sender.iter().flat_map(|sender| state.sessions.of(sender));
+    let wants = |one: &&Arc<Session>| {
+        one.carbons && one.jid != *from && muc::receives_carbon(state, to, from, one)
+    };
+    sessions.filter(wants).cloned().collect()
 }
 
 /// A carbon for sessions of one user. It keeps the type of the message (§9).

@@ -16,20 +16,18 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// The service's name in service discovery.
 pub(crate) const NAME: &str = "File Upload";
 
-impl Server {
-    /// The base URL of all files. `None` if clients cannot reach a file upload port.
-    pub(crate) fn files_url(&self, state: &State) -> Option<String> {
-        let domain = self.service.domain();
-        files::service(state, domain)?;
-        files::url(state, domain, self.files_port)
-    }
+/// The base URL of all files. `None` if clients cannot reach a file upload port.
+fn files_url(server: &Server, state: &State) -> Option<String> {
+    let domain = server.service.domain();
+    files::service(state, domain)?;
+    files::url(state, domain, server.files_port)
+}
 
-    /// The JID of the upload service, if it is offered to clients.
-    pub(crate) fn file_service(&self) -> Option<BareJid> {
-        let state = self.service.local();
-        self.files_url(&state)?;
-        files::service(&state, self.service.domain())
-    }
+/// The JID of the upload service, if it is offered to clients.
+pub(crate) fn file_service(server: &Server) -> Option<BareJid> {
+    let state = server.service.local();
+    files_url(server, &state)?;
+    files::service(&state, server.service.domain())
 }
 
 /// The service's features and its maximum file size.
@@ -58,7 +56,7 @@ impl IqRequest<'_> {
         };
         let kind = parameter("content-type").filter(|kind| !kind.is_empty());
         let service = session.service();
-        let base = session.server.files_url(&service.local());
+        let base = files_url(&session.server, &service.local());
         let base = base.ok_or(StanzaCondition::ServiceUnavailable)?;
         let slot = service
             .files

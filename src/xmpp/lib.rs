@@ -11,6 +11,7 @@
 //! auth                stream negotiation, SASL, SASL2, FAST and resource binding
 //! c2s                 the task of a session, which dispatches its stanzas
 //! dispatcher          dispatches state machine events to clients, in log order
+//! relay               dispatches what other nodes send outside the log
 //! ```
 //!
 //! Protocol modules:
@@ -39,10 +40,12 @@
 //! What they build on:
 //!
 //! ```text
-//! server, session     the state shared by all connections of a node; the state of one session
+//! server, session     the parts that all connections of a node share; the state of one session
 //! sender              the sender of a stanza, who may be at another domain
 //! sm, csi             stream management (XEP-0198); client state indication (XEP-0352)
-//! delivery            the queues into the Raft log and out to clients; routing between nodes
+//! routing             takes stanzas to sessions, components and other servers, without the log
+//! delivery            the queues into the Raft log and out to clients
+//! local_node          whether the node stops or has a quorum, and how far events are dispatched
 //! iq                  the IQ request that handlers receive
 //! connection          transports, TLS, limits and the XML stream
 //! disco_info, caps    builders for `disco#info` results; their hash (XEP-0115)
@@ -85,6 +88,7 @@ mod http_upload;
 mod iq;
 mod last_activity;
 mod listeners;
+mod local_node;
 mod mam;
 mod message;
 mod muc;
@@ -94,8 +98,10 @@ mod private_storage;
 mod pubsub;
 mod push;
 mod register;
+mod relay;
 mod retraction;
 mod roster;
+mod routing;
 mod rsm;
 mod s2s;
 mod search;

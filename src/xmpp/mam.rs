@@ -139,8 +139,8 @@ impl ArchiveRequest<'_> {
         let message = &archived.message;
         let (from, to) = (message.from.to_string(), message.to.to_string());
         let publisher = archived.publisher.as_ref();
-        let occupant_id =
-            publisher.map(|by| self.sender.server.occupant_id(self.address, &by.bare));
+        let occupant_id = publisher
+            .map(|by| crate::muc::occupant_id_of(self.sender.service(), self.address, &by.bare));
         let real_jid = publisher
             .filter(|_| self.shows_senders)
             .map(real_jid_element);

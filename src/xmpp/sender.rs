@@ -50,7 +50,7 @@ impl Sender {
     pub(crate) fn send(&self, outgoing: Outgoing) {
         match &self.local_client {
             Some(client) => client.outbox.push(outgoing),
-            None => self.server.respond(outgoing.to_element(&self.jid)),
+            None => self.server.router.respond(outgoing.to_element(&self.jid)),
         }
     }
 }

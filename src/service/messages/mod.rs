@@ -146,12 +146,29 @@ impl MessageManager {
         &self,
         mut messages: Vec<u64>,
     ) -> Result<Vec<(u64, Archived)>, ServiceError> {
-        let state = self.backend.local();
-        messages.retain(|id| !state.messages.erased.contains(*id));
-        let table = Arc::clone(&self.backend.tables);
-        let read = move || read(table.as_ref(), &messages);
-        let read = trace::spawn_blocking(read).await;
-        read.map_err(ServiceError::internal)?
+        self.archived_within(&mut messages, usize::MAX).await
+    }
+
+    /// Like [`Self::archived`], but stops once it has read `max_bytes`. `messages` keeps the unread rest.
+    ///
+    /// # Errors
+    /// The archive cannot be read.
+    pub async fn archived_within(
+        &self,
+        messages: &mut Vec<u64>,
+        max_bytes: usize,
+    ) -> Result<Vec<(u64, Archived)>, ServiceError> {
+        let (state, table) = (self.backend.local(), Arc::clone(&self.backend.tables));
+        let mut unread = messages.clone().into_iter();
+        let read = trace::spawn_blocking(move || {
+            let kept = unread
+                .by_ref()
+                .filter(|id| !state.messages.erased.contains(*id));
+            (read(table.as_ref(), kept, max_bytes), unread)
+        });
+        let (read, unread) = read.await.map_err(ServiceError::internal)?;
+        *messages = unread.collect();
+        read
     }
 
     /// Relays a best-effort message to another node, outside the log.
@@ -186,13 +203,22 @@ impl MessageManager {
     }
 }
 
-fn read(table: &dyn TableReader, messages: &[u64]) -> Result<Vec<(u64, Archived)>, ServiceError> {
-    let mut found = Vec::with_capacity(messages.len());
-    for id in messages {
-        let stored = table.get(Keyspace::Archive, *id);
+fn read(
+    table: &dyn TableReader,
+    mut messages: impl Iterator<Item = u64>,
+    max_bytes: usize,
+) -> Result<Vec<(u64, Archived)>, ServiceError> {
+    let (mut found, mut bytes) = (Vec::new(), 0);
+    while bytes < max_bytes
+        && let Some(id) = messages.next()
+    {
+        let stored = table.get(Keyspace::Archive, id);
         if let Some(stored) = stored.map_err(ServiceError::internal)? {
-            let archived = encoding::decode(&stored).map_err(ServiceError::internal)?;
-            found.push((*id, archived));
+            bytes += stored.len();
+            found.push((
+                id,
+                encoding::decode(&stored).map_err(ServiceError::internal)?,
+            ));
         }
     }
     Ok(found)

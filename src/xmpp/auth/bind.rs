@@ -83,7 +83,7 @@ pub(crate) async fn open(
     options: SessionOptions,
 ) -> Result<BoundClient, ServiceError> {
     let server = negotiation.server;
-    let client = server.clients.add();
+    let client = server.router.clients.add();
     let connection = Connection {
         stream: client.stream,
         address: negotiation.address,

@@ -8,6 +8,7 @@ use hearth_xml::{Element, StreamError};
 
 use super::negotiation::{Negotiation, no_quorum_error};
 use crate::session::clients::Client;
+use crate::sm::handover::take_over;
 use crate::sm::{ResumptionId, failed};
 
 /// How many times to look up a session that keeps moving.
@@ -54,11 +55,11 @@ impl Negotiation<'_> {
             if self.login_token.is_some() && self.login_token != session.login_token {
                 return Ok(Err(failed("item-not-found")));
             }
-            let client = self.server.clients.get(session.stream);
+            let client = self.server.router.clients.get(session.stream);
             if let Some(client) = client.filter(|client| client.has(session)) {
                 return Ok(Ok((client, received)));
             }
-            if let Some(client) = self.server.take_over(session).await {
+            if let Some(client) = take_over(self.server, session).await {
                 return Ok(Ok((client, received)));
             }
         }

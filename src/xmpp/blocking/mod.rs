@@ -20,7 +20,7 @@ use hearth_xml::ns;
 
 use super::delivery::PushId;
 use super::delivery::outbox::Outgoing;
-use super::server::Server;
+use crate::routing::router::Router;
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 
@@ -45,42 +45,40 @@ pub(crate) fn check_recipient(sender: &Sender, to: &Jid) -> Result<(), StanzaErr
     Err(error.with_detail(Element::new("blocked", ns::BLOCKING_ERRORS)))
 }
 
-impl Server {
-    /// Pushes a change of the blocklist to the user's clients that have requested it.
-    pub(crate) fn push_blocklist_changes(
-        &self,
-        state: &State,
-        owner: &Localpart,
-        (blocked, unblocked): (&[Jid], &[Jid]),
-        id: PushId,
-    ) {
-        let owner = self.service.jid(owner);
-        let pushes = [("block", blocked), ("unblock", unblocked)];
-        for (name, jids) in pushes.into_iter().filter(|(_, jids)| !jids.is_empty()) {
-            let push = push(format!("{id}-{name}"), list(name, jids));
-            for (_, client) in self.clients_of(state, &owner) {
-                if client.has_blocklist.load(Ordering::SeqCst) {
-                    client.outbox.push(push.clone());
-                }
+/// Pushes a change of the blocklist to the user's clients that have requested it.
+pub(crate) fn push_blocklist_changes(
+    router: &Router,
+    state: &State,
+    owner: &Localpart,
+    (blocked, unblocked): (&[Jid], &[Jid]),
+    id: PushId,
+) {
+    let owner = router.service.jid(owner);
+    let pushes = [("block", blocked), ("unblock", unblocked)];
+    for (name, jids) in pushes.into_iter().filter(|(_, jids)| !jids.is_empty()) {
+        let push = push(format!("{id}-{name}"), list(name, jids));
+        for (_, client) in router.clients_of(state, &owner) {
+            if client.has_blocklist.load(Ordering::SeqCst) {
+                client.outbox.push(push.clone());
             }
         }
     }
+}
 
-    /// Pushes the names of edited privacy lists to all of the user's clients (XEP-0016 §2.6).
-    pub(crate) fn push_privacy_lists(
-        &self,
-        state: &State,
-        owner: &Localpart,
-        edited: &[Arc<str>],
-        id: PushId,
-    ) {
-        let owner = self.service.jid(owner);
-        for (at, name) in edited.iter().enumerate() {
-            let query = xml::query([xml::reference("list", name)]);
-            let push = push(format!("{id}-privacy-{at}"), query);
-            for (_, client) in self.clients_of(state, &owner) {
-                client.outbox.push(push.clone());
-            }
+/// Pushes the names of edited privacy lists to all of the user's clients (XEP-0016 §2.6).
+pub(crate) fn push_privacy_lists(
+    router: &Router,
+    state: &State,
+    owner: &Localpart,
+    edited: &[Arc<str>],
+    id: PushId,
+) {
+    let owner = router.service.jid(owner);
+    for (at, name) in edited.iter().enumerate() {
+        let query = xml::query([xml::reference("list", name)]);
+        let push = push(format!("{id}-privacy-{at}"), query);
+        for (_, client) in router.clients_of(state, &owner) {
+            client.outbox.push(push.clone());
         }
     }
 }

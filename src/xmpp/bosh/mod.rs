@@ -24,6 +24,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hearth_base::ids;
 use hearth_base::telemetry::metrics::xmpp as metrics;
+use hearth_service::Service;
 use request::{Creation, Request, SessionId};
 pub(crate) use request::{MAX_BODY_BYTES, Security, Terminal};
 use serde::{Deserialize, Serialize};
@@ -32,7 +33,7 @@ use tokio::time::{sleep, timeout};
 
 use self::task::Input;
 use crate::connection::bosh::BoshChannels;
-use crate::server::Server;
+use crate::local_node::LocalNode;
 
 /// How many requests can wait for the task of one session, which is never busy for long.
 const INBOX_CAPACITY: usize = 16;
@@ -42,12 +43,23 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(90);
 const RELEASE_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The sessions of this node, by the secret part of their id.
-#[derive(Default)]
-pub(crate) struct BoshSessions(Mutex<HashMap<u128, mpsc::Sender<Input>>>);
+pub(crate) struct BoshSessions {
+    service: Arc<Service>,
+    node: Arc<LocalNode>,
+    inboxes: Mutex<HashMap<u128, mpsc::Sender<Input>>>,
+}
 
 impl BoshSessions {
+    pub(crate) fn new(service: &Arc<Service>, node: &Arc<LocalNode>) -> Self {
+        Self {
+            service: Arc::clone(service),
+            node: Arc::clone(node),
+            inboxes: Mutex::default(),
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, HashMap<u128, mpsc::Sender<Input>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inboxes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -60,29 +72,29 @@ enum Call {
 }
 
 /// Lets other nodes reach this node's sessions.
-pub(crate) fn answer_calls(server: &Arc<Server>) {
-    let weak = Arc::downgrade(server);
-    server
+pub(crate) fn answer_calls(sessions: &Arc<BoshSessions>) {
+    let weak = Arc::downgrade(sessions);
+    sessions
         .service
         .messages
         .answer_calls(Box::new(move |content| {
-            let server = weak.upgrade();
+            let sessions = weak.upgrade();
             Box::pin(async move {
                 let (secret, call) = postcard::from_bytes(&content).ok()?;
-                match server {
-                    Some(server) => server.call_local(secret, call).await,
+                match sessions {
+                    Some(sessions) => sessions.call_local(secret, call).await,
                     None => Some(Terminal::SystemShutdown.response()),
                 }
             })
         }));
 }
 
-impl Server {
+impl BoshSessions {
     /// Answers a request. `None` means that the client should repeat it.
     ///
     /// `connect` serves the stream of a new session, or returns false. `gone` completes if the client
     /// can no longer get the response.
-    pub(crate) async fn handle_bosh(
+    pub(crate) async fn handle(
         self: &Arc<Self>,
         body: Bytes,
         security: Security,
@@ -93,7 +105,7 @@ impl Server {
         drop(body); // the request may be held for a minute
         let (id, request) = match parsed {
             Ok((Ok(id), request)) => (Ok(id), request),
-            Ok((Err(_), _)) if self.is_stopping() => return None,
+            Ok((Err(_), _)) if self.node.is_stopping() => return None,
             Ok((Err(creation), request)) => (self.create(&creation, &request, connect), request),
             Err(terminal) => return Some(terminal.response()),
         };
@@ -104,7 +116,7 @@ impl Server {
         let is_local = id.node == self.service.own_node();
         match is_local {
             true => metrics::BOSH_LOCAL.add(1),
-            false if self.is_stopping() => return None,
+            false if self.node.is_stopping() => return None,
             false => metrics::BOSH_FORWARDED.add(1),
         }
         let rid = request.rid;
@@ -113,7 +125,7 @@ impl Server {
         let release = async {
             tokio::select! {
                 () = gone => {}
-                () = self.stopped(), if !is_local => {}
+                () = self.node.stopped(), if !is_local => {}
             }
             loop {
                 self.call(id, Call::Release(rid)).await;
@@ -140,16 +152,16 @@ impl Server {
         };
         let (task, channels) = task::Task::new(id, creation, first, self.service.domain());
         // Sessions that have ended stay for a moment, and no longer count as connections.
-        let has_room = self.bosh.lock().len() < self.service.config().xmpp.connections;
+        let has_room = self.lock().len() < self.service.config().xmpp.connections;
         if !has_room || !connect(channels) {
             return Err(Terminal::Overloaded);
         }
         let (sender, inbox) = mpsc::channel(INBOX_CAPACITY);
-        self.bosh.lock().insert(id.secret, sender);
-        let server = Arc::clone(self);
-        self.runtime.spawn(async move {
+        self.lock().insert(id.secret, sender);
+        let sessions = Arc::clone(self);
+        self.node.runtime.spawn(async move {
             task.run(inbox).await;
-            server.bosh.lock().remove(&id.secret);
+            sessions.lock().remove(&id.secret);
         });
         Ok(id)
     }
@@ -177,7 +189,7 @@ impl Server {
 
     async fn call_local(&self, secret: u128, call: Call) -> Option<Bytes> {
         let unknown = || Some(Terminal::ItemNotFound.response());
-        let Some(inbox) = self.bosh.lock().get(&secret).cloned() else {
+        let Some(inbox) = self.lock().get(&secret).cloned() else {
             return unknown();
         };
         let (reply, response) = oneshot::channel();

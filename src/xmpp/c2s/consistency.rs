@@ -73,7 +73,11 @@ impl Session {
             // The owner of the link checks the rules again.
             DomainOwner::Remote
                 if is_logged(stanza)
-                    && self.server.check_link(&state, &self.jid, to, false).is_ok() => {}
+                    && self
+                        .server
+                        .router
+                        .check_link(&state, &self.jid, to, false)
+                        .is_ok() => {}
             _ => return false,
         }
         let is_form = stanza.child("x", ns::DATA).is_some();

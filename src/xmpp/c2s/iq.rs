@@ -59,7 +59,7 @@ pub(crate) async fn handle_iq(
     }
     let outcome = respond((sender, session), stanza, to, owner).await;
     if stanza.attr("type") == Some("set") {
-        sender.server.wait_until_dispatched().await;
+        sender.server.node.wait_until_dispatched().await;
     }
     match outcome {
         Ok(payload) => result_response(sender, stanza, payload),
@@ -100,7 +100,7 @@ fn forward(sender: &Sender, stanza: &Element, to: &Jid, owner: DomainOwner) -> O
     let is_allowed =
         state.privacy_allows(sender.service().domain(), to, &sender.jid, StanzaKind::Iq);
     let routed = match is_allowed {
-        true => sender.server.route(&state, to, &forwarded),
+        true => sender.server.router.route(&state, to, &forwarded),
         false => Err(StanzaCondition::ServiceUnavailable.into()),
     };
     routed.err()?.reply_to(stanza)
@@ -152,7 +152,9 @@ fn addressee(
         (false, None) => match owner {
             DomainOwner::Accounts => Ok(IqTarget::Server),
             DomainOwner::PubSub => Ok(IqTarget::PubSub),
-            DomainOwner::Upload if sender.server.file_service().is_some() => Ok(IqTarget::Upload),
+            DomainOwner::Upload if crate::http_upload::file_service(&sender.server).is_some() => {
+                Ok(IqTarget::Upload)
+            }
             DomainOwner::Search => Ok(IqTarget::Search),
             _ => Err(StanzaCondition::ServiceUnavailable.into()),
         },

@@ -31,6 +31,7 @@ use crate::delivery::submission::MessageOutcome;
 use crate::push::Missed;
 use crate::session::Session;
 use crate::session::progress::InFlight;
+use crate::sm::handover::handover_candidates;
 use crate::stanza_error::StanzaError;
 
 /// How long a session that must end waits for the response to its last request.
@@ -118,7 +119,7 @@ impl Session {
         };
         match stop {
             StreamEnd::ShuttingDown
-                if progress.is_resumable() && !self.server.handover_candidates().is_empty() =>
+                if progress.is_resumable() && !handover_candidates(self.service()).is_empty() =>
             {
                 let old = connection.take();
                 let comes_soon = old.is_some();
@@ -358,8 +359,10 @@ impl Session {
             )
             .await;
         }
-        if self.server.is_stopping() {
+        if self.server.node.is_stopping() {
             self.server
+                .router
+                .clients
                 .record_final_activity(self.client.take_activity());
             return;
         }

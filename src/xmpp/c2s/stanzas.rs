@@ -31,7 +31,7 @@ impl Session {
         let has_sent = !progress.messages.is_empty();
         let settled = async {
             self.commit_pending_messages(progress).await?;
-            self.server.wait_until_dispatched().await;
+            self.server.node.wait_until_dispatched().await;
             Ok::<_, ServiceError>(())
         };
         tokio::select! {
@@ -55,7 +55,7 @@ impl Session {
         let routed_to = (stanza.name() != "message" || !is_logged(stanza)).then_some(node);
         let earlier = std::mem::replace(&mut progress.messages.routed_to, routed_to);
         if let Some(earlier) = earlier.filter(|earlier| Some(*earlier) != routed_to) {
-            self.server.wait_until_routed(earlier).await;
+            self.server.router.wait_until_routed(earlier).await;
         }
     }
 

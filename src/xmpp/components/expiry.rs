@@ -94,10 +94,10 @@ pub(super) async fn return_messages(
     for (_, archived) in messages {
         let sender = &archived.message.from;
         if let Some(reply) = error_reply(&archived.message, error)
-            && server.route(&state, sender, &reply).is_err()
+            && server.router.route(&state, sender, &reply).is_err()
         {
             let sessions: Vec<_> = state.sessions.of_jid(&sender.bare).cloned().collect();
-            server.deliver(
+            server.router.deliver(
                 &sessions,
                 &Outgoing::to_client(StanzaText::new(reply).into()),
             );

@@ -23,135 +23,135 @@ use crate::server::Server;
 /// The protocol, for the audit log.
 const VIA: &str = "XMPP component port";
 
-impl Server {
-    /// Serves a connection to the component port until it ends.
-    pub(crate) async fn serve_component(
-        self: Arc<Self>,
-        socket: TcpStream,
-        address: IpAddr,
-        pre_auth: PreAuthPermit,
-    ) {
-        let mut channel = Channel::for_component(ClientSocket::Tcp(socket));
-        let handshake = self.handshake(&mut channel, address);
-        let credentials = tokio::select! {
-            () = self.stopped() => Err(StreamCondition::SystemShutdown.into()),
-            done = with_deadline(Instant::now() + LOGIN_TIMEOUT, handshake) => done,
-        };
-        drop(pre_auth);
-        match credentials {
-            Ok(credentials) => self.connect(channel, credentials, address).await,
-            Err(end) => {
-                if !channel.is_header_sent {
-                    put_header(&mut channel, self.service.domain(), "");
-                }
-                channel.close(&end).await;
+/// Serves a connection to the component port until it ends.
+pub(crate) async fn serve_component(
+    server: Arc<Server>,
+    socket: TcpStream,
+    address: IpAddr,
+    pre_auth: PreAuthPermit,
+) {
+    let mut channel = Channel::for_component(ClientSocket::Tcp(socket));
+    let handshake = handshake(&server, &mut channel, address);
+    let credentials = tokio::select! {
+        () = server.node.stopped() => Err(StreamCondition::SystemShutdown.into()),
+        done = with_deadline(Instant::now() + LOGIN_TIMEOUT, handshake) => done,
+    };
+    drop(pre_auth);
+    match credentials {
+        Ok(credentials) => connect(&server, channel, credentials, address).await,
+        Err(end) => {
+            if !channel.is_header_sent {
+                put_header(&mut channel, server.service.domain(), "");
             }
+            channel.close(&end).await;
         }
     }
+}
 
-    async fn handshake(
-        &self,
-        channel: &mut Channel,
-        address: IpAddr,
-    ) -> Result<Credentials, StreamEnd> {
-        let Received::Header(header) = channel.receive_part().await? else {
-            return Err(StreamCondition::InvalidXml.into());
-        };
-        let service = &self.service;
-        let domain = header
-            .to
-            .and_then(|name| service.components.domain_of(&name));
-        let id = ids::random_uuid()
-            .map_err(|_| StreamCondition::InternalServerError)?
-            .to_string();
-        put_header(channel, domain.as_ref().unwrap_or(service.domain()), &id);
-        let state = service.read().await.map_err(|_| no_quorum_error())?;
-        let known =
-            domain.and_then(|domain| Some((state.components.get(&domain)?.secret.clone(), domain)));
-        let unknown = || {
-            StreamError::new(StreamCondition::HostUnknown)
-                .with_text("no component with this name is registered")
-        };
-        let (secret, domain) = known.ok_or_else(unknown)?;
-        drop(state);
-        channel.flush().await?;
-        let proof = match channel.receive_part().await? {
-            Received::Stanza(element) if element.is("handshake", ns::CLIENT) => element,
-            _ => return Err(not_authorized("the handshake must come first")),
-        };
-        if service
+async fn handshake(
+    server: &Server,
+    channel: &mut Channel,
+    address: IpAddr,
+) -> Result<Credentials, StreamEnd> {
+    let Received::Header(header) = channel.receive_part().await? else {
+        return Err(StreamCondition::InvalidXml.into());
+    };
+    let service = &server.service;
+    let domain = header
+        .to
+        .and_then(|name| service.components.domain_of(&name));
+    let id = ids::random_uuid()
+        .map_err(|_| StreamCondition::InternalServerError)?
+        .to_string();
+    put_header(channel, domain.as_ref().unwrap_or(service.domain()), &id);
+    let state = service.read().await.map_err(|_| no_quorum_error())?;
+    let known =
+        domain.and_then(|domain| Some((state.components.get(&domain)?.secret.clone(), domain)));
+    let unknown = || {
+        StreamError::new(StreamCondition::HostUnknown)
+            .with_text("no component with this name is registered")
+    };
+    let (secret, domain) = known.ok_or_else(unknown)?;
+    drop(state);
+    channel.flush().await?;
+    let proof = match channel.receive_part().await? {
+        Received::Stanza(element) if element.is("handshake", ns::CLIENT) => element,
+        _ => return Err(not_authorized("the handshake must come first")),
+    };
+    if service
+        .login_throttle
+        .retry_after(address, Some(&domain))
+        .is_some()
+    {
+        let error = StreamError::new(StreamCondition::PolicyViolation);
+        return Err(error
+            .with_text("too many failed handshakes; try again in a minute")
+            .into());
+    }
+    let expected = Sha1::new()
+        .chain_update(&id)
+        .chain_update(&*secret.0)
+        .finalize();
+    let proof = HEXLOWER_PERMISSIVE
+        .decode(proof.text().trim().as_bytes())
+        .unwrap_or_default();
+    if !bool::from(proof.ct_eq(&expected)) {
+        service
             .login_throttle
-            .retry_after(address, Some(&domain))
-            .is_some()
-        {
-            let error = StreamError::new(StreamCondition::PolicyViolation);
-            return Err(error
-                .with_text("too many failed handshakes; try again in a minute")
-                .into());
-        }
-        let expected = Sha1::new()
-            .chain_update(&id)
-            .chain_update(&*secret.0)
-            .finalize();
-        let proof = HEXLOWER_PERMISSIVE
-            .decode(proof.text().trim().as_bytes())
-            .unwrap_or_default();
-        if !bool::from(proof.ct_eq(&expected)) {
-            service
-                .login_throttle
-                .record_failure(address, Some(&domain), VIA)
-                .await;
-            return Err(not_authorized("wrong secret"));
-        }
-        Ok(Credentials { domain, secret })
+            .record_failure(address, Some(&domain), VIA)
+            .await;
+        return Err(not_authorized("wrong secret"));
     }
+    Ok(Credentials { domain, secret })
+}
 
-    async fn connect(
-        self: &Arc<Self>,
-        mut channel: Channel,
-        credentials: Credentials,
-        address: IpAddr,
-    ) {
-        let domain = credentials.domain.clone();
-        // Registered first, so that it misses no event.
-        let link = self
-            .links
-            .add(&self.service, domain.clone(), self.clients.new_stream_id());
-        match self
-            .service
-            .components
-            .connect(credentials, link.stream)
-            .await
-        {
-            Ok(serial) => {
-                tracing::info!(component = %domain, %address, "a component has connected");
-                // Sessions may have ended while it had no connection.
-                if let Some(component) = self.service.local().components.get(&domain) {
-                    link.add_departed(component.directed.sessions());
-                }
-                channel.set_limits(&Limits::AFTER_LOGIN);
-                channel.put(&Element::new("handshake", ns::CLIENT));
-                let end = ComponentStream::new(self, &link, serial, &mut channel)
-                    .run()
-                    .await;
-                tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
-                let is_ended = channel.end(&end).await;
-                self.links.remove(link.stream);
-                link.take_before(u64::MAX)
-                    .iter()
-                    .for_each(|stanza| self.bounce(stanza));
-                self.service.components.disconnect(domain, serial).await;
-                if is_ended {
-                    channel.drain().await;
-                }
+async fn connect(
+    server: &Arc<Server>,
+    mut channel: Channel,
+    credentials: Credentials,
+    address: IpAddr,
+) {
+    let domain = credentials.domain.clone();
+    // Registered first, so that it misses no event.
+    let link = server.router.components.add(
+        &server.service,
+        domain.clone(),
+        server.router.clients.new_stream_id(),
+    );
+    match server
+        .service
+        .components
+        .connect(credentials, link.stream)
+        .await
+    {
+        Ok(serial) => {
+            tracing::info!(component = %domain, %address, "a component has connected");
+            // Sessions may have ended while it had no connection.
+            if let Some(component) = server.service.local().components.get(&domain) {
+                link.add_departed(component.directed.sessions());
             }
-            Err(error) => {
-                self.links.remove(link.stream);
-                let end = StreamError::new(StreamCondition::ResourceConstraint);
-                channel
-                    .close(&end.with_text(error.to_string()).into())
-                    .await;
+            channel.set_limits(&Limits::AFTER_LOGIN);
+            channel.put(&Element::new("handshake", ns::CLIENT));
+            let end = ComponentStream::new(server, &link, serial, &mut channel)
+                .run()
+                .await;
+            tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
+            let is_ended = channel.end(&end).await;
+            server.router.components.remove(link.stream);
+            link.take_before(u64::MAX)
+                .iter()
+                .for_each(|stanza| server.router.bounce(stanza));
+            server.service.components.disconnect(domain, serial).await;
+            if is_ended {
+                channel.drain().await;
             }
+        }
+        Err(error) => {
+            server.router.components.remove(link.stream);
+            let end = StreamError::new(StreamCondition::ResourceConstraint);
+            channel
+                .close(&end.with_text(error.to_string()).into())
+                .await;
         }
     }
 }

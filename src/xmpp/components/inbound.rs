@@ -6,7 +6,7 @@ use hearth_xml::{Element, StreamCondition, StreamError, ns};
 
 use super::stream::ComponentStream;
 use crate::connection::channel::StreamEnd;
-use crate::foreign::Inbox;
+use crate::foreign::{Inbox, catch_up};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl ComponentStream<'_> {
@@ -32,7 +32,7 @@ impl ComponentStream<'_> {
                 stanza.set_attr("to", to.to_string());
                 if !Inbox::can_batch(owner, &stanza) {
                     self.commit().await?;
-                    self.server.catch_up(self.channel).await?;
+                    catch_up(&self.server.service, self.channel).await?;
                 }
                 self.inbox
                     .handle(self.server, (from, to, owner), stanza)

@@ -5,7 +5,6 @@
 //!
 //! ```text
 //! handshake   authenticates a new connection
-//! link        what this node holds for a connection: the stanzas that bypass the log
 //! stream      the task of a connection: writes the queue, and has it confirmed
 //! inbound     the stanzas that a component sends
 //! events      tells components of presence, subscriptions and refused messages
@@ -18,7 +17,7 @@ mod events;
 pub(crate) mod expiry;
 mod handshake;
 mod inbound;
-mod link;
 mod stream;
 
-pub(crate) use link::Links;
+pub(crate) use events::notify_components;
+pub(crate) use handshake::serve_component;

@@ -18,12 +18,12 @@ use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
 use tokio::time::{Instant, sleep_until};
 
 use super::expiry::return_messages;
-use super::link::Link;
 use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::stanzas::outbound;
 use crate::foreign::Inbox;
 use crate::presence::subscriptions;
+use crate::routing::components::Link;
 use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -69,7 +69,7 @@ impl<'s> ComponentStream<'s> {
             inbox: Inbox::default(),
             written: 0,
             confirmed: 0,
-            last_suspect: server.links.last_suspect(&link.domain),
+            last_suspect: server.router.components.last_suspect(&link.domain),
             cancelled: None,
             ping: None,
             pings: 0,
@@ -86,7 +86,7 @@ impl<'s> ComponentStream<'s> {
             let end = self.commit().await.err().unwrap_or(end);
             if self.confirmed < self.written
                 && is_caused_by_component(&end)
-                && !server.is_stopping()
+                && !server.node.is_stopping()
             {
                 self.blame_unconfirmed().await;
             }
@@ -94,7 +94,7 @@ impl<'s> ComponentStream<'s> {
         };
         tokio::select! {
             end = serve => end,
-            () = server.quorum_lost() => no_quorum_error().into(),
+            () = server.node.quorum_lost() => no_quorum_error().into(),
         }
     }
 
@@ -102,7 +102,8 @@ impl<'s> ComponentStream<'s> {
         if self.written > self.last_suspect {
             return self
                 .server
-                .links
+                .router
+                .components
                 .suspect_up_to(&self.link.domain, self.written);
         }
         let text = "the component has closed its connection twice on receiving this message";
@@ -117,7 +118,7 @@ impl<'s> ComponentStream<'s> {
         loop {
             self.write().await?;
             tokio::select! {
-                () = self.server.stopped() => return Err(self.say_goodbye().await),
+                () = self.server.node.stopped() => return Err(self.say_goodbye().await),
                 () = self.link.changed.notified() => {}
                 () = sleep_until(self.deadline) => match self.ping {
                     Some(_) => return Err(error(StreamCondition::ConnectionTimeout, "the component did not answer a ping")),
@@ -174,7 +175,7 @@ impl<'s> ComponentStream<'s> {
                 .receive(&self.link.domain, self.serial, &messages)
                 .await
                 .map_err(failed)?;
-            self.server.wait_until_dispatched().await;
+            self.server.node.wait_until_dispatched().await;
         }
         Ok(())
     }

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use super::outbox::{Item, Outgoing};
-use crate::pubsub::Notification;
+use crate::pubsub::notifications::Notification;
 
 /// How many archived messages are read at a time.
 const ARCHIVE_PAGE_SIZE: usize = 50;
@@ -42,6 +42,11 @@ impl Backlog {
         if !stanzas.is_empty() {
             self.0.push_front(Item::List(Box::new(stanzas.into_iter())));
         }
+    }
+
+    /// Returns the unread rest of a page of archived messages.
+    pub(crate) fn put_back(&mut self, rest: Item) {
+        self.0.push_front(rest);
     }
 
     /// Removes and returns all items.

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::coalescing;
 use crate::connection::Resumption;
 use crate::connection::channel::StreamEnd;
-use crate::pubsub::Notification;
+use crate::pubsub::notifications::Notification;
 use crate::session::fairness::ListScheduler;
 
 /// A queue is long beyond these sizes. Availability does not count.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::jid::Domain;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::archive::ArchiveIds;
 use hearth_state::messages::{Archived, Message, Sent};
@@ -89,4 +90,14 @@ pub(crate) fn unavailable(jid: &Jid) -> Element {
     Element::new("presence", ns::CLIENT)
         .with_attr("from", jid.to_string())
         .with_attr("type", "unavailable")
+}
+
+/// A headline message from the server to its clients.
+pub(crate) fn announcement(domain: &Domain, subject: Option<&str>, text: &str) -> Element {
+    let subject = subject.map(|text| Element::new("subject", ns::CLIENT).with_text(text));
+    Element::new("message", ns::CLIENT)
+        .with_attr("from", domain.as_str())
+        .with_attr("type", "headline")
+        .with_children(subject)
+        .with_child(Element::new("body", ns::CLIENT).with_text(text))
 }

@@ -210,7 +210,7 @@ impl PublicRequest<'_> {
     }
 
     fn upload_service(&self) -> Option<Element> {
-        let jid = self.sender.server.file_service()?;
+        let jid = http_upload::file_service(&self.sender.server)?;
         Some(item(&jid, http_upload::NAME))
     }
 

@@ -1,6 +1,7 @@
 //! The directed presence that sessions send to components and other servers (RFC 6121 §4.6).
 
 use hearth_base::jid::Jid;
+use hearth_service::Service;
 use hearth_service::ServiceError;
 use hearth_service::domains::DomainOwner;
 use hearth_state::State;
@@ -10,30 +11,26 @@ use hearth_xml::Element;
 
 use crate::delivery::stanzas::unavailable;
 use crate::sender::Sender;
-use crate::server::Server;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Server {
-    pub(crate) async fn set_directed(
-        &self,
-        directed: Directed,
-        is_available: bool,
-    ) -> Result<(), ServiceError> {
-        let service = &self.service;
-        match service.owner_of(&service.local(), directed.to.domain()) {
-            DomainOwner::Component => {
-                service
-                    .components
-                    .set_directed(directed, is_available)
-                    .await
-            }
-            _ => {
-                service
-                    .federation
-                    .set_directed(directed, is_available)
-                    .await
-            }
+pub(crate) async fn set_directed(
+    service: &Service,
+    directed: Directed,
+    is_available: bool,
+) -> Result<(), ServiceError> {
+    match service.owner_of(&service.local(), directed.to.domain()) {
+        DomainOwner::Component => {
+            service
+                .components
+                .set_directed(directed, is_available)
+                .await
+        }
+        _ => {
+            service
+                .federation
+                .set_directed(directed, is_available)
+                .await
         }
     }
 }
@@ -51,7 +48,7 @@ impl Sender {
             },
             to: self.jid.clone(),
         };
-        let _ = self.server.set_directed(directed, false).await; // it also ends with the session
+        let _ = set_directed(self.service(), directed, false).await; // it also ends with the session
     }
 }
 
@@ -73,16 +70,18 @@ impl Session {
             to: to.clone(),
         };
         if self.owner_of(to) == DomainOwner::Remote {
-            server.check_link(&service.local(), &self.jid, to, false)?;
+            server
+                .router
+                .check_link(&service.local(), &self.jid, to, false)?;
         } else if service.local().component_connection(to.domain()).is_none() {
             return Err(StanzaCondition::ServiceUnavailable.into());
         }
         if is_available {
-            server.set_directed(directed, true).await?;
-            return server.route(&service.local(), to, stanza);
+            set_directed(service, directed, true).await?;
+            return server.router.route(&service.local(), to, stanza);
         }
-        server.route(&service.local(), to, stanza)?;
-        Ok(server.set_directed(directed, false).await?)
+        server.router.route(&service.local(), to, stanza)?;
+        Ok(set_directed(service, directed, false).await?)
     }
 
     /// Ends all of it, when the client broadcasts unavailable presence. A recipient that is unreachable

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
+use hearth_service::Service;
 use hearth_service::domains::DomainOwner;
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
@@ -19,7 +20,7 @@ use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::handling::{is_logged, must_be_stored};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
-use crate::message::{new_message, remove_forged};
+use crate::message::{new_message, remove_forged, send_unlogged};
 use crate::muc;
 use crate::presence::{self, subscriptions};
 use crate::retraction::is_retraction;
@@ -58,7 +59,7 @@ impl Inbox {
         while !self.pending.is_empty()
             && let Some(node) = self.routed_to.pop_first()
         {
-            server.wait_until_routed(node).await;
+            server.router.wait_until_routed(node).await;
         }
         std::mem::take(&mut self.pending)
     }
@@ -70,7 +71,7 @@ impl Inbox {
         (from, to, owner): (Jid, Jid, DomainOwner),
         mut stanza: Element,
     ) -> Option<Element> {
-        if server.take_response(&stanza) {
+        if server.router.take_response(&stanza) {
             return None;
         }
         self.count += 1;
@@ -98,7 +99,7 @@ impl Inbox {
                 let handled = match owner {
                     DomainOwner::Accounts => handle_presence(&sender, &to, &stanza).await,
                     DomainOwner::PubSub => Ok(()),
-                    _ => server.route(&server.service.local(), &to, &stanza),
+                    _ => server.router.route(&server.service.local(), &to, &stanza),
                 };
                 MessageOutcome::Done(handled.err().and_then(|error| error.reply_to(&stanza)))
             }
@@ -122,7 +123,7 @@ impl Inbox {
             }
         } else {
             self.note_route(&sender.server, &to);
-            sender.server.send_unlogged(&sender.jid, &to, &stanza)
+            send_unlogged(&sender.server.router, &sender.jid, &to, &stanza)
         };
         MessageOutcome::Done(handled.err().and_then(|error| error.reply_to(&stanza)))
     }
@@ -143,18 +144,16 @@ impl Inbox {
     }
 }
 
-impl Server {
-    /// Brings the local state up to date. Stanzas that arrived together share one round trip to the
-    /// leader.
-    pub(crate) async fn catch_up(&self, channel: &mut Channel) -> Result<(), StreamEnd> {
-        if !channel.is_caught_up {
-            let read = std::pin::pin!(self.service.read());
-            let read = self.service.lease().while_valid(read).await;
-            read.map_err(|_| no_quorum_error())?;
-            channel.is_caught_up = true;
-        }
-        Ok(())
+/// Brings the local state up to date. Stanzas that arrived together share one round trip to the
+/// leader.
+pub(crate) async fn catch_up(service: &Service, channel: &mut Channel) -> Result<(), StreamEnd> {
+    if !channel.is_caught_up {
+        let read = std::pin::pin!(service.read());
+        let read = service.lease().while_valid(read).await;
+        read.map_err(|_| no_quorum_error())?;
+        channel.is_caught_up = true;
     }
+    Ok(())
 }
 
 /// A result from the sender's own archive belongs in no other one.
@@ -181,7 +180,7 @@ async fn handle_presence(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
             };
             check_request(server, &state, &inbound)?;
             service.rosters.receive_subscription(inbound).await?;
-            server.wait_until_dispatched().await;
+            server.node.wait_until_dispatched().await;
         }
         return Ok(());
     }
@@ -194,12 +193,14 @@ async fn handle_presence(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
         }
         Some(_) => return Err(StanzaCondition::BadRequest.into()),
     }
-    match server.links.of_domain(from.domain()) {
+    match server.router.components.of_domain(from.domain()) {
         Some(link) if kind == Some("probe") => {
             super::presence::answer_probe(&*link, &state, &to.bare, from)
         }
         Some(_) => {}
-        None => server.report_remote_presence(&state, (from, to), stanza),
+        None => server
+            .federation
+            .report_remote_presence(&state, (from, to), stanza),
     }
     Ok(())
 }
@@ -242,7 +243,7 @@ fn deliver_presence(server: &Server, state: &State, (from, to): (&Jid, &Jid), st
     let recipients =
         recipients.filter(|one| state.session_allows(one, from, StanzaKind::PresenceIn));
     let recipients: Vec<_> = recipients.cloned().collect();
-    server.deliver(
+    server.router.deliver(
         &recipients,
         &Outgoing::new(StanzaText::addressed(stanza).into()),
     );

@@ -12,4 +12,5 @@ mod directed;
 mod inbound;
 pub(crate) mod presence;
 
-pub(crate) use inbound::Inbox;
+pub(crate) use directed::set_directed;
+pub(crate) use inbound::{Inbox, catch_up};

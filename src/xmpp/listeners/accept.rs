@@ -12,12 +12,14 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::auth::negotiation::{Negotiation, SessionStart};
+use crate::components::serve_component;
 use crate::connection::admission::{ConnectionPermit, PreAuthPermit};
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::proxy_protocol;
 use crate::connection::rate_limit::ClientRateLimiter;
 use crate::connection::transport::ClientSocket;
 use crate::connection::{Connection, Resumption};
+use crate::s2s::serve_server;
 use crate::server::Server;
 use crate::session::Session;
 use crate::sm::resumption::attach_connection;
@@ -50,197 +52,205 @@ impl Port {
     }
 }
 
-impl Server {
-    /// Runs the accept loop. A federation port closes when the node stops, so that a peer which
-    /// reconnects at once tries another node. After a stream error, ejabberd would wait for minutes.
-    pub(super) async fn accept(self: Arc<Self>, listener: TcpListener, port: Port) {
-        static LIMIT: LogRateLimit = LogRateLimit::new();
-        loop {
-            let accepted = tokio::select! {
-                accepted = listener.accept() => accepted,
-                () = self.stopped(), if matches!(port, Port::Servers { .. }) => return,
+/// Runs the accept loop. A federation port closes when the node stops, so that a peer which
+/// reconnects at once tries another node. After a stream error, ejabberd would wait for minutes.
+pub(super) async fn accept(server: Arc<Server>, listener: TcpListener, port: Port) {
+    static LIMIT: LogRateLimit = LogRateLimit::new();
+    loop {
+        let accepted = tokio::select! {
+            accepted = listener.accept() => accepted,
+            () = server.node.stopped(), if matches!(port, Port::Servers { .. }) => return,
+        };
+        match accepted {
+            Ok((socket, peer)) => {
+                let _ = socket.set_nodelay(true); // only affects latency
+                let address = peer.ip().to_canonical();
+                match port {
+                    Port::Clients(transport_kind) => {
+                        serve_tcp(&server, socket, address, transport_kind)
+                    }
+                    Port::Components => admit_component(&server, socket, address),
+                    Port::Servers { is_direct_tls } => {
+                        admit_server(&server, socket, address, is_direct_tls)
+                    }
+                }
+            }
+            Err(error) => {
+                if let Some(suppressed) = LIMIT.due() {
+                    tracing::warn!(%error, suppressed, "cannot accept an XMPP connection");
+                }
+                sleep(ACCEPT_RETRY_DELAY).await;
+            }
+        }
+    }
+}
+
+fn serve_tcp(
+    server: &Arc<Server>,
+    socket: TcpStream,
+    address: IpAddr,
+    transport_kind: ClientTransport,
+) {
+    let client = IncomingConnection {
+        wire: ClientSocket::Tcp(socket),
+        is_proxy: server.service.forwarding.trusts(address),
+        address,
+        transport_kind,
+        is_secure: false,
+        allows_plain: false,
+    };
+    serve(server, client);
+}
+
+/// Components have their own limit on unfinished logins, so that clients cannot lock them out.
+fn admit_component(server: &Arc<Server>, socket: TcpStream, address: IpAddr) {
+    let Some((permit, pre_auth)) = server.component_admission.admit(Some(address)) else {
+        return record_rejection(address);
+    };
+    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+    runtime.spawn(async move {
+        serve_component(server, socket, address, pre_auth).await;
+        drop(permit);
+    });
+}
+
+fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is_direct_tls: bool) {
+    let is_proxy = server.service.forwarding.trusts(address);
+    let admitted = server
+        .federation
+        .admission
+        .admit((!is_proxy).then_some(address));
+    let Some((permit, mut pre_auth)) = admitted else {
+        return record_rejection(address);
+    };
+    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+    runtime.spawn(async move {
+        // The peer gets to negotiate even if the node stops meanwhile.
+        let peer = (address, is_proxy);
+        let source = source_address(&mut socket, peer, &mut pre_auth, std::future::pending());
+        if let Some(address) = source.await {
+            serve_server(server, socket, (address, is_direct_tls), pre_auth).await;
+        }
+        drop(permit);
+    });
+}
+
+/// Serves a client. Returns false if a connection limit is reached.
+pub(crate) fn serve(server: &Arc<Server>, client: IncomingConnection) -> bool {
+    let address = (!client.is_proxy).then_some(client.address);
+    let Some((permit, pre_auth)) = server.admission.admit(address) else {
+        record_rejection(client.address);
+        return false;
+    };
+    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+    runtime.spawn(async move {
+        handle_connection(server, client, permit, pre_auth).await;
+    });
+    true
+}
+
+async fn handle_connection(
+    server: Arc<Server>,
+    mut client: IncomingConnection,
+    permit: ConnectionPermit,
+    mut pre_auth: PreAuthPermit,
+) {
+    let started = Instant::now();
+    if let ClientSocket::Tcp(socket) = &mut client.wire {
+        let peer = (client.address, client.is_proxy);
+        match Box::pin(source_address(
+            socket,
+            peer,
+            &mut pre_auth,
+            server.node.stopped(),
+        ))
+        .await
+        {
+            Some(address) => client.address = address,
+            None => return,
+        }
+    }
+    let (mut channel, meta) = client.into_channel(
+        started,
+        ClientRateLimiter::new(&server.service.config().xmpp),
+    );
+    // Boxed, because the future is large and spawning a task would copy it.
+    let start = Box::pin(negotiate(&server, &mut channel, &meta)).await;
+    let start = match start {
+        Ok(start) => start,
+        Err(stop) => {
+            let is_ended = channel.end(&stop).await;
+            drop(pre_auth); // shutdown need not wait for the drain
+            if is_ended {
+                channel.drain().await;
+            }
+            return;
+        }
+    };
+    drop(pre_auth);
+    let connection = Connection {
+        channel,
+        address: meta.address,
+        is_secure: matches!(
+            meta.transport_kind,
+            ClientTransport::StartTls | ClientTransport::Tls
+        ) || meta.is_secure,
+        _permit: permit,
+        _counted: meta.transport_kind.count(),
+    };
+    match start {
+        SessionStart::New(user, bound, progress) => {
+            let session = Session::new(Arc::clone(&server), user, meta.address, bound);
+            // A new task, so that an idle session does not keep the memory of this one.
+            server
+                .node
+                .runtime
+                .spawn(session.run(Some(connection), *progress));
+        }
+        SessionStart::Resumed(client, received) => {
+            let resumption = Resumption {
+                connection,
+                received,
             };
-            match accepted {
-                Ok((socket, peer)) => {
-                    let _ = socket.set_nodelay(true); // only affects latency
-                    let address = peer.ip().to_canonical();
-                    match port {
-                        Port::Clients(transport_kind) => {
-                            self.serve_tcp(socket, address, transport_kind)
-                        }
-                        Port::Components => self.admit_component(socket, address),
-                        Port::Servers { is_direct_tls } => {
-                            self.admit_server(socket, address, is_direct_tls)
-                        }
-                    }
-                }
-                Err(error) => {
-                    if let Some(suppressed) = LIMIT.due() {
-                        tracing::warn!(%error, suppressed, "cannot accept an XMPP connection");
-                    }
-                    sleep(ACCEPT_RETRY_DELAY).await;
-                }
-            }
+            Box::pin(attach_connection(&client, Box::new(resumption))).await;
         }
     }
+}
 
-    fn serve_tcp(
-        self: &Arc<Self>,
-        socket: TcpStream,
-        address: IpAddr,
-        transport_kind: ClientTransport,
-    ) {
-        let client = IncomingConnection {
-            wire: ClientSocket::Tcp(socket),
-            is_proxy: self.service.forwarding.trusts(address),
-            address,
-            transport_kind,
-            is_secure: false,
-            allows_plain: false,
-        };
-        self.serve(client);
-    }
-
-    /// Components have their own limit on unfinished logins, so that clients cannot lock them out.
-    fn admit_component(self: &Arc<Self>, socket: TcpStream, address: IpAddr) {
-        let Some((permit, pre_auth)) = self.component_admission.admit(Some(address)) else {
-            return record_rejection(address);
-        };
-        let server = Arc::clone(self);
-        self.runtime.spawn(async move {
-            server.serve_component(socket, address, pre_auth).await;
-            drop(permit);
-        });
-    }
-
-    fn admit_server(self: &Arc<Self>, mut socket: TcpStream, address: IpAddr, is_direct_tls: bool) {
-        let is_proxy = self.service.forwarding.trusts(address);
-        let admitted = self
-            .federation
-            .admission
-            .admit((!is_proxy).then_some(address));
-        let Some((permit, mut pre_auth)) = admitted else {
-            return record_rejection(address);
-        };
-        let server = Arc::clone(self);
-        self.runtime.spawn(async move {
-            // The peer gets to negotiate even if the node stops meanwhile.
-            let peer = (address, is_proxy);
-            let source = source_address(&mut socket, peer, &mut pre_auth, std::future::pending());
-            if let Some(address) = source.await {
-                server
-                    .serve_server(socket, (address, is_direct_tls), pre_auth)
-                    .await;
-            }
-            drop(permit);
-        });
-    }
-
-    /// Serves a client. Returns false if a connection limit is reached.
-    pub(crate) fn serve(self: &Arc<Self>, client: IncomingConnection) -> bool {
-        let address = (!client.is_proxy).then_some(client.address);
-        let Some((permit, pre_auth)) = self.admission.admit(address) else {
-            record_rejection(client.address);
-            return false;
-        };
-        let server = Arc::clone(self);
-        self.runtime.spawn(async move {
-            server.handle_connection(client, permit, pre_auth).await;
-        });
-        true
-    }
-
-    async fn handle_connection(
-        self: Arc<Self>,
-        mut client: IncomingConnection,
-        permit: ConnectionPermit,
-        mut pre_auth: PreAuthPermit,
-    ) {
-        let started = Instant::now();
-        if let ClientSocket::Tcp(socket) = &mut client.wire {
-            let peer = (client.address, client.is_proxy);
-            match Box::pin(source_address(socket, peer, &mut pre_auth, self.stopped())).await {
-                Some(address) => client.address = address,
-                None => return,
-            }
+async fn negotiate(
+    server: &Arc<Server>,
+    channel: &mut Channel,
+    meta: &ConnectionMeta,
+) -> Result<SessionStart, StreamEnd> {
+    let mut negotiation = Negotiation {
+        server,
+        channel,
+        address: meta.address,
+        is_secure: meta.is_secure,
+        allows_plain: meta.allows_plain,
+        bindings: Vec::new(),
+        accepted_at: meta.accepted_at,
+        device: None,
+        login_token: None,
+        account_created: None,
+    };
+    let bound = async {
+        match meta.transport_kind {
+            ClientTransport::StartTls => negotiation.start_tls().await?,
+            ClientTransport::Tls => negotiation.accept_tls().await?,
+            ClientTransport::WebSocket | ClientTransport::Bosh => {}
         }
-        let (mut channel, meta) =
-            client.into_channel(started, ClientRateLimiter::new(&self.service.config().xmpp));
-        // Boxed, because the future is large and spawning a task would copy it.
-        let start = Box::pin(self.negotiate(&mut channel, &meta)).await;
-        let start = match start {
-            Ok(start) => start,
-            Err(stop) => {
-                let is_ended = channel.end(&stop).await;
-                drop(pre_auth); // shutdown need not wait for the drain
-                if is_ended {
-                    channel.drain().await;
-                }
-                return;
-            }
-        };
-        drop(pre_auth);
-        let connection = Connection {
-            channel,
-            address: meta.address,
-            is_secure: matches!(
-                meta.transport_kind,
-                ClientTransport::StartTls | ClientTransport::Tls
-            ) || meta.is_secure,
-            _permit: permit,
-            _counted: meta.transport_kind.count(),
-        };
-        match start {
-            SessionStart::New(user, bound, progress) => {
-                let session = Session::new(Arc::clone(&self), user, meta.address, bound);
-                // A new task, so that an idle session does not keep the memory of this one.
-                self.runtime.spawn(session.run(Some(connection), *progress));
-            }
-            SessionStart::Resumed(client, received) => {
-                let resumption = Resumption {
-                    connection,
-                    received,
-                };
-                Box::pin(attach_connection(&client, Box::new(resumption))).await;
-            }
-        }
+        negotiation.log_in().await
+    };
+    let start = tokio::select! {
+        biased;
+        () = server.node.stopped() => Err(StreamCondition::SystemShutdown.into()),
+        start = bound => start,
+    };
+    if let Err(stop) = &start {
+        negotiation.prepare_end(stop);
     }
-
-    async fn negotiate(
-        self: &Arc<Self>,
-        channel: &mut Channel,
-        meta: &ConnectionMeta,
-    ) -> Result<SessionStart, StreamEnd> {
-        let mut negotiation = Negotiation {
-            server: self,
-            channel,
-            address: meta.address,
-            is_secure: meta.is_secure,
-            allows_plain: meta.allows_plain,
-            bindings: Vec::new(),
-            accepted_at: meta.accepted_at,
-            device: None,
-            login_token: None,
-            account_created: None,
-        };
-        let bound = async {
-            match meta.transport_kind {
-                ClientTransport::StartTls => negotiation.start_tls().await?,
-                ClientTransport::Tls => negotiation.accept_tls().await?,
-                ClientTransport::WebSocket | ClientTransport::Bosh => {}
-            }
-            negotiation.log_in().await
-        };
-        let start = tokio::select! {
-            biased;
-            () = self.stopped() => Err(StreamCondition::SystemShutdown.into()),
-            start = bound => start,
-        };
-        if let Err(stop) = &start {
-            negotiation.prepare_end(stop);
-        }
-        start
-    }
+    start
 }
 
 /// Who has connected, according to the PROXY protocol header of a trusted proxy. `None` if the

@@ -12,6 +12,7 @@ use hearth_service::properties::{
     CORS_ENABLED, CORS_HEADERS, CORS_MAX_AGE, CORS_METHODS, CORS_ORIGINS,
 };
 
+use super::accept;
 use super::origin::Origin;
 use crate::bosh::{MAX_BODY_BYTES, Security, Terminal};
 use crate::connection::transport::ClientSocket;
@@ -47,7 +48,7 @@ pub(super) async fn handle(
         Ok(body) => {
             let connect = |channels| {
                 let wire = ClientSocket::Bosh(Box::new(channels));
-                server.serve(origin.connection(wire, ClientTransport::Bosh))
+                accept::serve(server, origin.connection(wire, ClientTransport::Bosh))
             };
             let security = match (origin.is_secure(), origin.is_private()) {
                 (true, _) => Security::Https,
@@ -55,7 +56,8 @@ pub(super) async fn handle(
                 (false, false) => Security::None,
             };
             server
-                .handle_bosh(body, security, connect, hearth_http::disconnected(request))
+                .bosh
+                .handle(body, security, connect, hearth_http::disconnected(request))
                 .await
         }
         Err(BodyError::TooLarge) => Some(Terminal::TooLarge.response()),

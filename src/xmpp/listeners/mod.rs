@@ -34,11 +34,11 @@ use tokio::time::timeout;
 
 use self::accept::Port;
 use self::web::{WebPort, WebService};
-use crate::delivery::routing;
-use crate::dispatcher;
-use crate::s2s::Connector;
+use crate::s2s::dial::Connector;
 use crate::server::Server;
 use crate::session::maintenance;
+use crate::sm::handover::handover_candidates;
+use crate::{dispatcher, relay};
 
 /// How long shutdown waits for client streams to close.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
@@ -182,15 +182,15 @@ impl Xmpp {
         let connector = connector.map_err(XmppError::Federation)?;
         let server = Arc::new(Server::new(service, files_port, connector, runtime.clone()));
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
-        runtime.spawn(routing::receive(Arc::clone(&server)));
+        runtime.spawn(relay::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);
         runtime.spawn(maintenance::end_sessions_on_quorum_loss(Arc::clone(
             &server,
         )));
-        crate::bosh::answer_calls(&server);
+        crate::bosh::answer_calls(&server.bosh);
         let inside = runtime.enter();
         crate::components::expiry::start(&server);
-        crate::s2s::start(&server);
+        crate::s2s::start(&server.federation);
         crate::push::start(&server);
         status::start_health_check(&server);
         for (listener, port) in listeners.streams {
@@ -217,20 +217,20 @@ impl Xmpp {
     ///
     /// `meanwhile` runs while the streams close, and completes before this server stops.
     pub async fn stop(self, meanwhile: impl Future<Output = ()>) {
-        self.server.set_stopping();
-        for client in self.server.clients.all() {
+        self.server.node.set_stopping();
+        for client in self.server.router.clients.all() {
             client.outbox.stop();
         }
-        let time = match self.server.handover_candidates().is_empty() {
+        let time = match handover_candidates(&self.server.service).is_empty() {
             true => SHUTDOWN_TIMEOUT,
             false => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
         };
-        let (clients, admission) = (&self.server.clients, &self.server.admission);
+        let (clients, admission) = (&self.server.router.clients, &self.server.admission);
         let gone = async {
             tokio::join!(
                 clients.wait_until_empty(),
                 admission.wait_for_logins(),
-                self.server.links.wait_until_empty(),
+                self.server.router.components.wait_until_empty(),
                 self.server.federation.wait_until_closed()
             )
         };
@@ -245,7 +245,7 @@ impl Xmpp {
         }
         let _ = timeout(
             SHUTDOWN_TIMEOUT,
-            maintenance::report_activity(&self.server, self.server.final_activity()),
+            maintenance::report_activity(&self.server, clients.take_final_activity()),
         )
         .await;
         if let Some(web) = self.web {
@@ -259,8 +259,9 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
     let address = listener.local_addr()?;
     let listener = tokio::net::TcpListener::from_std(listener)?;
     server
+        .node
         .runtime
-        .spawn(Arc::clone(server).accept(listener, port));
+        .spawn(accept::accept(Arc::clone(server), listener, port));
     match port {
         Port::Clients(transport) => {
             let has_tls = transport == ClientTransport::Tls;

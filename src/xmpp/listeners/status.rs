@@ -20,7 +20,7 @@ pub(super) fn watch(
 ) {
     let weak = Arc::downgrade(server);
     let status = Box::new(move || match weak.upgrade() {
-        Some(server) if server.is_stopping() || lacks_descriptors() => ListenerStatus::Failed,
+        Some(server) if server.node.is_stopping() || lacks_descriptors() => ListenerStatus::Failed,
         Some(server) if is_full(&server) => ListenerStatus::Full,
         Some(_) => ListenerStatus::Accepting,
         None => ListenerStatus::Failed,
@@ -44,15 +44,14 @@ pub(super) fn start_health_check(server: &Arc<Server>) {
         Worker::per_node("listeners").every(CHECK_INTERVAL),
         move || {
             let problem = server.service.cluster.listeners().problem(None, None);
-            let warning =
-                problem
-                    .filter(|_| !server.is_stopping())
-                    .map(|(key, status)| match status {
-                        ListenerStatus::Full => {
-                            format!("{key} accepts no connections: it has reached its limit")
-                        }
-                        _ => format!("{key} accepts no connections: raise the limit on open files"),
-                    });
+            let warning = problem
+                .filter(|_| !server.node.is_stopping())
+                .map(|(key, status)| match status {
+                    ListenerStatus::Full => {
+                        format!("{key} accepts no connections: it has reached its limit")
+                    }
+                    _ => format!("{key} accepts no connections: raise the limit on open files"),
+                });
             server
                 .service
                 .findings()

@@ -14,6 +14,7 @@ use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_xml::{Limits, websocket};
 use tokio::sync::mpsc;
 
+use super::accept;
 use super::origin::Origin;
 use crate::connection::transport::{ClientSocket, WebSocketChannels};
 use crate::server::Server;
@@ -48,7 +49,7 @@ pub(super) fn connect(
     actix_web::rt::spawn(receive(messages, session.clone(), to_server));
     actix_web::rt::spawn(send(session, to_client));
     let wire = ClientSocket::WebSocket(WebSocketChannels { incoming, outgoing });
-    server.serve(origin.connection(wire, ClientTransport::WebSocket));
+    accept::serve(server, origin.connection(wire, ClientTransport::WebSocket));
     response
 }
 

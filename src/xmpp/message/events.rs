@@ -9,71 +9,78 @@ use hearth_state::sessions::Session;
 use hearth_state::{Refusal, State};
 use hearth_xml::{Element, StanzaText};
 
-use crate::carbons::{Direction, copy};
+use crate::carbons::{Direction, copy, sender_carbon_sessions};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::stanzas::{live, message_text};
-use crate::server::Server;
+use crate::routing::router::Router;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Server {
-    /// Sends a carbon to those of the sessions that are on this node.
-    fn deliver_carbon(&self, sessions: &[Arc<Session>], copied: impl FnOnce() -> Option<Outgoing>) {
-        let here = sessions.iter().filter_map(|one| self.local_client(one));
-        let here: Vec<_> = here.collect();
-        if let Some(copy) = (!here.is_empty()).then(copied).flatten() {
-            here.iter().for_each(|one| one.outbox.push(copy.clone()));
-        }
+/// Sends a carbon to those of the sessions that are on this node.
+fn deliver_carbon(
+    router: &Router,
+    sessions: &[Arc<Session>],
+    copied: impl FnOnce() -> Option<Outgoing>,
+) {
+    let here = sessions.iter().filter_map(|one| router.local_client(one));
+    let here: Vec<_> = here.collect();
+    if let Some(copy) = (!here.is_empty()).then(copied).flatten() {
+        here.iter().for_each(|one| one.outbox.push(copy.clone()));
     }
+}
 
-    /// Delivers a message to its recipients on this node, and carbons to the other clients of both
-    /// users.
-    pub(crate) fn deliver_message(&self, state: &State, sent: &Sent) {
-        let message = &sent.message;
-        // Most nodes have none of the recipients.
-        let ids = LazyCell::new(|| self.service.archive.ids(state));
-        let stanza = LazyCell::new(|| Arc::new(live(sent, &ids, &message.to.bare)));
-        for client in sent
-            .recipients
-            .iter()
-            .filter_map(|one| self.local_client(one))
-        {
-            client.outbox.push(Outgoing::archived(Arc::clone(&stanza)));
-        }
-        if message.handling.is_private {
-            return;
-        }
-        let kind = message.handling.is_chat.then_some("chat");
-        let direction = Direction::to_recipient(&message.from, &message.to);
-        self.deliver_carbon(&sent.copied, || {
-            let is_archived = sent.confirms_copies;
-            copy(direction, &sent.copied, kind, &stanza).map(|copy| Outgoing {
-                is_archived,
-                ..copy
-            })
-        });
-        let copied = self.sender_carbon_sessions(state, &message.from, &message.to);
-        self.deliver_carbon(&copied, || {
-            let stanza = live(sent, &ids, &message.from.bare);
-            copy(Direction::Sent, &copied, kind, &stanza)
-        });
+/// Delivers a message to its recipients on this node, and carbons to the other clients of both
+/// users.
+pub(crate) fn deliver_message(router: &Router, state: &State, sent: &Sent) {
+    let message = &sent.message;
+    // Most nodes have none of the recipients.
+    let ids = LazyCell::new(|| router.service.archive.ids(state));
+    let stanza = LazyCell::new(|| Arc::new(live(sent, &ids, &message.to.bare)));
+    for client in sent
+        .recipients
+        .iter()
+        .filter_map(|one| router.local_client(one))
+    {
+        client.outbox.push(Outgoing::archived(Arc::clone(&stanza)));
     }
-
-    /// Delivers offline messages to a client.
-    pub(crate) fn deliver_offline_messages(&self, session: &Session, messages: &[u64]) {
-        if let Some(client) = self.local_client(session) {
-            client.outbox.push_offline(messages.to_vec());
-        }
+    if message.handling.is_private {
+        return;
     }
+    let kind = message.handling.is_chat.then_some("chat");
+    let direction = Direction::to_recipient(&message.from, &message.to);
+    deliver_carbon(router, &sent.copied, || {
+        let is_archived = sent.confirms_copies;
+        copy(direction, &sent.copied, kind, &stanza).map(|copy| Outgoing {
+            is_archived,
+            ..copy
+        })
+    });
+    let copied = sender_carbon_sessions(&router.service, state, &message.from, &message.to);
+    deliver_carbon(router, &copied, || {
+        let stanza = live(sent, &ids, &message.from.bare);
+        copy(Direction::Sent, &copied, kind, &stanza)
+    });
+}
 
-    /// Bounces an undeliverable message to its sender (RFC 6121 §8.5).
-    pub(crate) fn bounce_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
-        let Some(client) = self.local_client(session) else {
-            return;
-        };
-        if let Some(response) = error_reply(message, &refusal_error(refusal)) {
-            let response = Arc::new(StanzaText::addressed(&response));
-            client.outbox.push(Outgoing::new(response));
-        }
+/// Delivers offline messages to a client.
+pub(crate) fn deliver_offline_messages(router: &Router, session: &Session, messages: &[u64]) {
+    if let Some(client) = router.local_client(session) {
+        client.outbox.push_offline(messages.to_vec());
+    }
+}
+
+/// Bounces an undeliverable message to its sender (RFC 6121 §8.5).
+pub(crate) fn bounce_message(
+    router: &Router,
+    session: &Session,
+    message: &Message,
+    refusal: &Refusal,
+) {
+    let Some(client) = router.local_client(session) else {
+        return;
+    };
+    if let Some(response) = error_reply(message, &refusal_error(refusal)) {
+        let response = Arc::new(StanzaText::addressed(&response));
+        client.outbox.push(Outgoing::new(response));
     }
 }
 

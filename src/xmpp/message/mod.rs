@@ -9,7 +9,9 @@
 
 mod events;
 
-pub(crate) use events::{error_reply, refusal_error};
+pub(crate) use events::{
+    bounce_message, deliver_message, deliver_offline_messages, error_reply, refusal_error,
+};
 use hearth_base::jid::{Domain, Jid};
 use hearth_service::domains::DomainOwner;
 use hearth_state::messages::NewMessage;
@@ -18,13 +20,13 @@ use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
 use crate::blocking::check_recipient;
-use crate::carbons::{Direction, copy};
+use crate::carbons::{Direction, copy, sender_carbon_sessions};
 use crate::delivery::handling::{
     handling, is_chat_state, is_conversational, is_logged, is_private, must_be_stored,
 };
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
-use crate::server::Server;
+use crate::routing::router::Router;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -56,6 +58,7 @@ impl Session {
                 is_logged(&stanza)
                     && self
                         .server
+                        .router
                         .check_link(&state, &self.jid, &to, false)
                         .is_ok()
             }
@@ -64,7 +67,7 @@ impl Session {
         if is_stored {
             return MessageOutcome::Logged(new_message(stanza, to, number));
         }
-        let sent = self.server.send_unlogged(&self.jid, &to, &stanza);
+        let sent = send_unlogged(&self.server.router, &self.jid, &to, &stanza);
         MessageOutcome::Done(sent.err().and_then(|error| error.reply_to(&stanza)))
     }
 
@@ -80,58 +83,55 @@ impl Session {
     }
 }
 
-impl Server {
-    /// Sends a message that bypasses the log, to whoever can receive it now.
-    pub(crate) fn send_unlogged(
-        &self,
-        from: &Jid,
-        to: &Jid,
-        stanza: &Element,
-    ) -> Result<(), StanzaError> {
-        let state = self.service.local();
-        let stanza = stanza
-            .clone()
-            .with_attr("from", from.to_string())
-            .with_attr("to", to.to_string());
-        match self.service.owner_of(&state, to.domain()) {
-            DomainOwner::Accounts => {}
-            DomainOwner::Component if is_chat_state(&stanza) => {
-                return self.route(&state, to, &stanza).or(Ok(()));
-            }
-            _ => return self.route(&state, to, &stanza),
+/// Sends a message that bypasses the log, to whoever can receive it now.
+pub(crate) fn send_unlogged(
+    router: &Router,
+    from: &Jid,
+    to: &Jid,
+    stanza: &Element,
+) -> Result<(), StanzaError> {
+    let state = router.service.local();
+    let stanza = stanza
+        .clone()
+        .with_attr("from", from.to_string())
+        .with_attr("to", to.to_string());
+    match router.service.owner_of(&state, to.domain()) {
+        DomainOwner::Accounts => {}
+        DomainOwner::Component if is_chat_state(&stanza) => {
+            return router.route(&state, to, &stanza).or(Ok(()));
         }
-        let sessions: Vec<_> = state.sessions.of_jid(&to.bare).cloned().collect();
-        let kind = stanza.attr("type").unwrap_or_default();
-        let found = recipients(&sessions, to, is_conversational(&stanza));
-        let found =
-            found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
-        let filter = state.privacy_filter(self.service.domain(), &to.bare, from);
-        let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
-            let copied = carbon_recipients(&sessions, from, &found);
-            permitted(&filter, found, copied)
-        });
-        let Some((found, copied)) = targets else {
-            // These messages can be dropped if the recipient is offline, but a `groupchat` message
-            // must be bounced.
-            return match kind {
-                "groupchat" => Err(StanzaCondition::ServiceUnavailable.into()),
-                _ => Ok(()),
-            };
-        };
-        let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
-        self.deliver(&found, &outgoing);
-        if is_conversational(&stanza) && !is_private(&stanza) {
-            let sender_sessions = self.sender_carbon_sessions(&state, from, to);
-            let direction = Direction::to_recipient(from, to);
-            let kind = stanza.attr("type");
-            for (direction, sessions) in [(direction, copied), (Direction::Sent, sender_sessions)] {
-                if let Some(copy) = copy(direction, &sessions, kind, &outgoing.stanza) {
-                    self.deliver(&sessions, &copy);
-                }
-            }
-        }
-        Ok(())
+        _ => return router.route(&state, to, &stanza),
     }
+    let sessions: Vec<_> = state.sessions.of_jid(&to.bare).cloned().collect();
+    let kind = stanza.attr("type").unwrap_or_default();
+    let found = recipients(&sessions, to, is_conversational(&stanza));
+    let found = found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
+    let filter = state.privacy_filter(router.service.domain(), &to.bare, from);
+    let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
+        let copied = carbon_recipients(&sessions, from, &found);
+        permitted(&filter, found, copied)
+    });
+    let Some((found, copied)) = targets else {
+        // These messages can be dropped if the recipient is offline, but a `groupchat` message
+        // must be bounced.
+        return match kind {
+            "groupchat" => Err(StanzaCondition::ServiceUnavailable.into()),
+            _ => Ok(()),
+        };
+    };
+    let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
+    router.deliver(&found, &outgoing);
+    if is_conversational(&stanza) && !is_private(&stanza) {
+        let sender_sessions = sender_carbon_sessions(&router.service, &state, from, to);
+        let direction = Direction::to_recipient(from, to);
+        let kind = stanza.attr("type");
+        for (direction, sessions) in [(direction, copied), (Direction::Sent, sender_sessions)] {
+            if let Some(copy) = copy(direction, &sessions, kind, &outgoing.stanza) {
+                router.deliver(&sessions, &copy);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// A message as it enters the log. A groupchat message to another domain is in no archive and is not

@@ -82,6 +82,7 @@ fn request_voice(sender: &Sender, at: &Address, form: Submitted) -> Result<(), S
     let question = voice_approval_form(own).with_attr("from", at.jid().to_string());
     sender
         .server
+        .rooms
         .send_to_occupants(&state, &moderators, question);
     Ok(())
 }

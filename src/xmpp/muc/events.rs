@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_service::Service;
 use hearth_service::rooms::occupant_id_secret;
 use hearth_state::affiliations::Affiliation;
-use hearth_state::messages::Archived;
 use hearth_state::rooms::{
     Address, Cause, GroupchatMessage, HistoryRequest, LeaveReason, Occupant, Room, RoomEvent,
     Settings,
@@ -19,7 +19,7 @@ use super::occupant::{
 };
 use crate::delivery::outbox::{Item, List, Outgoing};
 use crate::delivery::stanzas::room_message;
-use crate::server::Server;
+use crate::routing::router::Router;
 
 /// The context of a room event.
 pub(crate) struct RoomEventContext<'e> {
@@ -69,7 +69,38 @@ fn is_broadcast(room: &Room, occupant: &Occupant) -> bool {
     roles.is_empty() || roles.contains(&occupant.role)
 }
 
-impl Server {
+/// Sends what happens in rooms to the occupants that this node serves.
+pub(crate) struct Rooms {
+    service: Arc<Service>,
+    router: Arc<Router>,
+}
+
+impl Rooms {
+    pub(crate) fn new(router: &Arc<Router>) -> Self {
+        Self {
+            service: Arc::clone(&router.service),
+            router: Arc::clone(router),
+        }
+    }
+
+    /// Sends a stanza that bypasses the log to occupants on any node or server.
+    pub(super) fn send_to_occupants(
+        &self,
+        state: &State,
+        occupants: &[Arc<Occupant>],
+        stanza: Element,
+    ) {
+        for remote in occupants.iter().filter(|one| one.is_remote()) {
+            let stanza = stanza.clone().with_attr("to", remote.session.to_string());
+            let _ = self.router.route(state, &remote.session, &stanza); // best effort
+        }
+        let sessions = occupants
+            .iter()
+            .filter_map(|one| state.sessions.get(&one.session));
+        let sessions: Vec<_> = sessions.cloned().collect();
+        self.router.deliver(&sessions, &Outgoing::from(stanza));
+    }
+
     pub(crate) fn deliver_room_event(&self, at: &RoomEventContext, event: &RoomEvent) {
         match event {
             RoomEvent::Entered {
@@ -139,7 +170,7 @@ impl Server {
 
     /// Whether the occupant's client is connected to this node, or may be reached through it.
     fn serves(&self, occupant: &Occupant) -> bool {
-        occupant.node == self.service.own_node() || occupant.is_remote() && self.is_gateway()
+        occupant.node == self.service.own_node() || occupant.is_remote() && self.router.is_gateway
     }
 
     fn push(&self, at: &RoomEventContext, occupant: &Occupant, outgoing: Outgoing) {
@@ -148,14 +179,14 @@ impl Server {
 
     fn push_item(&self, at: &RoomEventContext, occupant: &Occupant, item: Item) {
         if occupant.is_remote() {
-            self.send_from_event(
+            self.router.send_from_event(
                 at.state,
                 at.index,
                 &at.address.jid(),
                 &occupant.session,
                 item,
             );
-        } else if let Some(client) = self.clients.get(occupant.stream) {
+        } else if let Some(client) = self.router.clients.get(occupant.stream) {
             client.outbox.push_item(item);
         }
     }
@@ -350,18 +381,6 @@ impl Server {
             Outgoing::from(presence.write(sees_jid, is_own))
         }))
     }
-}
-
-/// An archived message of a room as its occupants received it.
-pub(crate) fn groupchat_text(server: &Server, id: String, archived: &Archived) -> StanzaText {
-    let message = &archived.message;
-    let author = archived
-        .publisher
-        .as_ref()
-        .filter(|_| message.from.resource.is_some());
-    let author = author.map(|by| server.occupant_id(&message.from.bare, &by.bare));
-    let id = (!message.handling.is_transient || message.handling.has_body).then_some(id);
-    room_message(&message.from, &message.stanza, id, author.as_slice())
 }
 
 fn codes(reason: LeaveReason) -> &'static [u16] {

@@ -81,6 +81,7 @@ async fn decline_invitation(
     let Some(inviter) = to.bare.local_user(service.domain()) else {
         return sender
             .server
+            .router
             .route(&state, to, &message.with_attr("to", to.to_string()));
     };
     let sessions = state.sessions.of(&inviter);
@@ -88,6 +89,9 @@ async fn decline_invitation(
     let sessions =
         sessions.filter(|one| state.session_allows(one, &sender.jid, StanzaKind::Message));
     let sessions: Vec<_> = sessions.cloned().collect();
-    sender.server.deliver(&sessions, &Outgoing::from(message));
+    sender
+        .server
+        .router
+        .deliver(&sessions, &Outgoing::from(message));
     Ok(())
 }

@@ -11,6 +11,7 @@ use hearth_state::rooms::Occupant;
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
+use super::occupant::occupant_id_of;
 use super::{address, approvals, invitations, retraction};
 use crate::delivery::handling::{handling, has_hint, is_worth_storing};
 use crate::delivery::submission::MessageOutcome;
@@ -64,7 +65,7 @@ pub(crate) async fn send(
         return MessageOutcome::Done(error.reply_to(&stanza));
     }
     if !is_groupchat || text.is_none() {
-        stanza.push(sender.server.occupant_id(&to.bare, &sender.jid.bare));
+        stanza.push(occupant_id_of(sender.service(), &to.bare, &sender.jid.bare));
     }
     if text.is_none() {
         let sent = forward(sender, &to, &stanza);
@@ -121,6 +122,9 @@ fn forward(sender: &Sender, to: &Jid, stanza: &Element) -> Result<(), StanzaErro
         Some(_) => private_route(sender, to)?,
     };
     let stanza = stanza.clone().with_attr("from", from.to_string());
-    sender.server.send_to_occupants(&state, &recipients, stanza);
+    sender
+        .server
+        .rooms
+        .send_to_occupants(&state, &recipients, stanza);
     Ok(())
 }

@@ -7,7 +7,8 @@ mod appointments;
 mod approvals;
 mod configuration;
 mod disco;
-mod events;
+pub(crate) mod events;
+pub(crate) mod history;
 mod invitations;
 mod messages;
 mod moderation;
@@ -22,24 +23,20 @@ mod vcard;
 
 use std::sync::Arc;
 
-pub(crate) use events::RoomEventContext;
-pub(crate) use events::groupchat_text;
 use hearth_base::jid::{BareJid, Jid, Resource};
-use hearth_service::rooms::{affiliation, occupant_id_secret};
+use hearth_service::rooms::affiliation;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, Occupant, Room};
 use hearth_state::{State, sessions};
 use hearth_xml::{Element, StreamCondition, StreamError, ns};
-use occupant::{id_element, occupant_id};
+pub(crate) use occupant::occupant_id_of;
 pub(crate) use presence::{leave_all, not_an_occupant};
 
 use super::blocking::check_recipient;
-use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
 use crate::message::remove_forged;
 use crate::sender::Sender;
-use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles a stanza to a chat service. It is the `number`th stanza of its sender.
@@ -108,27 +105,6 @@ fn address(to: &Jid) -> Result<Address, StanzaError> {
 fn nickname(text: &str) -> Option<Resource> {
     let nick = Resource::parse(text).ok();
     nick.filter(|nick| !nick.trim().is_empty())
-}
-
-impl Server {
-    /// A user's `<occupant-id/>` in a room (XEP-0421).
-    pub(crate) fn occupant_id(&self, room: &BareJid, user: &BareJid) -> Element {
-        let secret = occupant_id_secret(&self.service.local());
-        id_element(&occupant_id(&secret, room, user))
-    }
-
-    /// Sends a stanza that bypasses the log to occupants on any node or server.
-    fn send_to_occupants(&self, state: &State, occupants: &[Arc<Occupant>], stanza: Element) {
-        for remote in occupants.iter().filter(|one| one.is_remote()) {
-            let stanza = stanza.clone().with_attr("to", remote.session.to_string());
-            let _ = self.route(state, &remote.session, &stanza); // best effort
-        }
-        let sessions = occupants
-            .iter()
-            .filter_map(|one| state.sessions.get(&one.session));
-        let sessions: Vec<_> = sessions.cloned().collect();
-        self.deliver(&sessions, &Outgoing::from(stanza));
-    }
 }
 
 impl Sender {

@@ -1,6 +1,8 @@
 //! Builds occupant presence and occupant ids (XEP-0045 §7.2.3, XEP-0421).
 
 use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_service::Service;
+use hearth_service::rooms::occupant_id_secret;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{Address, Cause, Occupant, Role, Room};
 use hearth_xml::Element;
@@ -98,4 +100,10 @@ pub(crate) fn occupant_id(secret: &str, room: &BareJid, user: &str) -> String {
     mac.update(&[0]);
     mac.update(user.as_bytes());
     data_encoding::HEXLOWER.encode(&mac.finalize().into_bytes()[..16])
+}
+
+/// A user's `<occupant-id/>` in a room (XEP-0421).
+pub(crate) fn occupant_id_of(service: &Service, room: &BareJid, user: &BareJid) -> Element {
+    let secret = occupant_id_secret(&service.local());
+    id_element(&occupant_id(&secret, room, user))
 }

@@ -190,7 +190,7 @@ async fn to_occupant(sender: &Sender, to: &Jid, stanza: &Element, is_request: bo
         .with_attr("id", id)
         .with_attr("from", own.to_string())
         .with_attr("to", recipient.to_string());
-    match sender.server.route(&state, &recipient, &forwarded) {
+    match sender.server.router.route(&state, &recipient, &forwarded) {
         Ok(()) => Ok(None),
         Err(_) => Err(StanzaCondition::ServiceUnavailable.into()),
     }

@@ -9,6 +9,7 @@ use hearth_xml::Element;
 use hearth_xml::ns;
 
 use super::address;
+use super::occupant::occupant_id_of;
 use crate::retraction::{self, is_retraction};
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -86,7 +87,7 @@ pub(crate) async fn moderate(
         session: sender.jid.clone(),
         serial: sender.serial,
         nick: moderator.nick.clone(),
-        occupant_id: sender.server.occupant_id(&to.bare, &sender.jid.bare),
+        occupant_id: occupant_id_of(sender.service(), &to.bare, &sender.jid.bare),
     };
     Ok(Box::pin(service.messages.moderate_message(moderator, moderation)).await?)
 }

@@ -1,14 +1,12 @@
 //! Keeps the avatar hash in presence current (XEP-0153). The server adds it (XEP-0398 §4), so that
 //! clients need not download their own avatar to compute it.
 
-use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::jid::BareJid;
 use hearth_service::pubsub::may_see_avatar;
-use hearth_state::State;
 use hearth_xml::Element;
 
-use super::stanza::{add_avatar, write};
+use super::stanza::add_avatar;
 use crate::sender::Sender;
-use crate::server::Server;
 
 impl Sender {
     /// Directed or MUC presence, with the avatar hash if the recipient may see the avatar.
@@ -23,19 +21,5 @@ impl Sender {
             add_avatar(&mut presence, avatar);
         }
         presence
-    }
-}
-
-impl Server {
-    /// Rebroadcasts the presence of a user's sessions with the new avatar hash.
-    pub(crate) fn broadcast_avatar_change(&self, state: &State, user: &Localpart) {
-        let sessions = state.sessions.of(user);
-        for session in sessions.filter(|session| session.presence.available) {
-            let mut presence = write(state, session);
-            if state.vcards.photo(user).is_none() {
-                add_avatar(&mut presence, "");
-            }
-            self.broadcast_presence(state, session, presence);
-        }
     }
 }

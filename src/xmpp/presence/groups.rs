@@ -13,14 +13,14 @@ use hearth_state::State;
 use hearth_state::groups::{AffectedContacts, ContactDiff, SharedGroupChange, Viewer};
 use hearth_xml::Element;
 
-use super::contacts::visible_presence;
+use super::broadcaster::Broadcaster;
+use super::broadcaster::visible_presence;
 use crate::delivery::PushId;
 use crate::delivery::outbox::Outgoing;
 use crate::roster;
-use crate::server::Server;
 use crate::session::clients::Client;
 
-impl Server {
+impl Broadcaster {
     /// Notifies the local clients whose rosters or presence subscriptions a group change affects.
     pub(crate) fn notify_group_change(
         &self,
@@ -28,7 +28,7 @@ impl Server {
         regrouping: &Arc<SharedGroupChange>,
         id: PushId,
     ) {
-        for (session, client) in self.all_clients(state) {
+        for (session, client) in self.router.all_clients(state) {
             let Some(reach) = regrouping.affected_contacts(&session.jid.bare) else {
                 continue;
             };
@@ -57,7 +57,8 @@ impl Server {
                 updates.into_iter().map(Outgoing::from)
             });
             client.outbox.push_all(Box::new(updates));
-            self.send_last_items(&client, &session.jid.bare, Box::new(seen));
+            self.pubsub
+                .send_last_items(&client, &session.jid.bare, Box::new(seen));
         }
     }
 }

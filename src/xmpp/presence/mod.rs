@@ -4,8 +4,8 @@
 //! API.
 
 mod avatar;
+pub(crate) mod broadcaster;
 mod cache;
-mod contacts;
 mod groups;
 mod privacy;
 mod stanza;
@@ -13,7 +13,6 @@ pub(crate) mod subscriptions;
 
 use std::sync::Arc;
 
-pub(crate) use cache::PresenceCache;
 use hearth_base::jid::Jid;
 use hearth_service::domains::DomainOwner;
 use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
@@ -26,8 +25,8 @@ pub(crate) use privacy::Transition;
 pub(crate) use stanza::{serialize_children, write};
 
 use crate::delivery::outbox::Outgoing;
-use crate::delivery::routing::DirectedSender;
-use crate::delivery::stanzas::unavailable;
+use crate::delivery::stanzas::{announcement, unavailable};
+use crate::routing::stanzas::DirectedSender;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 use crate::{blocking, muc};
@@ -39,7 +38,7 @@ pub(crate) async fn handle_presence(session: &Session, stanza: &Element) -> Opti
         Some(Ok(to)) => send(session, to, stanza).await,
         Some(Err(_)) => Err(StanzaCondition::JidMalformed.into()),
     };
-    session.server.wait_until_dispatched().await;
+    session.server.node.wait_until_dispatched().await;
     if stanza.attr("to").is_none() && result.is_ok() {
         session.handle_caps(stanza);
     }
@@ -65,13 +64,16 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
         session.end_directed_to_other_domains().await;
     }
     if is_initial {
-        let greeting = contacts::initial_presence_stanzas(&session.server, jid);
+        let greeting = broadcaster::initial_presence_stanzas(&session.server.presence, jid);
         session.client.outbox.push_all(Box::new(greeting));
         let state = service.local();
         if let Some(text) = Greeting::Motd.text(&state) {
             let title = greetings::motd_subject(&state);
-            let message = session.server.announcement(title.as_deref(), &text);
-            session.client.outbox.push(message);
+            let message = announcement(service.domain(), title.as_deref(), &text);
+            session
+                .client
+                .outbox
+                .push(Outgoing::new(StanzaText::new(message).into()));
         }
     }
     Ok(())
@@ -128,13 +130,14 @@ async fn send_directed(
                 .direct_to_other_domain(to, &stanza, is_available)
                 .await;
         }
-        _ => return session.server.route(&state, to, &stanza),
+        _ => return session.server.router.route(&state, to, &stanza),
     }
     let recipients = recipients(&state, to).filter(|one| lists_allow_presence(&state, one, sender));
     let recipients: Vec<_> = recipients.cloned().collect();
     let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
     session
         .server
+        .router
         .deliver_directed(&recipients, &outgoing, Some(&directed));
     Ok(())
 }
@@ -160,7 +163,7 @@ fn probe(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaErro
     let state = service.local();
     if session.owner_of(to) != DomainOwner::Accounts {
         blocking::check_recipient(session, to)?;
-        return session.server.route(
+        return session.server.router.route(
             &state,
             to,
             &stanza.clone().with_attr("from", own.to_string()),

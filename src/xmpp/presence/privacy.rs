@@ -14,9 +14,9 @@ use hearth_state::groups::AffectedContacts;
 use hearth_state::sessions::Session;
 use hearth_state::{Event, State};
 
+use super::broadcaster::Broadcaster;
 use super::stanza::write;
 use crate::delivery::stanzas::unavailable;
-use crate::server::Server;
 use crate::session::clients::Client;
 
 /// The states before and after the batch of events that is being dispatched.
@@ -56,7 +56,7 @@ fn lists_in_use<'s>(state: &'s State, owner: &Localpart) -> Vec<&'s Arc<List>> {
         .collect()
 }
 
-impl Server {
+impl Broadcaster {
     /// Sends the presence updates that privacy lists require after an event.
     pub(crate) fn apply_privacy_lists(&self, states: Transition<'_>, event: &Event) {
         let roster_users = states.after.blocks.roster_users();
@@ -95,14 +95,14 @@ impl Server {
             Some(users) => Vec::from_iter(
                 users
                     .into_iter()
-                    .flat_map(|one| self.clients_of(before, one)),
+                    .flat_map(|one| self.router.clients_of(before, one)),
             ),
             None => self.audience(before, &owner),
         };
         for (watcher, client) in watchers {
             self.refresh(states, (watcher, &client), &owner);
         }
-        for (watcher, client) in self.clients_of(before, &owner) {
+        for (watcher, client) in self.router.clients_of(before, &owner) {
             let refresh = |user: &BareJid| self.refresh(states, (watcher, &client), user);
             match states.affected(name, StanzaKind::PresenceIn) {
                 Some(users) => users.into_iter().for_each(refresh),
@@ -116,7 +116,7 @@ impl Server {
 
     fn refresh_between(&self, states: Transition<'_>, one: &BareJid, other: &BareJid) {
         for (watcher, user) in [(one, other), (other, one)] {
-            for (watcher, client) in self.clients_of(states.before, watcher) {
+            for (watcher, client) in self.router.clients_of(states.before, watcher) {
                 self.refresh(states, (watcher, &client), user);
             }
         }
@@ -153,7 +153,8 @@ impl Server {
             }
         }
         if is_blocked(before, domain, own, user) && !is_blocked(after, domain, own, user) {
-            self.send_last_items(client, own, Box::new(std::iter::once(user.clone())));
+            self.pubsub
+                .send_last_items(client, own, Box::new(std::iter::once(user.clone())));
         }
     }
 
@@ -161,7 +162,7 @@ impl Server {
     fn revoke_directed(&self, state: &State, user: &BareJid) {
         let domain = self.service.domain();
         let is_denied = |sender: &Jid, stream: u64| {
-            let client = self.clients.get(stream);
+            let client = self.router.clients.get(stream);
             let session = client.as_ref().and_then(|client| client.session.get());
             session.is_some_and(|(recipient, _)| {
                 (sender.bare == *user || recipient.bare == *user)
@@ -169,8 +170,8 @@ impl Server {
                         && state.privacy_allows(domain, recipient, sender, StanzaKind::PresenceIn))
             })
         };
-        for (sender, stream) in self.directed.take_if(is_denied) {
-            if let Some(client) = self.clients.get(stream) {
+        for (sender, stream) in self.router.directed.take_if(is_denied) {
+            if let Some(client) = self.router.clients.get(stream) {
                 client.outbox.push(unavailable(&sender).into());
             }
         }

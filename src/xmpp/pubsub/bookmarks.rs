@@ -5,10 +5,13 @@ use std::sync::atomic::Ordering;
 use hearth_service::profiles::BookmarkReader;
 use hearth_state::State;
 use hearth_state::pubsub::{AccessModel, Fault, Host, Setting};
+use hearth_xml::StreamError;
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits};
 
+use super::notifications::{Notification, message, read_failed};
 use super::{NodeRequest, errors};
+use crate::delivery::outbox::Outgoing;
 use crate::iq::IqResult;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -88,5 +91,20 @@ impl NodeRequest<'_> {
         let list = list.ok_or_else(invalid)?;
         session.set_bookmark_list(&list.to_string()).await?;
         self.published(Some(CURRENT.to_owned()))
+    }
+}
+
+impl Session {
+    /// Serializes a notification. `None` if the item is gone, which has its own notification.
+    pub(crate) async fn notification(
+        &self,
+        of: Notification,
+    ) -> Result<Option<Outgoing>, StreamError> {
+        if let Notification::Item(notification) = of {
+            return notification.load(self.service(), &self.jid).await;
+        }
+        let list = self.bookmark_list(&self.service().local()).await;
+        let items = items(ns::PUBSUB_EVENT, list.map_err(read_failed)?);
+        Ok(Some(message(&self.jid.bare, true, items).into()))
     }
 }

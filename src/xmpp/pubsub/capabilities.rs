@@ -13,7 +13,8 @@ use hearth_xml::ns;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
 
-use super::interests::{CapsLookup, GainedInterest, NodeNames};
+use super::interest::NodeNames;
+use super::interests::{CapsLookup, GainedInterest};
 use super::notifications::{due, own_catch_up_notifications};
 use crate::caps::hash_input;
 use crate::session::Session;
@@ -39,6 +40,7 @@ impl Session {
         let (own, stream) = (&self.jid.bare, self.client.stream);
         let known = self
             .server
+            .pubsub
             .interests
             .lock()
             .advertise_caps(own, stream, &caps_key);
@@ -69,6 +71,7 @@ impl Session {
         let (own, stream) = (&self.jid.bare, self.client.stream);
         let gained = self
             .server
+            .pubsub
             .interests
             .lock()
             .resolve_caps(own, stream, resolved);

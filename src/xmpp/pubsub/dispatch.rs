@@ -18,10 +18,10 @@ use hearth_xml::ns;
 use super::forms::form;
 use super::interests::{InterestTable, InterestedClient};
 use super::notifications::{ContactIter, ItemNotification, Notification, due, message};
+use super::notifier::Notifier;
 use super::subscribers::subscription;
 use crate::delivery::PushId;
 use crate::delivery::outbox::{self, Outgoing};
-use crate::server::Server;
 use crate::session::clients::Client;
 
 /// Payloads up to this size are serialized once and shared by all recipients' queues. Larger ones
@@ -35,7 +35,7 @@ const NODES_MAX: usize = 1000;
 /// node's account.
 type Audience = BTreeMap<u64, (Arc<Client>, bool)>;
 
-impl Server {
+impl Notifier {
     /// Notifies clients of a change to a node. `later` holds the subsequent events of the batch.
     pub(crate) fn dispatch_pubsub_event(
         &self,
@@ -210,7 +210,7 @@ impl Server {
         if jid.resource.is_some() {
             let session = state.sessions.get(jid);
             return session
-                .and_then(|one| self.local_client(one))
+                .and_then(|one| self.router.local_client(one))
                 .into_iter()
                 .collect();
         }
@@ -232,7 +232,10 @@ impl Server {
         let Some(from) = address.host.jid(self.service.domain()) else {
             return;
         };
-        let to_remote = |item| self.send_from_event(state, id.index, &from, jid, item);
+        let to_remote = |item| {
+            self.router
+                .send_from_event(state, id.index, &from, jid, item)
+        };
         if !is_own {
             let event = subscription(ns::PUBSUB_EVENT, &address.node, jid, how);
             let outgoing = Outgoing::from(message(&from, false, event));
@@ -288,7 +291,7 @@ impl Server {
     /// Registers a client that has become available, and sends it the last items of its
     /// subscriptions.
     pub(crate) fn register_interest(&self, state: &State, session: &Session) {
-        let Some(client) = self.local_client(session) else {
+        let Some(client) = self.router.local_client(session) else {
             return;
         };
         let own = &session.jid.bare;

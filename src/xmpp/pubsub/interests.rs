@@ -9,22 +9,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hearth_base::jid::BareJid;
 use hearth_state::pubsub::Item;
-use serde::{Deserialize, Serialize};
 
+use super::interest::{Interest, NodeNames};
 use crate::session::clients::Client;
 
 /// The maximum number of cached capability sets.
 pub(super) const CAPS_CACHE_MAX: usize = 1000;
-
-/// Node names, sorted.
-pub(crate) type NodeNames = Arc<[Arc<str>]>;
-
-/// A client's announced interest, as it is handed over to another cluster node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Interest {
-    caps_key: Option<Arc<str>>,
-    wants: Option<NodeNames>,
-}
 
 #[derive(Debug)]
 pub(crate) struct InterestedClient {

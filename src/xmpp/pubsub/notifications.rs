@@ -14,13 +14,9 @@ use hearth_state::pubsub::{Address, Host, Item, Node, SendLast};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 
-use super::bookmarks;
 use super::interests::GainedInterest;
 use super::items;
-use super::readable_node;
 use crate::delivery::outbox::Outgoing;
-use crate::sender::Sender;
-use crate::session::Session;
 
 /// A notification that is serialized when it reaches the front of the queue. Its payload is not
 /// loaded until then.
@@ -92,56 +88,37 @@ pub(crate) fn message(from: &BareJid, is_headline: bool, payload: Element) -> El
         .with_child(Element::new("event", ns::PUBSUB_EVENT).with_child(payload))
 }
 
-impl Session {
-    /// Serializes a notification. `None` if the item is gone, which has its own notification.
-    pub(crate) async fn notification(
+impl ItemNotification {
+    /// Reads the item and serializes the notification. `None` if the item is gone, which has its own notification.
+    pub(crate) async fn load(
         &self,
-        of: Notification,
+        service: &Service,
+        to: &Jid,
     ) -> Result<Option<Outgoing>, StreamError> {
-        if let Notification::Item(notification) = of {
-            return self.item_notification(&notification).await;
-        }
-        let list = self.bookmark_list(&self.service().local()).await;
-        let items = bookmarks::items(ns::PUBSUB_EVENT, list.map_err(read_failed)?);
-        Ok(Some(message(&self.jid.bare, true, items).into()))
-    }
-}
-
-impl Sender {
-    /// Like [`Session::notification`], for a recipient at any domain.
-    pub(crate) async fn item_notification(
-        &self,
-        notification: &ItemNotification,
-    ) -> Result<Option<Outgoing>, StreamError> {
-        let service = self.service();
-        let (state, address) = (service.local(), &notification.address);
-        // A profile is sent in its current form, so access must be checked against the current
-        // state.
-        if vcard4::owner(&state, address).is_some() && readable_node(self, &state, address).is_err()
+        let (state, address, domain) = (service.local(), &self.address, service.domain());
+        // A profile is sent in its current form, so access must be checked against the current state.
+        let is_readable =
+            |node: Arc<Node>| admit(&state, domain, (address, &node), &to.bare).is_ok();
+        if vcard4::owner(&state, address).is_some()
+            && !vcard4::shown_node(&state, address).is_some_and(is_readable)
         {
             return Ok(None);
         }
-        let read =
-            service
-                .profiles
-                .shown_items(&state, address, vec![Arc::clone(&notification.item)]);
+        let read = service
+            .profiles
+            .shown_items(&state, address, vec![Arc::clone(&self.item)]);
         let read = read.await.map_err(read_failed)?;
-        let from = notification.address.host.jid(service.domain());
+        let from = address.host.jid(domain);
         let from = from.filter(|from| {
-            state.privacy_allows(
-                service.domain(),
-                &self.jid,
-                &from.clone().into(),
-                StanzaKind::Message,
-            )
+            state.privacy_allows(domain, to, &from.clone().into(), StanzaKind::Message)
         });
         let written = read.first().zip(from);
-        let written = written.map(|((_, payload), from)| notification.write(&from, payload));
+        let written = written.map(|((_, payload), from)| self.write(&from, payload));
         Ok(written.map(|written| Outgoing::to_client(written.into())))
     }
 }
 
-fn read_failed(error: impl std::fmt::Debug) -> StreamError {
+pub(super) fn read_failed(error: impl std::fmt::Debug) -> StreamError {
     tracing::error!(?error, "cannot read a published item");
     StreamError::new(StreamCondition::InternalServerError)
 }

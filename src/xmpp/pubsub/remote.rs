@@ -14,12 +14,13 @@ use hearth_state::pubsub::{NodeEvent, Subscription};
 use hearth_xml::{Element, ns};
 
 use super::capabilities::{advertised, is_verified, notify_nodes};
-use super::interests::{CAPS_CACHE_MAX, NodeNames, has};
+use super::interest::NodeNames;
+use super::interests::{CAPS_CACHE_MAX, has};
 use super::notifications::due;
+use super::notifier::Notifier;
 use crate::caps::hash_input;
 use crate::delivery::PushId;
 use crate::delivery::outbox::Item;
-use crate::server::Server;
 
 /// The limits on remembered clients. Those beyond them get no notifications.
 const MAX_PER_USER: usize = 2_000;
@@ -136,7 +137,7 @@ impl Table {
     }
 }
 
-impl Server {
+impl Notifier {
     /// Follows the presence that a remote contact sends to a user.
     pub(crate) fn track_remote_interest(
         self: &Arc<Self>,
@@ -144,7 +145,7 @@ impl Server {
         from: Jid,
         presence: &Element,
     ) {
-        let mut table = self.federation.interests.lock();
+        let mut table = self.remote.lock();
         if presence.attr("type").is_some() {
             return table.remove(&user, &from);
         }
@@ -157,18 +158,14 @@ impl Server {
         };
         let cached = table.caps_cache.get(&key).cloned();
         drop(table);
-        let server = Arc::clone(self);
-        self.runtime.spawn(async move {
+        let notifier = Arc::clone(self);
+        self.router.node.runtime.spawn(async move {
             let names = match cached {
                 Some(names) => names,
-                None => server.query_interest(&user, &from, &key, query).await?,
+                None => notifier.query_interest(&user, &from, &key, query).await?,
             };
-            let gained = server
-                .federation
-                .interests
-                .lock()
-                .resolve(&user, &from, &key, names)?;
-            server.send_last_items_to_remote(&user, &from, gained);
+            let gained = notifier.remote.lock().resolve(&user, &from, &key, names)?;
+            notifier.send_last_items_to_remote(&user, &from, gained);
             Some(())
         });
     }
@@ -181,12 +178,13 @@ impl Server {
         query: Element,
     ) -> Option<NodeNames> {
         let response = self
+            .router
             .request(&user.clone().into(), client, "get", query)
             .await;
         let text = hash_input(response.ok()?.child("query", ns::DISCO_INFO)?);
         let names = notify_nodes(&text);
         if is_verified(key, &text) {
-            let cache = &mut self.federation.interests.lock().caps_cache;
+            let cache = &mut self.remote.lock().caps_cache;
             if cache.len() >= CAPS_CACHE_MAX {
                 cache.clear();
             }
@@ -197,7 +195,7 @@ impl Server {
 
     /// Sends a user's last items to the clients of a contact who has just been granted a subscription.
     pub(crate) fn catch_up_remote_contact(&self, user: &BareJid, contact: &BareJid) {
-        let table = self.federation.interests.lock();
+        let table = self.remote.lock();
         let clients = table.by_user.get(user).into_iter().flatten();
         let clients = clients.filter(|(jid, _)| jid.bare == *contact);
         let clients: Vec<_> = clients
@@ -217,7 +215,8 @@ impl Server {
         let owner = Box::new(std::iter::once(user.clone()));
         for notification in due(&self.service, &client.bare, gained, owner) {
             let item = Item::Notification(notification);
-            self.send_from_event(&state, self.dispatched(), user, client, item);
+            self.router
+                .send_from_event(&state, self.router.node.dispatched(), user, client, item);
         }
     }
 
@@ -230,10 +229,10 @@ impl Server {
         item: impl Fn() -> Item,
     ) {
         let (NodeEvent { address, node, .. }, domain) = (notice, self.service.domain());
-        let Some(host) = address.host.jid(domain).filter(|_| self.is_gateway()) else {
+        let Some(host) = address.host.jid(domain).filter(|_| self.router.is_gateway) else {
             return;
         };
-        let table = self.federation.interests.lock();
+        let table = self.remote.lock();
         let contacts = table.by_user.get(&host).into_iter().flatten();
         let contacts = contacts.filter(|(jid, one)| {
             has(&one.wants, &address.node) && is_granted(state, domain, &jid.bare, &host)
@@ -246,7 +245,8 @@ impl Server {
         recipients.extend(subscribers.map(|(jid, _)| jid));
         for to in recipients {
             if admit(state, domain, (address, node), &to.bare).is_ok() {
-                self.send_from_event(state, id.index, &host, &to, item());
+                self.router
+                    .send_from_event(state, id.index, &host, &to, item());
             }
         }
     }

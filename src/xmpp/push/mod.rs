@@ -19,22 +19,20 @@ pub(crate) use notifier::start;
 pub(crate) use wake::Missed;
 
 use crate::iq::{IqRequest, IqResult, IqTarget};
-use crate::server::Server;
+use crate::routing::router::Router;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-impl Server {
-    fn check_push_service(&self, jid: &Jid) -> Result<(), Unroutable> {
-        let (service, state) = (&self.service, self.service.local());
-        match service.owner_of(&state, jid.domain()) {
-            DomainOwner::Component => Ok(()),
-            DomainOwner::Remote => self.check_link(
-                &state,
-                &BareJid::new(None, service.domain()).into(),
-                jid,
-                true,
-            ),
-            _ => Err(Unroutable::Service(jid.bare.to_domain())),
-        }
+fn check_push_service(router: &Router, jid: &Jid) -> Result<(), Unroutable> {
+    let (service, state) = (&router.service, router.service.local());
+    match service.owner_of(&state, jid.domain()) {
+        DomainOwner::Component => Ok(()),
+        DomainOwner::Remote => router.check_link(
+            &state,
+            &BareJid::new(None, service.domain()).into(),
+            jid,
+            true,
+        ),
+        _ => Err(Unroutable::Service(jid.bare.to_domain())),
     }
 }
 
@@ -45,7 +43,7 @@ impl IqRequest<'_> {
         let node = node.ok_or_else(|| {
             StanzaError::new(StanzaCondition::BadRequest).with_text("node is missing")
         })?;
-        session.server.check_push_service(&service).inspect_err(|why| {
+        check_push_service(&session.server.router, &service).inspect_err(|why| {
             static LIMIT: LogRateLimit = LogRateLimit::new();
             if let Some(suppressed) = LIMIT.due() {
                 let domain = service.domain();

@@ -16,6 +16,7 @@ use hearth_xml::{Element, forms, ns};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use crate::delivery::archive;
 use crate::server::Server;
 use crate::stanza_error::condition_of;
 
@@ -196,7 +197,7 @@ impl Notifier {
                 self.devices
                     .insert(key.clone(), Device { next: None, pause });
                 let attempt = notify(Arc::clone(&self.server), key, Arc::clone(target), due);
-                self.open.spawn_on(attempt, &self.server.runtime);
+                self.open.spawn_on(attempt, &self.server.node.runtime);
             }
         }
         self.devices
@@ -233,7 +234,7 @@ async fn notify(
     target: Arc<Target>,
     due: Due,
 ) -> Attempt {
-    let is_rejected = match server.check_push_service(&target.service) {
+    let is_rejected = match super::check_push_service(&server.router, &target.service) {
         // Its registrations end like those that a service rejects.
         Err(Unroutable::Denied(_)) => Ok(true),
         _ => publish(&server, &target, due).await,
@@ -255,7 +256,10 @@ async fn notify(
 async fn publish(server: &Server, target: &Target, due: Due) -> Result<bool, String> {
     let from = BareJid::new(None, server.service.domain()).into();
     let payload = publication(target, summary(server, due).await);
-    let response = server.request(&from, &target.service, "set", payload).await;
+    let response = server
+        .router
+        .request(&from, &target.service, "set", payload)
+        .await;
     let response = &response.map_err(|error| error.condition.name())?;
     let kind = response
         .child("error", ns::CLIENT)
@@ -278,7 +282,9 @@ async fn summary(server: &Server, due: Due) -> Element {
         [&PUSH_INCLUDES_SENDER, &PUSH_INCLUDES_BODY].map(|one| one.get(&server.service.local()));
     let mut message = None;
     if let Some(number) = due.message.filter(|_| has_sender || has_body) {
-        let mut archived = server.read_archived(&[number]).await.unwrap_or_default();
+        let mut archived = archive::read_next(&server.service, &mut vec![number])
+            .await
+            .unwrap_or_default();
         message = archived.pop().map(|(_, archived)| archived.message);
     }
     let sender = message

@@ -18,7 +18,7 @@ use hearth_xml::ns;
 
 use super::delivery::PushId;
 use super::delivery::outbox::Outgoing;
-use super::server::Server;
+use crate::routing::router::Router;
 
 /// The largest roster whose version is included in a push. Computing the version blocks the
 /// dispatcher.
@@ -81,43 +81,41 @@ fn changed_contact<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> 
     }
 }
 
-impl Server {
-    /// Pushes the current state of a roster item to the user's clients that have requested the
-    /// roster. `later` holds the events between this one and `state`.
-    pub(crate) fn push_roster_item(
-        &self,
-        state: &State,
-        name: &Localpart,
-        contact: &BareJid,
-        id: PushId,
-        later: &[(u64, Event)],
-    ) {
-        let owner = self.service.jid(name);
-        let clients = self.clients_of(state, &owner);
-        let clients: Vec<_> = clients
-            .filter(|(_, client)| client.has_roster.load(Ordering::SeqCst))
-            .collect();
-        if clients.is_empty() {
-            return;
-        }
-        let mut later = later
-            .iter()
-            .filter_map(|(_, event)| changed_contact(event, name));
-        if later.clone().any(|other| other == contact) {
-            return; // the last push is enough
-        }
-        let version = || rosters::version(state, self.service.domain(), &owner, VERSIONED_MAX);
-        let version = later.next().is_none().then(version).flatten();
-        let outgoing = Outgoing::from(push(
-            state,
-            self.service.domain(),
-            &owner,
-            contact,
-            id.to_string(),
-            version,
-        ));
-        for (_, client) in clients {
-            client.outbox.push(outgoing.clone());
-        }
+/// Pushes the current state of a roster item to the user's clients that have requested the
+/// roster. `later` holds the events between this one and `state`.
+pub(crate) fn push_roster_item(
+    router: &Router,
+    state: &State,
+    name: &Localpart,
+    contact: &BareJid,
+    id: PushId,
+    later: &[(u64, Event)],
+) {
+    let owner = router.service.jid(name);
+    let clients = router.clients_of(state, &owner);
+    let clients: Vec<_> = clients
+        .filter(|(_, client)| client.has_roster.load(Ordering::SeqCst))
+        .collect();
+    if clients.is_empty() {
+        return;
+    }
+    let mut later = later
+        .iter()
+        .filter_map(|(_, event)| changed_contact(event, name));
+    if later.clone().any(|other| other == contact) {
+        return; // the last push is enough
+    }
+    let version = || rosters::version(state, router.service.domain(), &owner, VERSIONED_MAX);
+    let version = later.next().is_none().then(version).flatten();
+    let outgoing = Outgoing::from(push(
+        state,
+        router.service.domain(),
+        &owner,
+        contact,
+        id.to_string(),
+        version,
+    ));
+    for (_, client) in clients {
+        client.outbox.push(outgoing.clone());
     }
 }

@@ -12,26 +12,30 @@ use hearth_state::federation::{LinkId, Step};
 use tokio::time::timeout;
 
 use super::dial::{Connector, Dial, DialError};
+use super::federation::Federation;
 use super::stream::round_trip;
 use crate::connection::channel::StreamEnd;
-use crate::server::Server;
 
 const DIAL_TIMEOUT: Duration = Duration::from_secs(15);
 const RETURN_TIMEOUT: Duration = Duration::from_secs(8);
 
-pub(super) fn register(server: &Arc<Server>) {
-    if !server.is_gateway() {
+pub(super) fn register(federation: &Arc<Federation>) {
+    if !federation.router.is_gateway {
         return;
     }
-    let weak = Arc::downgrade(server);
-    server
+    let weak = Arc::downgrade(federation);
+    federation
         .service
         .federation
         .set_prober(Box::new(move |domain| {
             // The resolver and the relay belong to the runtime of the XMPP server.
-            let task = weak
-                .upgrade()
-                .map(|server| server.runtime.clone().spawn(check(server, domain)));
+            let task = weak.upgrade().map(|federation| {
+                federation
+                    .node
+                    .runtime
+                    .clone()
+                    .spawn(check(federation, domain))
+            });
             Box::pin(async move {
                 let stopping = || {
                     vec![CheckedStep::failed(
@@ -47,11 +51,11 @@ pub(super) fn register(server: &Arc<Server>) {
         }));
 }
 
-async fn check(server: Arc<Server>, remote: Domain) -> Vec<CheckedStep> {
-    let local = server.service.domain().clone();
+async fn check(federation: Arc<Federation>, remote: Domain) -> Vec<CheckedStep> {
+    let local = federation.service.domain().clone();
     let mut steps = Vec::new();
     if let Err(DialError { failure, .. }) =
-        try_steps(&server, &LinkId { remote, local }, &mut steps).await
+        try_steps(&federation, &LinkId { remote, local }, &mut steps).await
     {
         steps.retain(|passed| passed.step < failure.step);
         steps.push(CheckedStep::failed(failure.step, &*failure.message));
@@ -60,14 +64,13 @@ async fn check(server: Arc<Server>, remote: Domain) -> Vec<CheckedStep> {
 }
 
 async fn try_steps(
-    server: &Server,
+    federation: &Federation,
     link: &LinkId,
     steps: &mut Vec<CheckedStep>,
 ) -> Result<(), DialError> {
-    let (service, remote) = (&server.service, &link.remote);
+    let (service, remote) = (&federation.service, &link.remote);
     let allowed = check_link(&service.local(), service.domain(), link, true);
-    let connector = server
-        .federation
+    let connector = federation
         .connector
         .as_ref()
         .filter(|_| allowed != Err(Unroutable::FederationOff));
@@ -75,7 +78,7 @@ async fn try_steps(
     let connector = connector.ok_or_else(|| DialError::new(Step::Configuration, waiting))?;
     steps.push(CheckedStep::passed(
         Step::Configuration,
-        describe_own_certificate(server, connector),
+        describe_own_certificate(federation, connector),
     ));
     if service.owner_of(&service.local(), remote) != DomainOwner::Remote {
         let message = format!("{remote} is served here; name the domain of another server");
@@ -102,7 +105,7 @@ async fn try_steps(
             message,
         ))
     })?;
-    let returned = round_trip(server, link, &mut peer, RETURN_TIMEOUT).await;
+    let returned = round_trip(federation, link, &mut peer, RETURN_TIMEOUT).await;
     peer.channel.end(&StreamEnd::ClosedByClient).await;
     returned?;
     steps.push(CheckedStep::passed(
@@ -113,8 +116,8 @@ async fn try_steps(
 }
 
 /// Peers that insist on certificates refuse the services that ours is not valid for.
-fn describe_own_certificate(server: &Server, connector: &Connector) -> String {
-    let (service, state) = (&server.service, server.service.local());
+fn describe_own_certificate(federation: &Federation, connector: &Connector) -> String {
+    let (service, state) = (&federation.service, federation.service.local());
     let chain = service
         .certificates
         .current(Purpose::Xmpp)

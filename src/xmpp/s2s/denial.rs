@@ -13,13 +13,13 @@ use hearth_xml::StanzaText;
 use tokio::time::{sleep, timeout};
 
 use super::dial::{Dial, DialError, describe_end};
-use super::links::Link;
+use super::federation::Federation;
 use super::recovery::{Collector, leave_remote_room, occupants, remote_occupancies};
 use crate::connection::channel::StreamEnd;
 use crate::delivery::stanzas::unavailable;
 use crate::foreign::presence;
 use crate::muc::not_an_occupant;
-use crate::server::Server;
+use crate::routing::links::Link;
 
 const ATTEMPTS: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(5);
@@ -29,30 +29,30 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
 const BATCH_SIZE: usize = 100;
 
 /// Ends what a link has carried. `before` is the last state in which it was allowed.
-pub(super) fn end_link(server: &Arc<Server>, before: &State, link: LinkId) {
+pub(super) fn end_link(federation: &Arc<Federation>, before: &State, link: LinkId) {
     let stanzas = unavailable_presence(before, &link);
-    end_own_side(server, before, &link);
-    let (runtime, server) = (&server.runtime, Arc::clone(server));
+    end_own_side(federation, before, &link);
+    let (runtime, federation) = (&federation.node.runtime, Arc::clone(federation));
     runtime.spawn(async move {
-        if let Err(reason) = tell_peer(&server, &link, &stanzas).await {
+        if let Err(reason) = tell_peer(&federation, &link, &stanzas).await {
             tracing::warn!(domain = %link.remote, %reason, "cannot tell a denied server that our users and rooms are unavailable");
         }
         // The link may have been allowed again meanwhile.
-        if check_link(&server.service.local(), server.service.domain(), &link, false).is_ok() {
-            server.federation.with_link(&link, Link::request_recovery);
+        if check_link(&federation.service.local(), federation.service.domain(), &link, false).is_ok() {
+            federation.router.links.with_link(&link, Link::request_recovery);
         }
     });
 }
 
 /// Our users lose their contacts and rooms behind the link, and our rooms its occupants.
-pub(super) fn end_own_side(server: &Arc<Server>, state: &State, link: &LinkId) {
-    server.end_presence_from(link);
-    server.evict_all(link);
-    let (runtime, server) = (&server.runtime, Arc::clone(server));
+pub(super) fn end_own_side(federation: &Arc<Federation>, state: &State, link: &LinkId) {
+    federation.end_presence_from(link);
+    federation.evict_all(link);
+    let (runtime, federation) = (&federation.node.runtime, Arc::clone(federation));
     let occupancies = remote_occupancies(state, link);
     runtime.spawn(async move {
         for directed in occupancies {
-            leave_remote_room(&server, directed).await;
+            leave_remote_room(&federation, directed).await;
         }
     });
 }
@@ -91,13 +91,13 @@ fn unavailable_presence(state: &State, link: &LinkId) -> Vec<Arc<StanzaText>> {
 }
 
 async fn tell_peer(
-    server: &Server,
+    federation: &Federation,
     link: &LinkId,
     stanzas: &[Arc<StanzaText>],
 ) -> Result<(), String> {
     let mut reason = String::new();
     for _ in 0..ATTEMPTS {
-        reason = match timeout(ATTEMPT_TIMEOUT, send(server, link, stanzas)).await {
+        reason = match timeout(ATTEMPT_TIMEOUT, send(federation, link, stanzas)).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => error.failure.message.to_string(),
             Err(elapsed) => elapsed.to_string(),
@@ -108,19 +108,18 @@ async fn tell_peer(
 }
 
 async fn send(
-    server: &Server,
+    federation: &Federation,
     link: &LinkId,
     stanzas: &[Arc<StanzaText>],
 ) -> Result<(), DialError> {
-    let Some(connector) = server
-        .federation
+    let Some(connector) = federation
         .connector
         .as_ref()
         .filter(|_| !stanzas.is_empty())
     else {
         return Ok(());
     };
-    let (mut peer, _) = Dial::new(&server.service, connector, link)
+    let (mut peer, _) = Dial::new(&federation.service, connector, link)
         .authenticated()
         .await?;
     for batch in stanzas.chunks(BATCH_SIZE) {

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::incoming::{Incoming, error};
 use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::StreamEnd;
-use crate::foreign::Inbox;
+use crate::foreign::{Inbox, catch_up};
 use crate::message::{refusal_error, reject};
 use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -57,7 +57,7 @@ impl Incoming<'_> {
         loop {
             self.channel.flush().await?;
             let mut received = tokio::select! {
-                () = self.server.stopped() => return Err(self.say_goodbye().await),
+                () = self.server.node.stopped() => return Err(self.say_goodbye().await),
                 received = timeout(IDLE_TIMEOUT, self.channel.receive()) => {
                     received.map_err(|_| StreamEnd::ClosedByClient)??
                 }
@@ -171,15 +171,15 @@ impl Incoming<'_> {
                     .await
             }
         };
-        self.server.respond(response);
+        self.server.router.respond(response);
         Ok(())
     }
 
     /// A failed read, as during an election, must not end the stream and lose what follows on it.
     async fn catch_up(&mut self) -> Result<(), StreamEnd> {
         loop {
-            match self.server.catch_up(&mut self.channel).await {
-                Err(_) if !self.server.is_stopping() => sleep(READ_RETRY_DELAY).await,
+            match catch_up(&self.server.service, &mut self.channel).await {
+                Err(_) if !self.server.node.is_stopping() => sleep(READ_RETRY_DELAY).await,
                 done => return done,
             }
         }
@@ -223,6 +223,7 @@ impl Incoming<'_> {
             let reply = reply.with_attr("from", link.local.as_str());
             let _ = self
                 .server
+                .router
                 .send_on_link(&self.server.service.local(), link, &reply); // an error gets none
         }
         Ok(parsed)
@@ -240,7 +241,7 @@ impl Incoming<'_> {
         let is_ping = !to.bare.has_node() && stanza.child("ping", ns::PING).is_some();
         let is_for_push = stanza.name() == "iq" && (is_response || is_ping);
         Ok(
-            match self.server.check_link(&state, to, from, is_for_push) {
+            match self.server.router.check_link(&state, to, from, is_for_push) {
                 Err(why @ Unroutable::PushOnly(_)) => {
                     Err(StanzaError::new(StanzaCondition::NotAllowed).with_text(why.to_string()))
                 }
@@ -275,13 +276,13 @@ impl Incoming<'_> {
                     ServiceError::Refused(refusal) => refusal_error(&refusal),
                     other => other.into(),
                 };
-                server.respond(
+                server.router.respond(
                     batch
                         .get(at)
                         .and_then(|(from, message)| reject(from, message, &error)),
                 );
             }
-            server.wait_until_dispatched().await;
+            server.node.wait_until_dispatched().await;
         }
         Ok(())
     }
@@ -292,11 +293,11 @@ impl Incoming<'_> {
 /// A peer without acknowledgements cannot tell what is lost with a stream. For it, only our side is
 /// closed, so that it connects to another node. What it has sent is handled when the quorum is back.
 async fn give_up(server: &Server, unacknowledged: Option<Weak<TcpStream>>) {
-    server.quorum_lost().await;
+    server.node.quorum_lost().await;
     if let Some(socket) = unacknowledged.and_then(|socket| socket.upgrade()) {
         let _ = socket.shutdown(Shutdown::Write); // the peer may have disconnected
-        server.stopped().await;
-        server.quorum_lost().await;
+        server.node.stopped().await;
+        server.node.quorum_lost().await;
     }
 }
 

@@ -58,77 +58,75 @@ pub(super) fn error(condition: StreamCondition, text: impl Into<String>) -> Stre
     StreamError::new(condition).with_text(text.into()).into()
 }
 
-impl Server {
-    /// Serves a connection to a federation port until it ends.
-    pub(crate) async fn serve_server(
-        self: Arc<Self>,
-        socket: TcpStream,
-        (address, is_direct_tls): (IpAddr, bool),
-        pre_auth: PreAuthPermit,
-    ) {
-        static LIMIT: LogRateLimit = LogRateLimit::new();
-        let Some(connector) = &self.federation.connector else {
-            return;
-        };
-        let handle = socket.as_fd().try_clone_to_owned().ok();
-        let mut stream = Incoming {
-            server: &self,
-            connector,
-            channel: self.server_channel(ClientSocket::Tcp(socket)),
-            chain: Chain::new(),
-            incarnation: 0,
-            id: String::new(),
-            authenticated: BTreeSet::new(),
-            dialbacks: 0,
-            inbox: Inbox::default(),
-            handled: None,
-            unacknowledged: handle.map(|handle| Arc::new(handle.into())),
-        };
-        let negotiation = with_deadline(
-            Instant::now() + LOGIN_TIMEOUT,
-            stream.negotiate(is_direct_tls),
-        );
-        let shutdown = async {
-            self.stopped().await;
-            tokio::time::sleep(SHUTDOWN_GRACE).await;
-        };
-        let negotiated = tokio::select! {
-            () = shutdown => Err(StreamCondition::SystemShutdown.into()),
-            done = negotiation => done,
-        };
-        drop(pre_auth);
-        let end = match negotiated {
-            Ok(peer) => stream.run(&peer).await,
-            Err(end) => end,
-        };
-        if matches!(end, StreamEnd::ConnectionLost) {
-            stream
-                .authenticated
-                .iter()
-                .for_each(|link| self.report_peer_lost(link.clone()));
-        }
-        if let StreamEnd::Error(StreamError {
-            text: Some(reason),
-            condition,
-            ..
-        }) = &end
-            && *condition != StreamCondition::ConnectionTimeout
-            && let Some(suppressed) = LIMIT.due()
-        {
-            tracing::warn!(%address, %reason, suppressed, "closed a connection from another server");
-        }
-        if !stream.channel.is_header_sent {
-            stream.put_header(self.service.domain(), None);
-        }
-        stream.channel.close(&end).await;
+/// Serves a connection to a federation port until it ends.
+pub(crate) async fn serve_server(
+    server: Arc<Server>,
+    socket: TcpStream,
+    (address, is_direct_tls): (IpAddr, bool),
+    pre_auth: PreAuthPermit,
+) {
+    static LIMIT: LogRateLimit = LogRateLimit::new();
+    let Some(connector) = &server.federation.connector else {
+        return;
+    };
+    let handle = socket.as_fd().try_clone_to_owned().ok();
+    let mut stream = Incoming {
+        server: &server,
+        connector,
+        channel: server_channel(&server, ClientSocket::Tcp(socket)),
+        chain: Chain::new(),
+        incarnation: 0,
+        id: String::new(),
+        authenticated: BTreeSet::new(),
+        dialbacks: 0,
+        inbox: Inbox::default(),
+        handled: None,
+        unacknowledged: handle.map(|handle| Arc::new(handle.into())),
+    };
+    let negotiation = with_deadline(
+        Instant::now() + LOGIN_TIMEOUT,
+        stream.negotiate(is_direct_tls),
+    );
+    let shutdown = async {
+        server.node.stopped().await;
+        tokio::time::sleep(SHUTDOWN_GRACE).await;
+    };
+    let negotiated = tokio::select! {
+        () = shutdown => Err(StreamCondition::SystemShutdown.into()),
+        done = negotiation => done,
+    };
+    drop(pre_auth);
+    let end = match negotiated {
+        Ok(peer) => stream.run(&peer).await,
+        Err(end) => end,
+    };
+    if matches!(end, StreamEnd::ConnectionLost) {
+        stream
+            .authenticated
+            .iter()
+            .for_each(|link| server.federation.report_peer_lost(link.clone()));
     }
+    if let StreamEnd::Error(StreamError {
+        text: Some(reason),
+        condition,
+        ..
+    }) = &end
+        && *condition != StreamCondition::ConnectionTimeout
+        && let Some(suppressed) = LIMIT.due()
+    {
+        tracing::warn!(%address, %reason, suppressed, "closed a connection from another server");
+    }
+    if !stream.channel.is_header_sent {
+        stream.put_header(server.service.domain(), None);
+    }
+    stream.channel.close(&end).await;
+}
 
-    fn server_channel(&self, wire: ClientSocket) -> Channel {
-        Channel::for_server(
-            wire,
-            ClientRateLimiter::for_server(&self.service.config().xmpp),
-        )
-    }
+fn server_channel(server: &Server, wire: ClientSocket) -> Channel {
+    Channel::for_server(
+        wire,
+        ClientRateLimiter::for_server(&server.service.config().xmpp),
+    )
 }
 
 impl Incoming<'_> {
@@ -183,7 +181,7 @@ impl Incoming<'_> {
             .ok_or(StreamEnd::ConnectionLost)?;
         let accepted = self.connector.tls.accept(socket, &own, is_direct).await;
         let (wire, chain) = accepted.map_err(|_| StreamEnd::ConnectionLost)?;
-        (self.channel, self.chain) = (self.server.server_channel(wire), chain);
+        (self.channel, self.chain) = (server_channel(self.server, wire), chain);
         Ok(())
     }
 
@@ -258,7 +256,7 @@ impl Incoming<'_> {
     }
 
     fn accept(&mut self, link: LinkId) {
-        self.server.report_peer_connected(&link.remote);
+        self.server.federation.report_peer_connected(&link.remote);
         self.authenticated.insert(link);
         self.channel.set_limits(&Limits::SERVER);
     }

@@ -11,20 +11,18 @@ use hearth_state::messages::Archived;
 use hearth_state::rosters::SubscriptionStanza;
 use hearth_xml::{StanzaText, StreamError};
 
-use super::backlog::Content;
 use super::outgoing::LinkTask;
 use super::window::{Origin, Unit};
+use crate::delivery::archive;
 use crate::delivery::outbox::{Item, Outgoing};
 use crate::delivery::stanzas::{outbound, unavailable};
-use crate::muc::groupchat_text;
+use crate::muc::history::{groupchat_text, load_history};
 use crate::presence::subscriptions;
-use crate::pubsub::Notification;
-use crate::sender::Sender;
+use crate::pubsub::notifications::Notification;
+use crate::routing::backlog::Content;
 
 /// How many messages are read from the archive at a time.
 const BATCH_SIZE: usize = 100;
-/// Reading ends early at this size of their text, in bytes.
-const BATCH_BYTES: usize = 1 << 20;
 
 impl LinkTask<'_> {
     /// # Errors
@@ -33,9 +31,9 @@ impl LinkTask<'_> {
         if !self.window.wants_more() {
             return Ok(());
         }
-        let state = self.server.service.local();
+        let state = self.federation.service.local();
         // The backlog then has everything that belongs between the items of this state.
-        self.server.wait_until_dispatched().await;
+        self.federation.node.wait_until_dispatched().await;
         let queue = state.federation.queues.get(&self.link.id).into_iter();
         let queued = queue.flat_map(|queue| queue.after(self.window.cursor));
         let mut queued: Vec<_> = queued.take(BATCH_SIZE + 1).cloned().collect();
@@ -43,24 +41,22 @@ impl LinkTask<'_> {
             .get(BATCH_SIZE)
             .map_or(state.index + 1, |next| next.index);
         queued.truncate(BATCH_SIZE);
-        let numbers: Vec<u64> = queued.iter().filter_map(|one| one.item.message()).collect();
-        let archived: HashMap<u64, Archived> = match numbers.is_empty() {
-            true => HashMap::new(),
-            false => self
-                .server
-                .read_archived(&numbers)
-                .await?
-                .into_iter()
-                .collect(),
-        };
-        let mut bytes = 0;
+        let mut unread: Vec<u64> = queued.iter().filter_map(|one| one.item.message()).collect();
+        let count = unread.len();
+        let archived = HashMap::<u64, Archived>::from_iter(
+            archive::read_next(&self.federation.service, &mut unread).await?,
+        );
+        let mut read = 0..count - unread.len();
         for one in queued {
-            if !self.load_backlog(one.index).await? || bytes > BATCH_BYTES {
+            let number = one.item.message();
+            if !self.load_backlog(one.index).await? || number.is_some() && read.next().is_none() {
                 return Ok(());
             }
-            let archived = one.item.message().and_then(|number| archived.get(&number));
-            bytes += archived.map_or(0, |archived| archived.message.stanza.len());
-            self.add_queued(&state, &one, archived);
+            self.add_queued(
+                &state,
+                &one,
+                number.and_then(|number| archived.get(&number)),
+            );
             self.window.cursor = one.id;
         }
         self.load_backlog(next).await.map(drop)
@@ -72,8 +68,8 @@ impl LinkTask<'_> {
         let stanza = match (&queued.item, archived) {
             (QueuedItem::Message(_), Some(archived)) => outbound(archived).into(),
             (QueuedItem::Groupchat { message, to }, Some(archived)) => {
-                let id = self.server.service.archive.ids(state).of(*message);
-                let stanza = Arc::new(groupchat_text(self.server, id, archived));
+                let id = self.federation.service.archive.ids(state).of(*message);
+                let stanza = Arc::new(groupchat_text(&self.federation.service, id, archived));
                 let copies = to
                     .iter()
                     .map(|to| unit(Arc::clone(&stanza), Some(to.to_string())));
@@ -88,7 +84,7 @@ impl LinkTask<'_> {
                     ..
                 },
                 _,
-            ) if is_blocked(state, self.server.service.domain(), from, to) => return,
+            ) if is_blocked(state, self.federation.service.domain(), from, to) => return,
             (
                 QueuedItem::Subscription {
                     from,
@@ -138,10 +134,15 @@ impl LinkTask<'_> {
         Ok(match item {
             Item::Stanza(outgoing) => vec![outgoing],
             Item::List(list) => list.collect(),
-            Item::History(messages) => self.server.load_room_history(&messages).await?,
+            Item::History(mut messages) => {
+                let mut history = Vec::new();
+                while !messages.is_empty() {
+                    history.extend(load_history(&self.federation.service, &mut messages).await?);
+                }
+                history
+            }
             Item::Notification(Notification::Item(notification)) => {
-                let recipient = Sender::foreign(self.server, to.clone());
-                Vec::from_iter(recipient.item_notification(&notification).await?)
+                Vec::from_iter(notification.load(&self.federation.service, to).await?)
             }
             // Only local clients get these.
             Item::Offline(_) | Item::Notification(Notification::BookmarkList) => Vec::new(),

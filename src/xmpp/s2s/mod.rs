@@ -2,7 +2,7 @@
 //!
 //! Every gateway accepts connections. One of them owns all outgoing links, which keeps one order per
 //! link. Messages wait in the replicated state until the peer confirms them. All other stanzas wait in
-//! the owner's memory.
+//! the owner's memory, in `routing::links`.
 //!
 //! ```text
 //! dns, tls      find a peer; check its certificate
@@ -10,9 +10,8 @@
 //! dialback      server dialback (XEP-0220)
 //! incoming      authenticates a peer's connection
 //! inbound       reads its stanzas
-//! routing       the ways into a link, from any node
-//! links         the links of this node, and the change of their owner
-//! backlog       the stanzas of a link that bypass the log
+//! events        what the log and other nodes tell the owner of the links
+//! federation    this node's connections, and the change of the links' owner
 //! outgoing      the task of a link: connects, retries and recovers
 //! stream        writes to an established connection, and has that confirmed
 //! window        the stanzas between the queues and the peer's confirmation
@@ -24,20 +23,19 @@
 //! check         `hearth federation check`
 //! ```
 
-mod backlog;
 mod check;
 mod denial;
-mod dial;
+pub(crate) mod dial;
 mod dialback;
 mod dns;
+mod events;
+pub(crate) mod federation;
 mod inbound;
 mod incoming;
-mod links;
 mod load;
 mod outgoing;
 mod recovery;
 mod returns;
-mod routing;
 mod spelling;
 mod stream;
 mod tls;
@@ -45,14 +43,12 @@ mod window;
 
 use std::sync::Arc;
 
-pub(crate) use dial::Connector;
-pub(crate) use links::Federation;
-
-use crate::server::Server;
+use federation::Federation;
+pub(crate) use incoming::serve_server;
 
 /// Starts the background tasks. Every node has them, whether or not it is a gateway.
-pub(crate) fn start(server: &Arc<Server>) {
-    links::start(server);
-    returns::start(server);
-    check::register(server);
+pub(crate) fn start(federation: &Arc<Federation>) {
+    federation::start(federation);
+    returns::start(federation);
+    check::register(federation);
 }

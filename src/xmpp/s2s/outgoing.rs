@@ -13,11 +13,11 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::dial::{Dial, DialError};
-use super::links::Link;
+use super::federation::Federation;
 use super::returns::is_retained;
 use super::stream::{Closed, Stream};
 use super::window::{Origin, Unit, Window};
-use crate::server::Server;
+use crate::routing::links::Link;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
@@ -29,7 +29,7 @@ const PEER_BACK_DELAY: Duration = Duration::from_millis(200);
 const CONFIRM_DELAY: Duration = Duration::from_millis(200);
 
 pub(super) struct LinkTask<'t> {
-    pub server: &'t Arc<Server>,
+    pub federation: &'t Arc<Federation>,
     pub link: &'t Link,
     pub window: Window,
     /// The id up to which the replicated queue is done.
@@ -38,17 +38,17 @@ pub(super) struct LinkTask<'t> {
     backoff: Option<(Duration, Instant)>,
 }
 
-pub(super) async fn run(server: Arc<Server>, link: Arc<Link>) {
+pub(super) async fn run(federation: Arc<Federation>, link: Arc<Link>) {
     let (done, mut changes) = watch::channel(0);
     let record = async {
         while changes.changed().await.is_ok() {
             sleep(CONFIRM_DELAY).await;
             let last = *changes.borrow_and_update();
-            record_done(&server, &link, last).await;
+            record_done(&federation, &link, last).await;
         }
     };
     let task = LinkTask {
-        server: &server,
+        federation: &federation,
         link: &link,
         window: Window::default(),
         done: &done,
@@ -60,16 +60,16 @@ pub(super) async fn run(server: Arc<Server>, link: Arc<Link>) {
     }
 }
 
-async fn record_done(server: &Server, link: &Link, last: u64) {
+async fn record_done(federation: &Federation, link: &Link, last: u64) {
     let is_queued = {
-        let state = server.service.local();
+        let state = federation.service.local();
         let queue = state.federation.queues.get(&link.id);
         queue
             .and_then(|queue| queue.iter().next())
             .is_some_and(|first| first.id <= last)
     };
     if is_queued {
-        let _ = server
+        let _ = federation
             .service
             .federation
             .confirm(link.id.clone(), last)
@@ -79,13 +79,12 @@ async fn record_done(server: &Server, link: &Link, last: u64) {
 
 impl LinkTask<'_> {
     async fn run(mut self) {
-        let (server, link) = (self.server, self.link);
+        let (federation, link) = (self.federation, self.link);
         loop {
-            record_done(server, link, self.window.done()).await;
-            if server
-                .federation
-                .retire(&link.id, || self.has_work() && !server.is_stopping())
-            {
+            record_done(federation, link, self.window.done()).await;
+            if federation.router.links.retire(&link.id, || {
+                self.has_work() && !federation.node.is_stopping()
+            }) {
                 return;
             }
             match self.connect_and_send().await {
@@ -96,10 +95,15 @@ impl LinkTask<'_> {
     }
 
     fn has_work(&self) -> bool {
-        let state = self.server.service.local();
+        let state = self.federation.service.local();
         let queue = state.federation.queues.get(&self.link.id);
-        let is_allowed =
-            check_link(&state, self.server.service.domain(), &self.link.id, false).is_ok();
+        let is_allowed = check_link(
+            &state,
+            self.federation.service.domain(),
+            &self.link.id,
+            false,
+        )
+        .is_ok();
         let is_due = |one: &Queued| is_allowed || !is_retained(&state, &self.link.id, one);
         queue.is_some_and(|queue| queue.after(self.window.cursor).any(|one| is_due(one)))
             || !self.window.is_empty()
@@ -109,7 +113,7 @@ impl LinkTask<'_> {
 
     /// Fails if the rules no longer allow the link. Returns what they do not allow on it.
     pub(super) async fn apply_rules(&mut self) -> Result<(), DialError> {
-        let (service, id) = (&self.server.service, &self.link.id);
+        let (service, id) = (&self.federation.service, &self.link.id);
         let check = |is_iq| check_link(&service.local(), service.domain(), id, is_iq);
         let Err(why) = check(false) else {
             return Ok(());
@@ -120,7 +124,7 @@ impl LinkTask<'_> {
         self.link.needs_recovery.store(false, Ordering::Relaxed);
         self.window.take_ready(|unit| unit.origin != Origin::Routed);
         let state = service.local();
-        self.server
+        self.federation
             .return_queued(id, |one| !is_retained(&state, id, one), &why.into())
             .await;
         Ok(())
@@ -128,32 +132,35 @@ impl LinkTask<'_> {
 
     /// Serves one connection, until it is idle or fails.
     async fn connect_and_send(&mut self) -> Result<(), DialError> {
-        let (server, link) = (self.server, self.link);
+        let (federation, link) = (self.federation, self.link);
         let connect = async {
             // A node that was cut off may have been replaced as the owner.
-            let read = server
+            let read = federation
                 .service
                 .lease()
-                .while_valid(std::pin::pin!(server.service.read()))
+                .while_valid(std::pin::pin!(federation.service.read()))
                 .await;
             read.map_err(|error| DialError::new(Step::Configuration, error.to_string()))?;
-            server.wait_until_dispatched().await;
+            federation.node.wait_until_dispatched().await;
             self.apply_rules().await?;
             let off = || DialError::permanent(Step::Configuration, "federation.listen is not set");
-            let connector = server.federation.connector.as_ref().ok_or_else(off)?;
-            let (peer, authentication) = Dial::new(&server.service, connector, &link.id)
+            let connector = federation.connector.as_ref().ok_or_else(off)?;
+            let (peer, authentication) = Dial::new(&federation.service, connector, &link.id)
                 .authenticated()
                 .await?;
-            Ok((Stream::open(server, &link.id, peer).await?, authentication))
+            Ok((
+                Stream::open(federation, &link.id, peer).await?,
+                authentication,
+            ))
         };
         let (mut stream, authentication) = tokio::select! {
             connected = connect => connected?,
-            () = server.stopped() => return Ok(()),
+            () = federation.node.stopped() => return Ok(()),
         };
         let address = stream.address();
         tracing::info!(domain = %link.id.remote, from = %link.id.local, %address, "connected to another server");
         self.report(LinkState::Connected {
-            incarnation: server.federation.incarnation(),
+            incarnation: federation.incarnation(),
             address: (address.ip(), address.port()),
             authentication,
         })
@@ -168,7 +175,7 @@ impl LinkTask<'_> {
 
     /// Drops what has been returned to its sender while the link was down.
     fn forget_returned(&mut self) {
-        let state = self.server.service.local();
+        let state = self.federation.service.local();
         let queue = state.federation.queues.get(&self.link.id);
         let is_queued = |id| queue.is_some_and(|queue| queue.contains(id));
         self.window
@@ -188,7 +195,8 @@ impl LinkTask<'_> {
             self.backoff = None;
         }
         for unit in self.window.take_ready(|unit| unit.origin == Origin::Routed) {
-            self.server
+            self.federation
+                .router
                 .return_routed(&unit.stanza, &StanzaCondition::RemoteServerTimeout.into());
         }
         match closed {
@@ -206,11 +214,11 @@ impl LinkTask<'_> {
         match unit.origin {
             Origin::Queued(id) => {
                 self.window.take_ready(|other| other.origin == unit.origin);
-                self.server
+                self.federation
                     .return_queued(&self.link.id, |one| one.id == id, error)
                     .await;
             }
-            Origin::Routed => self.server.replace_oversized(&unit.stanza, error),
+            Origin::Routed => self.federation.replace_oversized(&unit.stanza, error),
             Origin::Event => {}
         }
     }
@@ -222,7 +230,7 @@ impl LinkTask<'_> {
             is_permanent,
         }: DialError,
     ) {
-        let (server, link) = (self.server, self.link);
+        let (federation, link) = (self.federation, self.link);
         let (delay, since) = match self.backoff {
             Some((delay, since)) => ((delay * 2).min(MAX_BACKOFF), since),
             None if failure.step == Step::Policy => (MIN_BACKOFF, Instant::now()),
@@ -241,7 +249,7 @@ impl LinkTask<'_> {
             Step::Policy => failure.message.to_string(),
             _ => format!("no server was found for {}", link.id.remote),
         };
-        let (state, step) = (server.service.local(), failure.step);
+        let (state, step) = (federation.service.local(), failure.step);
         let is_known = state.federation.status(&link.id).is_some()
             || state.federation.rule(&link.id.remote).is_some();
         drop(state);
@@ -255,14 +263,14 @@ impl LinkTask<'_> {
             })
             .await;
         }
-        let queue_seconds = properties::FEDERATION_QUEUE_SECONDS.get(&server.service.local());
+        let queue_seconds = properties::FEDERATION_QUEUE_SECONDS.get(&federation.service.local());
         if is_permanent {
             let error = StanzaError::new(StanzaCondition::RemoteServerNotFound).with_text(text);
             self.abandon(&error);
             self.backoff = None;
-            let state = server.service.local();
+            let state = federation.service.local();
             let stays = |one: &Queued| step == Step::Policy && is_retained(&state, &link.id, one);
-            return server
+            return federation
                 .return_queued(
                     &link.id,
                     |one| one.id > self.window.cursor && !stays(one),
@@ -287,7 +295,7 @@ impl LinkTask<'_> {
             () = sleep(delay) => {}
             () = wanted => {}
             () = peer_is_back => {}
-            () = server.stopped() => {}
+            () = federation.node.stopped() => {}
         }
     }
 
@@ -296,18 +304,18 @@ impl LinkTask<'_> {
         self.window.reset();
         let routed = self.link.backlog().clear();
         for stanza in routed {
-            self.server.return_routed(&stanza, error);
+            self.federation.router.return_routed(&stanza, error);
         }
         self.link.needs_recovery.store(false, Ordering::Relaxed);
-        let (server, id) = (self.server, &self.link.id);
-        server.evict_all(id);
-        server.end_presence_from(id);
+        let (federation, id) = (self.federation, &self.link.id);
+        federation.evict_all(id);
+        federation.end_presence_from(id);
     }
 
     /// The status is for operators, so it must not hold up the link.
     async fn report(&self, state: LinkState) {
         let reported = self
-            .server
+            .federation
             .service
             .federation
             .set_status(&self.link.id, state);

@@ -20,12 +20,13 @@ use hearth_xml::{Element, StanzaText, ns};
 use tokio::sync::Notify;
 
 use super::denial;
-use super::links::Link;
+use super::federation::Federation;
 use crate::delivery::outbox::{Item, Outgoing};
 use crate::delivery::stanzas::unavailable;
 use crate::foreign::presence::{self, Audience};
+use crate::foreign::set_directed;
 use crate::muc::not_an_occupant;
-use crate::server::Server;
+use crate::routing::links::Link;
 use crate::stanza_error::{condition_of, means_gone};
 
 /// How many pings of one link are open at a time.
@@ -57,12 +58,12 @@ impl Evictions {
     }
 }
 
-pub(super) async fn evict_occupants(server: Arc<Server>) {
-    let evictions = &server.federation.evictions;
+pub(super) async fn evict_occupants(federation: Arc<Federation>) {
+    let evictions = &federation.evictions;
     loop {
         evictions.added.notified().await;
         while let Some((room, serial)) = evictions.next() {
-            if let Err(error) = server.service.rooms.evict_occupant(room, serial).await {
+            if let Err(error) = federation.service.rooms.evict_occupant(room, serial).await {
                 tracing::warn!(%error, "cannot remove a remote occupant");
             }
         }
@@ -78,11 +79,11 @@ pub(super) fn occupants<'s>(
     at_peer.filter(|(room, _)| room.service == link.local)
 }
 
-impl Server {
+impl Federation {
     /// Tells users that their contacts behind a link are offline.
     pub(super) fn end_presence_from(&self, link: &LinkId) {
         if link.local == *self.service.domain() {
-            self.federation.interests.mark_unconfirmed(&link.remote);
+            self.pubsub.remote.mark_unconfirmed(&link.remote);
             self.end_unconfirmed_presence(&link.remote);
         }
     }
@@ -90,11 +91,11 @@ impl Server {
     /// Tells users that the unconfirmed clients of their contacts at a domain are offline.
     fn end_unconfirmed_presence(&self, domain: &str) {
         let state = self.service.local();
-        for (user, client) in self.federation.interests.take_unconfirmed(domain) {
+        for (user, client) in self.pubsub.remote.take_unconfirmed(domain) {
             let sessions = state.sessions.of_jid(&user).filter(|one| {
                 one.presence.available && state.session_allows(one, &client, StanzaKind::PresenceIn)
             });
-            self.deliver(
+            self.router.deliver(
                 &Vec::from_iter(sessions.cloned()),
                 &unavailable(&client).into(),
             );
@@ -102,51 +103,59 @@ impl Server {
     }
 
     pub(super) fn evict_all(&self, link: &LinkId) {
-        self.federation
-            .evictions
+        self.evictions
             .add(occupants(&self.service.local(), link).cloned());
     }
 }
 
 /// Requests the recovery of every link that is in use. One may have been denied while it had no owner.
-pub(super) fn request_for_all(server: &Arc<Server>) {
-    let (state, own) = (server.service.local(), server.service.domain());
+pub(super) fn request_for_all(federation: &Arc<Federation>) {
+    let (state, own) = (federation.service.local(), federation.service.domain());
     for link in links_in_use(&state, own) {
         if check_link(&state, own, &link, false).is_ok() {
-            server.federation.with_link(&link, Link::request_recovery);
+            federation
+                .router
+                .links
+                .with_link(&link, Link::request_recovery);
         } else {
-            denial::end_own_side(server, &state, &link);
+            denial::end_own_side(federation, &state, &link);
         }
     }
 }
 
 /// Requests the recovery of those of these links that are in use.
-pub(super) fn request_for(server: &Server, links: &BTreeSet<LinkId>) {
+pub(super) fn request_for(federation: &Federation, links: &BTreeSet<LinkId>) {
     if links.is_empty() {
         return;
     }
-    let (state, own) = (server.service.local(), server.service.domain());
+    let (state, own) = (federation.service.local(), federation.service.domain());
     for link in links_in_use(&state, own).intersection(links) {
         if check_link(&state, own, link, false).is_ok() {
-            server.federation.with_link(link, Link::request_recovery);
+            federation
+                .router
+                .links
+                .with_link(link, Link::request_recovery);
         }
     }
 }
 
 /// Recovers the links that have been allowed since `before`, and ends those that have been denied.
-pub(super) fn follow_rules(server: &Server, before: &State, state: &State) {
+pub(super) fn follow_rules(federation: &Arc<Federation>, before: &State, state: &State) {
     let is_same = before.federation.rules().eq(state.federation.rules())
         && FEDERATION_IS_OPEN.get(before) == FEDERATION_IS_OPEN.get(state);
-    if is_same || !server.federation.is_owner() {
+    if is_same || !federation.router.links.is_owner() {
         return;
     }
-    let (own, Some(server)) = (server.service.domain(), server.federation.server()) else {
-        return;
-    };
+    let own = federation.service.domain();
     for link in links_in_use(before, own).union(&links_in_use(state, own)) {
         match [before, state].map(|state| check_link(state, own, link, false).is_ok()) {
-            [false, true] => drop(server.federation.with_link(link, Link::request_recovery)),
-            [true, false] => denial::end_link(&server, before, link.clone()),
+            [false, true] => drop(
+                federation
+                    .router
+                    .links
+                    .with_link(link, Link::request_recovery),
+            ),
+            [true, false] => denial::end_link(federation, before, link.clone()),
             _ => {}
         }
     }
@@ -188,36 +197,38 @@ pub(super) fn remote_occupancies(state: &State, link: &LinkId) -> Vec<Directed> 
 }
 
 /// Tells a client that it is no longer in a remote room.
-pub(super) async fn leave_remote_room(server: &Server, directed: Directed) {
+pub(super) async fn leave_remote_room(federation: &Federation, directed: Directed) {
     let client = directed.session.jid.to_string();
-    server.respond(Some(not_an_occupant(&directed.to).with_attr("to", client)));
-    let _ = server.set_directed(directed, false).await; // it also ends with the session
+    federation
+        .router
+        .respond(Some(not_an_occupant(&directed.to).with_attr("to", client)));
+    let _ = set_directed(&federation.service, directed, false).await; // it also ends with the session
 }
 
 /// Starts the recovery of a connected link, once what it had to send is out of the way.
-pub(super) fn start_if_needed(server: &Arc<Server>, link: &Link) {
+pub(super) fn start_if_needed(federation: &Arc<Federation>, link: &Link) {
     if !link.needs_recovery.load(Ordering::Relaxed) || !link.backlog().is_empty() {
         return;
     }
     link.needs_recovery.store(false, Ordering::Relaxed);
     // Occupants who have missed presence must join again.
     let (state, overflowed) = (
-        server.service.local(),
+        federation.service.local(),
         std::mem::take(&mut link.backlog().overflowed),
     );
     let missed = occupants(&state, &link.id).filter(|(room, _)| overflowed.contains(&room.jid()));
-    server.federation.evictions.add(missed.cloned());
-    let (server, link) = (Arc::clone(server), link.id.clone());
+    federation.evictions.add(missed.cloned());
+    let (federation, link) = (Arc::clone(federation), link.id.clone());
     tokio::spawn(async move {
-        if link.local == *server.service.domain() {
-            server.federation.interests.mark_unconfirmed(&link.remote);
-            resend_presence(&server, &link);
+        if link.local == *federation.service.domain() {
+            federation.pubsub.remote.mark_unconfirmed(&link.remote);
+            resend_presence(&federation, &link);
             tokio::join!(
-                ping_remote_rooms(&server, &link),
-                end_lost_presence(&server, &link)
+                ping_remote_rooms(&federation, &link),
+                end_lost_presence(&federation, &link)
             );
         } else {
-            ping_occupants(&server, &link).await;
+            ping_occupants(&federation, &link).await;
         }
     });
 }
@@ -249,8 +260,8 @@ impl Audience for Collector<'_> {
 
 /// Sends the presence of all sessions again, and probes their contacts. The stanzas are made when it is
 /// their turn, so they are never older than those before them.
-fn resend_presence(server: &Server, link: &LinkId) {
-    let (service, remote) = (Arc::clone(&server.service), link.remote.clone());
+fn resend_presence(federation: &Federation, link: &LinkId) {
+    let (service, remote) = (Arc::clone(&federation.service), link.remote.clone());
     let all = std::iter::once(()).flat_map(move |()| {
         let (state, collector) = (service.local(), Collector::new(&remote));
         for session in state.sessions.iter() {
@@ -265,9 +276,9 @@ fn resend_presence(server: &Server, link: &LinkId) {
         collector.finish()
     });
     let [from, to] = [&link.local, &link.remote].map(|domain| BareJid::new(None, domain));
-    server.send_from_event(
-        &server.service.local(),
-        server.dispatched(),
+    federation.router.send_from_event(
+        &federation.service.local(),
+        federation.node.dispatched(),
         &from,
         &to.into(),
         Item::List(Box::new(all)),
@@ -276,11 +287,16 @@ fn resend_presence(server: &Server, link: &LinkId) {
 
 /// A server that has crashed sends no unavailable presence for its clients. They are those that it does
 /// not mention in its answers to our probes.
-async fn end_lost_presence(server: &Server, link: &LinkId) {
+async fn end_lost_presence(federation: &Federation, link: &LinkId) {
     let [from, to] = [&link.local, &link.remote].map(|domain| BareJid::new(None, domain).into());
-    if server.request(&from, &to, "get", ping()).await.is_ok() {
+    if federation
+        .router
+        .request(&from, &to, "get", ping())
+        .await
+        .is_ok()
+    {
         tokio::time::sleep(PROBE_GRACE).await;
-        server.end_unconfirmed_presence(&link.remote);
+        federation.end_unconfirmed_presence(&link.remote);
     }
 }
 
@@ -289,11 +305,15 @@ fn ping() -> Element {
 }
 
 /// Asks the peer's rooms whether our users are still in them (XEP-0410), and tells those who are not.
-async fn ping_remote_rooms(server: &Server, link: &LinkId) {
-    let directed = remote_occupancies(&server.service.local(), link);
+async fn ping_remote_rooms(federation: &Federation, link: &LinkId) {
+    let directed = remote_occupancies(&federation.service.local(), link);
     let check = |directed: Directed| async move {
         let (client, occupant) = (&directed.session.jid, &directed.to);
-        let Ok(response) = server.request(client, occupant, "get", ping()).await else {
+        let Ok(response) = federation
+            .router
+            .request(client, occupant, "get", ping())
+            .await
+        else {
             return;
         };
         let is_out = match condition_of(&response) {
@@ -304,13 +324,13 @@ async fn ping_remote_rooms(server: &Server, link: &LinkId) {
                     occupant.bare.clone().into(),
                     Element::new("query", ns::DISCO_INFO),
                 );
-                let info = server.request(client, &room, "get", query).await;
+                let info = federation.router.request(client, &room, "get", query).await;
                 info.is_ok_and(|info| condition_of(&info) == Some("item-not-found"))
             }
             _ => false,
         };
         if is_out {
-            leave_remote_room(server, directed).await;
+            leave_remote_room(federation, directed).await;
         }
     };
     iter(directed)
@@ -319,9 +339,9 @@ async fn ping_remote_rooms(server: &Server, link: &LinkId) {
 }
 
 /// Removes the peer's occupants whose clients are gone.
-async fn ping_occupants(server: &Server, link: &LinkId) {
+async fn ping_occupants(federation: &Federation, link: &LinkId) {
     let all: Vec<_> = {
-        let state = server.service.local();
+        let state = federation.service.local();
         let with_jid = |(address, serial): &(Address, u64)| {
             let occupant = state
                 .rooms
@@ -332,11 +352,12 @@ async fn ping_occupants(server: &Server, link: &LinkId) {
         occupants(&state, link).filter_map(with_jid).collect()
     };
     let checks = iter(all).for_each_concurrent(CONCURRENT_PINGS, |(room, occupant)| async move {
-        let response = server
+        let response = federation
+            .router
             .request(&room.jid().into(), &occupant.session, "get", ping())
             .await;
         if response.is_ok_and(|response| means_gone(&response)) {
-            server.federation.evictions.add([(room, occupant.serial)]);
+            federation.evictions.add([(room, occupant.serial)]);
         }
     });
     checks.await;

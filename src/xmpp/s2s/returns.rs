@@ -16,11 +16,10 @@ use hearth_state::messages::{Handling, Message};
 use hearth_state::rosters::SubscriptionStanza;
 use hearth_xml::{Element, StanzaText};
 
-use crate::delivery::handling::is_chat_state;
+use super::federation::Federation;
 use crate::delivery::outbox::Outgoing;
 use crate::message::error_reply;
 use crate::presence::subscriptions;
-use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -50,24 +49,14 @@ fn parse(stanza: &StanzaText) -> Option<Element> {
     Element::stored(&stanza.to_document()).ok()
 }
 
-impl Server {
-    /// Returns a stanza that has bypassed the log, if its sender waits for something.
-    pub(crate) fn return_routed(&self, stanza: &StanzaText, error: &StanzaError) {
-        let is_awaited = |stanza: &Element| match stanza.name() {
-            "presence" => stanza.attr("type").is_none(),
-            "message" => !is_chat_state(stanza),
-            _ => true,
-        };
-        if let Some(stanza) = parse(stanza).filter(is_awaited) {
-            self.refuse(&stanza, error);
-        }
-    }
-
-    /// Like [`Server::return_routed`], but the recipient of an IQ result gets the error in its place.
+impl Federation {
+    /// Like `return_routed`, but the recipient of an IQ result gets the error in its place.
     pub(super) fn replace_oversized(&self, stanza: &StanzaText, error: &StanzaError) {
         match parse(stanza).filter(|one| one.attr("type") == Some("result")) {
-            Some(result) => self.respond(error.reply_to(&hearth_xml::reply(&result, "get"))),
-            None => self.return_routed(stanza, error),
+            Some(result) => self
+                .router
+                .respond(error.reply_to(&hearth_xml::reply(&result, "get"))),
+            None => self.router.return_routed(stanza, error),
         }
     }
 
@@ -132,7 +121,7 @@ impl Server {
                 && let Some(reply) = error.reply_to(&request)
             {
                 let sessions: Vec<_> = state.sessions.of_jid(from).cloned().collect();
-                self.deliver(&sessions, &Outgoing::from(reply));
+                self.router.deliver(&sessions, &Outgoing::from(reply));
             }
         }
         Ok(())
@@ -156,20 +145,20 @@ fn error_message(original: &Message, error: &StanzaError) -> Option<Message> {
     })
 }
 
-pub(super) fn start(server: &Arc<Server>) {
+pub(super) fn start(federation: &Arc<Federation>) {
     let worker = Worker::leader_only("federation-queues").every(INTERVAL);
-    server
+    federation
         .service
         .workers()
-        .spawn(worker, Expiry(Arc::clone(server)));
+        .spawn(worker, Expiry(Arc::clone(federation)));
 }
 
 /// The leader enforces the queue timeout, so it holds while no gateway is up.
-struct Expiry(Arc<Server>);
+struct Expiry(Arc<Federation>);
 
 impl Task for Expiry {
     async fn run(&mut self) -> RunResult {
-        let (server, service) = (&self.0, &self.0.service);
+        let (federation, service) = (&self.0, &self.0.service);
         let (state, now) = (service.local(), Timestamp::now());
         let timeout = Duration::from_secs(properties::FEDERATION_QUEUE_SECONDS.get(&state).into());
         let mut late = Vec::new();
@@ -188,8 +177,8 @@ impl Task for Expiry {
                     timeout.as_secs()
                 );
                 let error = StanzaError::new(StanzaCondition::RemoteServerTimeout).with_text(text);
-                server.evict_all(link);
-                server
+                federation.evict_all(link);
+                federation
                     .return_queued(link, |one| is_older(one, timeout) && expires(one), &error)
                     .await;
             }
@@ -200,8 +189,7 @@ impl Task for Expiry {
             .domains()
             .filter(|one| policy(&state, one) != Policy::Allow)
         {
-            server
-                .federation
+            federation
                 .evictions
                 .add(state.rooms.remote.at(domain).cloned());
         }

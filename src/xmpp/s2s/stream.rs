@@ -13,11 +13,11 @@ use hearth_xml::{Element, Received, ns};
 use tokio::time::{Instant, sleep_until};
 
 use super::dial::{DialError, Peer, describe, describe_end, within};
+use super::federation::Federation;
 use super::outgoing::LinkTask;
 use super::recovery;
 use crate::connection::channel::StreamEnd;
-use crate::delivery::requests::OpenRequest;
-use crate::server::Server;
+use crate::routing::requests::OpenRequest;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The stanza size limit of a peer that announces none. It is the default of Prosody and ejabberd.
@@ -45,7 +45,7 @@ fn broken(message: impl AsRef<str>) -> Closed {
 }
 
 pub(super) struct Stream<'s> {
-    server: &'s Arc<Server>,
+    federation: &'s Arc<Federation>,
     link: &'s LinkId,
     peer: Peer,
     max_bytes: usize,
@@ -61,7 +61,7 @@ pub(super) struct Stream<'s> {
 impl<'s> Stream<'s> {
     /// Nothing is written to a peer that could not confirm it, because each retry would repeat it.
     pub(super) async fn open(
-        server: &'s Arc<Server>,
+        federation: &'s Arc<Federation>,
         link: &'s LinkId,
         mut peer: Peer,
     ) -> Result<Self, DialError> {
@@ -72,7 +72,7 @@ impl<'s> Stream<'s> {
             acked = answer.is("enabled", ns::SM).then_some(0);
         }
         if acked.is_none() {
-            round_trip(server, link, &mut peer, CONFIRM_TIMEOUT).await?;
+            round_trip(federation, link, &mut peer, CONFIRM_TIMEOUT).await?;
         }
         let limits = peer.features.child("limits", ns::STREAM_LIMITS);
         let max_bytes = limits.and_then(|one| {
@@ -83,7 +83,7 @@ impl<'s> Stream<'s> {
                 .ok()
         });
         Ok(Self {
-            server,
+            federation,
             link,
             peer,
             max_bytes: max_bytes.unwrap_or(DEFAULT_MAX_BYTES).max(MIN_MAX_BYTES),
@@ -99,10 +99,10 @@ impl<'s> Stream<'s> {
     }
 
     pub(super) async fn serve(&mut self, task: &mut LinkTask<'_>) -> Closed {
-        let server = self.server;
+        let federation = self.federation;
         let closed = tokio::select! {
             Err(closed) = self.send(task) => closed,
-            () = server.quorum_lost() => broken("this node has lost its quorum"),
+            () = federation.node.quorum_lost() => broken("this node has lost its quorum"),
         };
         if matches!(closed, Closed::Idle) {
             self.peer.channel.end(&StreamEnd::ClosedByClient).await;
@@ -111,7 +111,7 @@ impl<'s> Stream<'s> {
     }
 
     async fn send(&mut self, task: &mut LinkTask<'_>) -> Result<std::convert::Infallible, Closed> {
-        let (server, link) = (self.server, task.link);
+        let (federation, link) = (self.federation, task.link);
         let mut is_stopping = false;
         loop {
             if !is_stopping {
@@ -133,7 +133,7 @@ impl<'s> Stream<'s> {
                 biased;
                 received = self.peer.channel.receive() => self.read(received, task)?,
                 count = ping_response(&mut self.asked) => self.confirm(count, task),
-                () = server.stopped(), if !is_stopping => {
+                () = federation.node.stopped(), if !is_stopping => {
                     (is_stopping, self.deadline) = (true, Instant::now() + SHUTDOWN_TIMEOUT);
                 }
                 () = link.changed.notified() => {}
@@ -149,7 +149,7 @@ impl<'s> Stream<'s> {
     async fn write(&mut self, task: &mut LinkTask<'_>) -> Result<(), Closed> {
         loop {
             task.apply_rules().await.map_err(Closed::Broken)?;
-            recovery::start_if_needed(self.server, task.link);
+            recovery::start_if_needed(self.federation, task.link);
             let before = (task.window.cursor, task.window.ready.len());
             task.load()
                 .await
@@ -167,7 +167,7 @@ impl<'s> Stream<'s> {
                 .await;
             }
             // A node that is cut off may be replaced as the owner.
-            self.server.service.lease().acquired().await;
+            self.federation.service.lease().acquired().await;
             while let Some(unit) = task.window.send_next() {
                 self.peer.put_stanza(&unit.stanza, unit.to.as_deref());
                 has_progressed = true;
@@ -184,7 +184,10 @@ impl<'s> Stream<'s> {
         if count == 0 || self.asked.is_some() {
             return;
         }
-        let ping = self.acked.is_none().then(|| ping(self.server, self.link));
+        let ping = self
+            .acked
+            .is_none()
+            .then(|| ping(self.federation, self.link));
         match &ping {
             Some(ping) => self
                 .peer
@@ -269,20 +272,22 @@ async fn ping_response(asked: &mut Option<(usize, Option<OpenRequest<'_>>)>) -> 
     }
 }
 
-fn ping<'s>(server: &'s Server, link: &LinkId) -> OpenRequest<'s> {
+fn ping<'s>(federation: &'s Federation, link: &LinkId) -> OpenRequest<'s> {
     let [from, to] =
         [&link.local, &link.remote].map(|domain| Jid::from(BareJid::new(None, domain)));
-    server.open_request(&from, &to, "get", Element::new("ping", ns::PING))
+    federation
+        .router
+        .open_request(&from, &to, "get", Element::new("ping", ns::PING))
 }
 
 /// Pings the peer, whose response comes over a connection of its own.
 pub(super) async fn round_trip(
-    server: &Server,
+    federation: &Federation,
     link: &LinkId,
     peer: &mut Peer,
     time: Duration,
 ) -> Result<(), DialError> {
-    let mut ping = ping(server, link);
+    let mut ping = ping(federation, link);
     peer.put_stanza(&StanzaText::addressed(&ping.stanza), None);
     let answered = async {
         loop {

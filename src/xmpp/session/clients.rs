@@ -13,12 +13,23 @@ use hearth_xml::StreamError;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
+use super::forwarding::ForwardingTable;
 use crate::delivery::outbox::Outbox;
-use crate::sm::handover::{Departure, ForwardingTable};
+use crate::pubsub::interest::Interest;
 
 /// After this many, acknowledgements are reported at once. The state refuses messages for a session that seems
 /// to have acknowledged none of thousands.
 const MAX_UNREPORTED_MESSAGES: u64 = 500;
+
+/// The additional state of a client that the old node captures when the session moves.
+#[derive(Debug)]
+pub(crate) struct Departure {
+    /// The session's new node.
+    pub to: Uuid,
+    pub interest: Option<Interest>,
+    /// The senders of directed presence to the client.
+    pub directed_senders: Vec<Jid>,
+}
 
 #[derive(Debug)]
 pub(crate) struct Client {
@@ -141,6 +152,8 @@ struct Registry {
     /// The number of clients, including those whose sessions are being handed over to other nodes.
     count: usize,
     moved: ForwardingTable,
+    /// The final activity of clients that were disconnected by the shutdown.
+    final_activity: Vec<Activity>,
 }
 
 /// A client that stays registered until this guard is dropped.
@@ -244,6 +257,15 @@ impl Clients {
             }
             emptied.await;
         }
+    }
+
+    /// Stores a client's final activity, to be reported once all clients have disconnected.
+    pub(crate) fn record_final_activity(&self, activity: Option<Activity>) {
+        self.lock().final_activity.extend(activity);
+    }
+
+    pub(crate) fn take_final_activity(&self) -> Vec<Activity> {
+        std::mem::take(&mut self.lock().final_activity)
     }
 
     pub(crate) fn end_all(&self, error: &StreamError) {

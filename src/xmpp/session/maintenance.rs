@@ -59,11 +59,11 @@ impl Task for Orphans {
             .iter()
             .filter(|one| one.node == service.own_node());
         let orphans: Vec<_> = own
-            .filter(|one| server.clients.get(one.stream).is_none())
+            .filter(|one| server.router.clients.get(one.stream).is_none())
             .cloned()
             .collect();
         drop(state);
-        if orphans.is_empty() || server.is_stopping() {
+        if orphans.is_empty() || server.node.is_stopping() {
             return Ok(Next::Idle);
         }
         // Without a quorum, no client could have closed its session since the last run.
@@ -75,7 +75,7 @@ impl Task for Orphans {
                 .is_some_and(|now| now.node == orphan.node);
             if seen.contains(&orphan.serial)
                 && is_unchanged
-                && server.clients.get(orphan.stream).is_none()
+                && server.router.clients.get(orphan.stream).is_none()
             {
                 let last = Activity {
                     jid: orphan.jid.clone(),
@@ -93,8 +93,9 @@ impl Task for Orphans {
 
 async fn report_acknowledgements(server: Arc<Server>) {
     loop {
-        server.clients.report_due.notified().await;
+        server.router.clients.report_due.notified().await;
         let due = server
+            .router
             .clients
             .all()
             .into_iter()
@@ -107,13 +108,13 @@ async fn report_acknowledgements(server: Arc<Server>) {
 }
 
 async fn check_sessions(server: Arc<Server>) -> RunResult {
-    let clients = server.clients.all();
+    let clients = server.router.clients.all();
     disconnect_idle(&server.service, &clients);
     let now = Instant::now();
     clients
         .iter()
         .for_each(|client| client.outbox.check_progress(now));
-    server.presences.clear();
+    server.presence.cache.clear();
     let activity: Vec<_> = clients
         .iter()
         .filter_map(|client| client.take_activity())
@@ -183,14 +184,15 @@ fn ping(service: &Service) -> StanzaText {
 /// other nodes declare it down, so that no session appears to exist twice.
 pub(crate) async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
     loop {
-        server.quorum_lost().await;
-        let clients = server.clients.all().len();
+        server.node.quorum_lost().await;
+        let clients = server.router.clients.all().len();
         tracing::warn!(
             clients,
             "lost quorum: XMPP clients must connect to another node"
         );
         let error = StreamError::new(StreamCondition::SystemShutdown);
         server
+            .router
             .clients
             .end_all(&error.with_text("this node has lost quorum; connect to another node"));
         server.service.lease().acquired().await;

@@ -3,12 +3,13 @@
 //! ```text
 //! sending, fairness   write a client's backlog; schedule the sending of long lists
 //! progress            the in-flight state between the server and one client
-//! clients             the registry of this node's clients
+//! clients, forwarding the registry of this node's clients; where sessions have moved
 //! maintenance         periodic maintenance, and fencing of sessions
 //! ```
 
 pub(crate) mod clients;
 pub(crate) mod fairness;
+mod forwarding;
 pub(crate) mod maintenance;
 pub(crate) mod progress;
 mod sending;
@@ -101,6 +102,6 @@ impl Session {
     /// Bounces the IQ requests that the client has not acknowledged.
     pub(crate) fn bounce_unacked(&self, progress: &mut InFlight) {
         let missed = progress.management.iter_mut().flat_map(|one| one.unacked());
-        missed.for_each(|one| self.server.bounce(&one.stanza));
+        missed.for_each(|one| self.server.router.bounce(&one.stanza));
     }
 }

@@ -12,7 +12,7 @@ use crate::delivery::backlog::{Backlog, BacklogPart};
 use crate::delivery::coalescing;
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::Submission;
-use crate::pubsub::Interest;
+use crate::pubsub::interest::Interest;
 use crate::sm::StreamManagement;
 
 #[derive(Default)]

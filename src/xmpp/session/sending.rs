@@ -1,15 +1,15 @@
 //! Writes a client's backlog. Archived messages are loaded when they reach the front.
 
-use hearth_state::messages::Archived;
-use hearth_xml::{StreamCondition, StreamError};
+use hearth_xml::StreamError;
 
 use super::Session;
 use super::progress::InFlight;
 use crate::connection::channel::{Channel, StreamEnd};
+use crate::delivery::archive;
 use crate::delivery::backlog::BacklogPart;
-use crate::delivery::outbox::Outgoing;
-use crate::delivery::stanzas::{delayed, room_history_message};
-use crate::server::Server;
+use crate::delivery::outbox::{Item, Outgoing};
+use crate::delivery::stanzas::delayed;
+use crate::muc::history::load_history;
 
 /// How many stanzas, and about how many bytes, are written between flushes.
 const STANZAS_PER_FLUSH: usize = 100;
@@ -28,11 +28,15 @@ impl Session {
         while let Some(part) = progress.next(is_detached) {
             let (one, more) = match part {
                 BacklogPart::Stanza(one) => (Some(one), Vec::new()),
-                BacklogPart::History(messages) => {
-                    (None, self.server.load_room_history(&messages).await?)
+                BacklogPart::History(mut messages) => {
+                    let loaded = load_history(self.service(), &mut messages).await?;
+                    progress.backlog.put_back(Item::History(messages));
+                    (None, loaded)
                 }
-                BacklogPart::Offline(messages) => {
-                    (None, self.load_offline_messages(&messages).await?)
+                BacklogPart::Offline(mut messages) => {
+                    let loaded = self.load_offline_messages(&mut messages).await?;
+                    progress.backlog.put_back(Item::Offline(messages));
+                    (None, loaded)
                 }
                 BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
             };
@@ -61,9 +65,12 @@ impl Session {
         Ok(())
     }
 
-    /// Loads offline messages from the archive.
-    async fn load_offline_messages(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
-        let read_archived = self.server.read_archived(messages).await?;
+    /// Loads the next offline messages from the archive, and removes them from `messages`.
+    async fn load_offline_messages(
+        &self,
+        messages: &mut Vec<u64>,
+    ) -> Result<Vec<Outgoing>, StreamError> {
+        let read_archived = archive::read_next(self.service(), messages).await?;
         let state = self.service().local();
         let ids = self.service().archive.ids(&state);
         let outgoing = |(id, archived)| {
@@ -88,34 +95,5 @@ impl Session {
             progress.sent(one)?;
         }
         Ok(())
-    }
-}
-
-impl Server {
-    /// Loads room history for a client that joins.
-    pub(crate) async fn load_room_history(
-        &self,
-        messages: &[u64],
-    ) -> Result<Vec<Outgoing>, StreamError> {
-        let read_archived = self.read_archived(messages).await?;
-        let state = self.service.local();
-        let ids = self.service.archive.ids(&state);
-        let outgoing = |(id, archived): (u64, Archived)| {
-            let (room, by) = (&archived.message.to.bare, archived.publisher.as_ref());
-            let by = by.map(|by| self.occupant_id(room, &by.bare));
-            Outgoing::to_client(room_history_message(ids.of(id), &archived, by).into())
-        };
-        Ok(read_archived.into_iter().map(outgoing).collect())
-    }
-
-    pub(crate) async fn read_archived(
-        &self,
-        messages: &[u64],
-    ) -> Result<Vec<(u64, Archived)>, StreamError> {
-        let messages = self.service.messages.archived(messages.to_vec()).await;
-        messages.map_err(|error| {
-            tracing::error!(%error, "cannot read messages from the archive");
-            StreamError::new(StreamCondition::InternalServerError)
-        })
     }
 }

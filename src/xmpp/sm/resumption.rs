@@ -72,7 +72,7 @@ impl Session {
         if self.client.ended.get().is_some() || !progress.is_resumable() {
             return Err(StreamEnd::ConnectionLost);
         }
-        if self.server.is_stopping() {
+        if self.server.node.is_stopping() {
             return Err(StreamEnd::ShuttingDown);
         }
         let (service, outbox) = (self.service(), &self.client.outbox);
@@ -87,7 +87,7 @@ impl Session {
             .map_err(|_| StreamEnd::ConnectionLost)?;
         if self.has_push() {
             // What the log has delivered before it knew that the connection was lost.
-            self.server.wait_until_dispatched().await;
+            self.server.node.wait_until_dispatched().await;
             progress
                 .backlog
                 .push_back(outbox.items().now_or_never().unwrap_or_default());

@@ -1,14 +1,13 @@
 //! Session handover between nodes (XEP-0198 §5), when a client resumes on another node or its node
 //! shuts down.
 //!
-//! 1. The new node registers the client and proposes moving the session to itself (`taking`).
+//! 1. The new node registers the client and proposes moving the session to itself (`target`).
 //! 2. Each node applies the move in log order. The old node dispatches the events before it,
 //!    the new node those after it.
-//! 3. The old node sends the session state that is not replicated (`giving`, `record`, `parts`).
-//! 4. Stanzas that still arrive at the old node are forwarded (`forwarding`).
+//! 3. The old node sends the session state that is not replicated (`source`, `record`, `parts`).
+//! 4. Stanzas that still arrive at the old node are forwarded (`session::forwarding`).
 
-mod forwarding;
-mod parts;
+pub(crate) mod parts;
 mod record;
 mod source;
 mod target;
@@ -18,17 +17,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-pub(crate) use forwarding::ForwardingTable;
-use hearth_base::jid::Jid;
 use hearth_service::cluster::RelayError;
 use hearth_state::sessions::{Session, SessionRef};
-pub(crate) use parts::Handovers;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 use uuid::Uuid;
 
-use crate::pubsub::Interest;
+pub(crate) use self::source::handover_candidates;
+pub(crate) use self::target::take_over;
 use crate::server::Server;
+use crate::session::clients::Departure;
 
 /// The first byte of every handover message, which distinguishes it from a routed stanza.
 pub(crate) const HANDOVER_PREFIX: u8 = 0;
@@ -37,7 +35,7 @@ const QUEUE_FULL_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// A message between nodes about a session handover.
 #[derive(Debug, Serialize, Deserialize)]
-enum HandoverMessage {
+pub(crate) enum HandoverMessage {
     /// This session's node is shutting down and asks the recipient to take it over.
     Take(SessionRef),
     Part(parts::HandoverChunk),
@@ -45,70 +43,58 @@ enum HandoverMessage {
     Arrived(u64),
 }
 
-/// The additional state of a client that the old node captures when the session moves.
-#[derive(Debug)]
-pub(crate) struct Departure {
-    /// The session's new node.
-    to: Uuid,
-    interest: Option<Interest>,
-    /// The senders of directed presence to the client.
-    directed_senders: Vec<Jid>,
+pub(crate) fn handle_handover_message(server: &Arc<Server>, from: Uuid, message: HandoverMessage) {
+    match message {
+        HandoverMessage::Take(named) => target::accept_offer(server, from, named),
+        HandoverMessage::Part(part) => server.handovers.add(part),
+        HandoverMessage::Arrived(stream) => server.handovers.confirm(stream),
+    }
 }
 
-impl Server {
-    /// Handles a handover message from another node.
-    pub(crate) fn handle_handover_message(self: &Arc<Self>, from: Uuid, message: &[u8]) {
-        match postcard::from_bytes(message) {
-            Ok(HandoverMessage::Take(named)) => self.accept_offer(from, named),
-            Ok(HandoverMessage::Part(part)) => self.handovers.add(part),
-            Ok(HandoverMessage::Arrived(stream)) => self.handovers.confirm(stream),
-            Err(error) => {
-                tracing::warn!(%from, %error, "cannot decode a handover message from another node");
-            }
+/// Sends a handover message, waiting for room in the send queue. Returns false if the node is
+/// gone.
+async fn send_handover_message(server: &Server, node: Uuid, message: &HandoverMessage) -> bool {
+    let Ok(content) = postcard::to_extend(message, vec![HANDOVER_PREFIX]) else {
+        return false;
+    };
+    let content = Bytes::from(content);
+    loop {
+        match server.service.messages.send_to_node(node, content.clone()) {
+            Ok(()) => return true,
+            Err(RelayError::Gone) => return false,
+            Err(RelayError::Full) => sleep(QUEUE_FULL_RETRY_DELAY).await,
         }
     }
+}
 
-    /// Sends a handover message, waiting for room in the send queue. Returns false if the node is
-    /// gone.
-    async fn send_handover_message(&self, node: Uuid, message: &HandoverMessage) -> bool {
-        let Ok(content) = postcard::to_extend(message, vec![HANDOVER_PREFIX]) else {
-            return false;
+/// Applies a session move: releases the client on the old node, or starts dispatching to it on
+/// the new one.
+pub(crate) fn relocate(server: &Server, before: &Session, session: &Session) {
+    let here = server.service.own_node();
+    let (stream, user) = (session.stream, &session.jid.bare);
+    if before.node == here
+        && let Some(client) = server.router.local_client(before)
+    {
+        client.is_local.store(false, Ordering::Relaxed);
+        server.router.clients.move_away(stream, session.node);
+        let departure = Departure {
+            to: session.node,
+            interest: server.pubsub.interests.lock().take(user, stream),
+            directed_senders: server.router.directed.remove_recipient(stream),
         };
-        let content = Bytes::from(content);
-        loop {
-            match self.service.messages.send_to_node(node, content.clone()) {
-                Ok(()) => return true,
-                Err(RelayError::Gone) => return false,
-                Err(RelayError::Full) => sleep(QUEUE_FULL_RETRY_DELAY).await,
-            }
-        }
+        let _ = client.departure.set(Box::new(departure)); // a client departs only once
+        client.outbox.move_away();
     }
-
-    /// Applies a session move: releases the client on the old node, or starts dispatching to it on
-    /// the new one.
-    pub(crate) fn relocate(&self, before: &Session, session: &Session) {
-        let here = self.service.own_node();
-        let (stream, user) = (session.stream, &session.jid.bare);
-        if before.node == here
-            && let Some(client) = self.local_client(before)
-        {
-            client.is_local.store(false, Ordering::Relaxed);
-            self.clients.move_away(stream, session.node);
-            let departure = Departure {
-                to: session.node,
-                interest: self.interests.lock().take(user, stream),
-                directed_senders: self.directed.remove_recipient(stream),
-            };
-            let _ = client.departure.set(Box::new(departure)); // a client departs only once
-            client.outbox.move_away();
-        }
-        if session.node == here
-            && let Some(client) = self.clients.get(stream).filter(|one| one.has(session))
-        {
-            client.is_local.store(true, Ordering::Relaxed);
-            if session.presence.available {
-                self.interests.lock().add(user, client);
-            }
+    if session.node == here
+        && let Some(client) = server
+            .router
+            .clients
+            .get(stream)
+            .filter(|one| one.has(session))
+    {
+        client.is_local.store(true, Ordering::Relaxed);
+        if session.presence.available {
+            server.pubsub.interests.lock().add(user, client);
         }
     }
 }

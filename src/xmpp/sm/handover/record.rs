@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::parts::BYTES_MAX;
 use crate::delivery::outbox::{Item, Outgoing};
-use crate::pubsub::Interest;
+use crate::pubsub::interest::Interest;
 use crate::session::Session;
 use crate::session::clients::Client;
 use crate::session::progress::InFlight;

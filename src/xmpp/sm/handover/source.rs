@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hearth_service::Service;
 use hearth_state::sessions::SessionRef;
 use hearth_xml::StreamCondition;
 use tokio::time::{sleep, timeout};
@@ -9,10 +10,10 @@ use uuid::Uuid;
 
 use super::parts::HandoverChunk;
 use super::record::HandoverRecord;
-use super::{Departure, HandoverMessage};
+use super::{HandoverMessage, send_handover_message};
 use crate::connection::channel::StreamEnd;
-use crate::server::Server;
 use crate::session::Session;
+use crate::session::clients::Departure;
 use crate::session::progress::InFlight;
 
 /// How long to wait for the client's pending messages to be committed before the handover.
@@ -26,18 +27,14 @@ const OFFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many times a session is offered, to one node after another.
 const MAX_OFFERS: usize = 3;
 
-impl Server {
-    /// The nodes that can take over sessions from this one.
-    pub(crate) fn handover_candidates(&self) -> Vec<Uuid> {
-        let state = self.service.local();
-        if !state.rules().hands_over_sessions() {
-            return Vec::new();
-        }
-        let nodes = state.nodes.iter().map(|member| member.node);
-        nodes
-            .filter(|node| *node != self.service.own_node())
-            .collect()
+/// The nodes that can take over sessions from this one.
+pub(crate) fn handover_candidates(service: &Service) -> Vec<Uuid> {
+    let state = service.local();
+    if !state.rules().hands_over_sessions() {
+        return Vec::new();
     }
+    let nodes = state.nodes.iter().map(|member| member.node);
+    nodes.filter(|node| *node != service.own_node()).collect()
 }
 
 impl Session {
@@ -48,7 +45,7 @@ impl Session {
         if may_reconnect && let Ok(stop) = timeout(CLIENT_RESUME_TIMEOUT, self.ended()).await {
             return stop;
         }
-        let others = self.server.handover_candidates();
+        let others = handover_candidates(self.service());
         let first = usize::try_from(self.serial).unwrap_or_default() % others.len().max(1);
         for node in others.iter().cycle().skip(first).take(MAX_OFFERS) {
             let take = HandoverMessage::Take(SessionRef {
@@ -56,7 +53,7 @@ impl Session {
                 serial: self.serial,
             });
             let offered = async {
-                self.server.send_handover_message(*node, &take).await;
+                send_handover_message(&self.server, *node, &take).await;
                 sleep(OFFER_TIMEOUT).await;
             };
             tokio::select! {
@@ -101,7 +98,7 @@ impl Session {
         let server = &self.server;
         let interest = progress.interest.take();
         record.interest = interest.or_else(|| departure.interest.clone());
-        record.directed_senders = server.directed.remove_recipient(self.client.stream);
+        record.directed_senders = server.router.directed.remove_recipient(self.client.stream);
         record
             .directed_senders
             .extend(departure.directed_senders.iter().cloned());
@@ -110,9 +107,7 @@ impl Session {
         let arrival = server.handovers.arrival(stream);
         let arrived = timeout(TRANSFER_TIMEOUT, async {
             for part in HandoverChunk::all(stream, &encoded) {
-                if !server
-                    .send_handover_message(departure.to, &HandoverMessage::Part(part))
-                    .await
+                if !send_handover_message(server, departure.to, &HandoverMessage::Part(part)).await
                 {
                     return None;
                 }

@@ -11,11 +11,11 @@ use hearth_state::sessions::{self, SessionRef};
 use tokio::time::sleep;
 use uuid::Uuid;
 
-use super::HandoverMessage;
 use super::record::HandoverRecord;
+use super::{HandoverMessage, send_handover_message};
 use crate::connection::channel::StreamEnd;
 use crate::delivery::stanzas::unavailable;
-use crate::pubsub::due;
+use crate::pubsub::notifications::due;
 use crate::server::Server;
 use crate::session::Session;
 use crate::session::clients::{BoundClient, Client, RegisteredClient};
@@ -32,134 +32,147 @@ async fn session_ended(client: &Client) {
     }
 }
 
-impl Server {
-    /// Takes over a session from another node, so that its client can resume it here. `None` if
-    /// that fails, in which case the session may have ended.
-    pub(crate) async fn take_over(
-        self: &Arc<Self>,
-        session: &Arc<sessions::Session>,
-    ) -> Option<Arc<Client>> {
-        // Spawned, because the caller may be cancelled in the meantime.
-        let taking = Arc::clone(self).move_session_here(Arc::clone(session));
-        self.runtime.spawn(taking).await.ok().flatten()
-    }
+/// Takes over a session from another node, so that its client can resume it here. `None` if
+/// that fails, in which case the session may have ended.
+pub(crate) async fn take_over(
+    server: &Arc<Server>,
+    session: &Arc<sessions::Session>,
+) -> Option<Arc<Client>> {
+    // Spawned, because the caller may be cancelled in the meantime.
+    let taking = move_session_here(Arc::clone(server), Arc::clone(session));
+    server.node.runtime.spawn(taking).await.ok().flatten()
+}
 
-    /// Takes over a session from a node that is shutting down.
-    pub(super) fn accept_offer(self: &Arc<Self>, from: Uuid, named: SessionRef) {
-        let server = Arc::clone(self);
-        self.runtime.spawn(async move {
-            let _permit = server.handovers.takeover_permits.acquire().await;
-            let state = server.service.local();
-            let session = state.sessions.get(&named.jid);
-            let is_match =
-                |one: &&Arc<sessions::Session>| one.serial == named.serial && one.node == from;
-            if let Some(session) = session.filter(is_match).filter(|_| !server.is_stopping()) {
-                Arc::clone(&server)
-                    .move_session_here(Arc::clone(session))
-                    .await;
-            }
-        });
-    }
-
-    async fn move_session_here(
-        self: Arc<Self>,
-        session: Arc<sessions::Session>,
-    ) -> Option<Arc<Client>> {
-        let (stream, jid) = (session.stream, session.jid.clone());
-        let registered = self.clients.add_moving(&session)?;
-        let encoded = self.handovers.expect_session(stream);
-        let moved = self.service.sessions.move_session(&session).await;
-        let arrived = match &moved {
-            Ok(()) => tokio::select! {
-                biased;
-                encoded = encoded => encoded.ok(),
-                () = session_ended(&registered) => None,
-                () = self.service.messages.wait_unreachable(session.node) => None,
-                () = sleep(STATE_TRANSFER_TIMEOUT) => None,
-            },
-            Err(_) => None,
-        };
-        self.handovers.forget(stream);
-        let record = arrived.and_then(|encoded| HandoverRecord::decode(&encoded));
-        match (record, moved) {
-            (Some(record), _) => Some(self.restore_session(&session, registered, record).await),
-            // The session has already moved on, and the next node will end it.
-            (None, Ok(())) if registered.departure.get().is_some() => None,
-            (None, Ok(())) => {
-                // It is unknown what the client has received. Its messages remain in the replicated
-                // state.
-                self.service
-                    .sessions
-                    .lose_session(jid, session.serial)
-                    .await;
-                None
-            }
-            (None, Err(_)) => None,
+/// Takes over a session from a node that is shutting down.
+pub(super) fn accept_offer(server: &Arc<Server>, from: Uuid, named: SessionRef) {
+    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+    runtime.spawn(async move {
+        let _permit = server.handovers.takeover_permits.acquire().await;
+        let state = server.service.local();
+        let session = state.sessions.get(&named.jid);
+        let is_match =
+            |one: &&Arc<sessions::Session>| one.serial == named.serial && one.node == from;
+        if let Some(session) = session
+            .filter(is_match)
+            .filter(|_| !server.node.is_stopping())
+        {
+            move_session_here(Arc::clone(&server), Arc::clone(session)).await;
         }
-    }
+    });
+}
 
-    /// Restores the session on this node, detached until its client resumes it.
-    async fn restore_session(
-        self: &Arc<Self>,
-        session: &sessions::Session,
-        registered: RegisteredClient,
-        mut record: HandoverRecord,
-    ) -> Arc<Client> {
-        // Events are only dispatched to the client once the dispatcher has seen the move.
-        self.wait_until_dispatched().await;
-        let client = Arc::clone(&registered);
-        let (interest, directed_senders) = (
-            record.interest.take(),
-            std::mem::take(&mut record.directed_senders),
-        );
-        let mut progress = record.unpack(&client);
-        let own = &session.jid.bare;
-        let restore = |interest| self.interests.lock().restore(own, client.stream, interest);
-        let restored = interest.map(restore).transpose();
-        let gained = restored.unwrap_or_else(|interest| {
-            progress.interest = Some(interest);
+async fn move_session_here(
+    server: Arc<Server>,
+    session: Arc<sessions::Session>,
+) -> Option<Arc<Client>> {
+    let (stream, jid) = (session.stream, session.jid.clone());
+    let registered = server.router.clients.add_moving(&session)?;
+    let encoded = server.handovers.expect_session(stream);
+    let moved = server.service.sessions.move_session(&session).await;
+    let arrived = match &moved {
+        Ok(()) => tokio::select! {
+            biased;
+            encoded = encoded => encoded.ok(),
+            () = session_ended(&registered) => None,
+            () = server.service.messages.wait_unreachable(session.node) => None,
+            () = sleep(STATE_TRANSFER_TIMEOUT) => None,
+        },
+        Err(_) => None,
+    };
+    server.handovers.forget(stream);
+    let record = arrived.and_then(|encoded| HandoverRecord::decode(&encoded));
+    match (record, moved) {
+        (Some(record), _) => Some(restore_session(&server, &session, registered, record).await),
+        // The session has already moved on, and the next node will end it.
+        (None, Ok(())) if registered.departure.get().is_some() => None,
+        (None, Ok(())) => {
+            // It is unknown what the client has received. Its messages remain in the replicated
+            // state.
+            server
+                .service
+                .sessions
+                .lose_session(jid, session.serial)
+                .await;
             None
-        });
-        if let Some(gained) = gained.flatten() {
-            let publishers = Box::new(watched(&self.service.local(), self.service.domain(), own));
-            let missed = due(&self.service, own, gained, publishers);
-            client.outbox.push_notifications(Box::new(missed));
         }
-        directed_senders
-            .iter()
-            .for_each(|sender| self.restore_directed_presence(sender, &client));
-        self.spawn_detached(session, registered, progress);
-        let arrived = HandoverMessage::Arrived(client.stream);
-        self.send_handover_message(session.node, &arrived).await;
-        client
+        (None, Err(_)) => None,
     }
+}
 
-    /// Restores directed presence from a sender that may have gone offline in the meantime.
-    fn restore_directed_presence(&self, sender: &Jid, client: &Client) {
-        self.directed.add(sender, client.stream, &self.clients);
-        if self.service.local().sessions.get(sender).is_none() {
-            self.directed.remove(sender, client.stream);
-            client.outbox.push(unavailable(sender).into());
-        }
+/// Restores the session on this node, detached until its client resumes it.
+async fn restore_session(
+    server: &Arc<Server>,
+    session: &sessions::Session,
+    registered: RegisteredClient,
+    mut record: HandoverRecord,
+) -> Arc<Client> {
+    // Events are only dispatched to the client once the dispatcher has seen the move.
+    server.node.wait_until_dispatched().await;
+    let client = Arc::clone(&registered);
+    let (interest, directed_senders) = (
+        record.interest.take(),
+        std::mem::take(&mut record.directed_senders),
+    );
+    let mut progress = record.unpack(&client);
+    let own = &session.jid.bare;
+    let restore = |interest| {
+        server
+            .pubsub
+            .interests
+            .lock()
+            .restore(own, client.stream, interest)
+    };
+    let restored = interest.map(restore).transpose();
+    let gained = restored.unwrap_or_else(|interest| {
+        progress.interest = Some(interest);
+        None
+    });
+    if let Some(gained) = gained.flatten() {
+        let publishers = Box::new(watched(
+            &server.service.local(),
+            server.service.domain(),
+            own,
+        ));
+        let missed = due(&server.service, own, gained, publishers);
+        client.outbox.push_notifications(Box::new(missed));
     }
+    directed_senders
+        .iter()
+        .for_each(|sender| restore_directed_presence(server, sender, &client));
+    spawn_detached(server, session, registered, progress);
+    let arrived = HandoverMessage::Arrived(client.stream);
+    send_handover_message(server, session.node, &arrived).await;
+    client
+}
 
-    fn spawn_detached(
-        self: &Arc<Self>,
-        session: &sessions::Session,
-        client: RegisteredClient,
-        progress: InFlight,
-    ) {
-        let bound = BoundClient {
-            client,
-            jid: session.jid.clone(),
-            serial: session.serial,
-        };
-        let Some(user) = session.to_username() else {
-            return; // every session has a user
-        };
-        // The client's address is set when it resumes.
-        let unspecified = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
-        let session = Session::new(Arc::clone(self), user, unspecified, bound);
-        self.runtime.spawn(session.run(None, progress));
+/// Restores directed presence from a sender that may have gone offline in the meantime.
+fn restore_directed_presence(server: &Server, sender: &Jid, client: &Client) {
+    server
+        .router
+        .directed
+        .add(sender, client.stream, &server.router.clients);
+    if server.service.local().sessions.get(sender).is_none() {
+        server.router.directed.remove(sender, client.stream);
+        client.outbox.push(unavailable(sender).into());
     }
+}
+
+fn spawn_detached(
+    server: &Arc<Server>,
+    session: &sessions::Session,
+    client: RegisteredClient,
+    progress: InFlight,
+) {
+    let bound = BoundClient {
+        client,
+        jid: session.jid.clone(),
+        serial: session.serial,
+    };
+    let Some(user) = session.to_username() else {
+        return; // every session has a user
+    };
+    // The client's address is set when it resumes.
+    let unspecified = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
+    let session = Session::new(Arc::clone(server), user, unspecified, bound);
+    server.node.runtime.spawn(session.run(None, progress));
 }

@@ -13,7 +13,7 @@ const MAX_QUEUED_BYTES: usize = 8 << 20;
 
 /// The connections on this node. A replaced one stays until its task has noticed.
 #[derive(Default)]
-pub(crate) struct Links {
+pub(crate) struct ComponentLinks {
     all: Mutex<Vec<Arc<Link>>>,
     emptied: Notify,
     /// For each component, the last message that was unconfirmed when it ended a connection to this node.
@@ -43,8 +43,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Links {
-    pub(super) fn add(&self, service: &Arc<Service>, domain: Domain, stream: u64) -> Arc<Link> {
+impl ComponentLinks {
+    pub(crate) fn add(&self, service: &Arc<Service>, domain: Domain, stream: u64) -> Arc<Link> {
         let link = Arc::new(Link {
             domain,
             stream,
@@ -57,12 +57,12 @@ impl Links {
         link
     }
 
-    pub(super) fn remove(&self, stream: u64) {
+    pub(crate) fn remove(&self, stream: u64) {
         lock(&self.all).retain(|link| link.stream != stream);
         self.emptied.notify_waiters();
     }
 
-    pub(super) fn all(&self) -> Vec<Arc<Link>> {
+    pub(crate) fn all(&self) -> Vec<Arc<Link>> {
         lock(&self.all).clone()
     }
 
@@ -81,14 +81,14 @@ impl Links {
             .cloned()
     }
 
-    pub(super) fn last_suspect(&self, domain: &Domain) -> u64 {
+    pub(crate) fn last_suspect(&self, domain: &Domain) -> u64 {
         lock(&self.suspects)
             .get(domain)
             .copied()
             .unwrap_or_default()
     }
 
-    pub(super) fn suspect_up_to(&self, domain: &Domain, message: u64) {
+    pub(crate) fn suspect_up_to(&self, domain: &Domain, message: u64) {
         lock(&self.suspects).insert(domain.clone(), message);
     }
 
@@ -121,16 +121,16 @@ impl Link {
         has_room
     }
 
-    pub(super) fn send(&self, stanza: &Element) {
+    pub(crate) fn send(&self, stanza: &Element) {
         self.push(StanzaText::addressed(stanza).into());
     }
 
-    pub(super) fn is_overflowing(&self) -> bool {
+    pub(crate) fn is_overflowing(&self) -> bool {
         lock(&self.queue).bytes >= MAX_QUEUED_BYTES
     }
 
     /// Removes the stanzas that precede the message with this archive number.
-    pub(super) fn take_before(&self, message: u64) -> Vec<Arc<StanzaText>> {
+    pub(crate) fn take_before(&self, message: u64) -> Vec<Arc<StanzaText>> {
         let mut queue = lock(&self.queue);
         let count = queue.stanzas.partition_point(|(next, _)| *next <= message);
         let taken: Vec<_> = queue
@@ -142,13 +142,13 @@ impl Link {
         taken
     }
 
-    pub(super) fn add_departed(&self, serials: impl IntoIterator<Item = u64>) {
+    pub(crate) fn add_departed(&self, serials: impl IntoIterator<Item = u64>) {
         lock(&self.departed).extend(serials);
         self.changed.notify_one();
     }
 
     /// The next departed session, once the queue is short enough for its unavailable presence.
-    pub(super) fn next_departed(&self) -> Option<u64> {
+    pub(crate) fn next_departed(&self) -> Option<u64> {
         let has_room = lock(&self.queue).bytes < MAX_QUEUED_BYTES / 2;
         has_room.then(|| lock(&self.departed).pop()).flatten()
     }

@@ -14,18 +14,16 @@ use hearth_xml::{Element, StanzaText};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::barrier::BARRIER_PREFIX;
-use super::outbox::Outgoing;
-use super::parcels::PARCEL_PREFIX;
-use crate::server::Server;
-use crate::sm::handover;
+use super::router::Router;
+use crate::delivery::handling::is_chat_state;
+use crate::delivery::outbox::Outgoing;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// A stanza that is forwarded to another node.
 #[derive(Debug, Serialize, Deserialize)]
-struct RoutedStanza {
+pub(crate) struct RoutedStanza {
     /// The stream ids of the recipient sessions, or of a component. Never empty: an empty list would encode as
-    /// [`handover::HANDOVER_PREFIX`].
+    /// the prefix of a handover message.
     streams: Vec<u64>,
     stanza: String,
     /// See [`Outgoing::is_addressed`].
@@ -40,42 +38,13 @@ pub(crate) struct DirectedSender {
     pub is_available: bool,
 }
 
-/// Receives stanzas from other nodes until this node stops.
-pub(crate) async fn receive(server: Arc<Server>) {
-    while let Some(delivery) = server.service.messages.receive_from_nodes().await {
-        // This node has applied what the sender had applied. Those events must reach its clients
-        // first.
-        server.wait_until_dispatched().await;
-        for content in &delivery.contents {
-            if let Some(message) = content.strip_prefix(&[handover::HANDOVER_PREFIX]) {
-                server.handle_handover_message(delivery.from, message);
-                continue;
-            }
-            if let Some(parcel) = content.strip_prefix(&BARRIER_PREFIX) {
-                server.handle_barrier(delivery.from, parcel);
-                continue;
-            }
-            if let Some(parcel) = content.strip_prefix(&PARCEL_PREFIX) {
-                server.receive_parcel(delivery.from, parcel);
-                continue;
-            }
-            match postcard::from_bytes(content) {
-                Ok(routed) => server.deliver_routed(routed),
-                Err(error) => {
-                    tracing::warn!(from = %delivery.from, %error, "cannot decode a stanza from another node");
-                }
-            }
-        }
-    }
-}
-
-impl Server {
+impl Router {
     /// Sends a stanza to sessions on any node.
     pub(crate) fn deliver(&self, sessions: &[Arc<Session>], outgoing: &Outgoing) {
         self.deliver_directed(sessions, outgoing, None);
     }
 
-    /// Like [`Server::deliver`], but also tracks the stanza if it is directed presence.
+    /// Like [`Router::deliver`], but also tracks the stanza if it is directed presence.
     pub(crate) fn deliver_directed(
         &self,
         sessions: &[Arc<Session>],
@@ -112,7 +81,7 @@ impl Server {
             if !may_get_it || client.outbox.try_push(outgoing.clone()) {
                 return true;
             }
-        } else if let Some(link) = self.links.by_stream(stream) {
+        } else if let Some(link) = self.components.by_stream(stream) {
             return link.push(Arc::clone(&outgoing.stanza));
         }
         let moved = self.clients.moved_to(stream);
@@ -163,7 +132,7 @@ impl Server {
         }
     }
 
-    fn deliver_routed(&self, routed: RoutedStanza) {
+    pub(crate) fn deliver_routed(&self, routed: RoutedStanza) {
         let outgoing = Outgoing {
             is_addressed: routed.is_addressed,
             ..Outgoing::new(StanzaText::from_serialized(routed.stanza).into())
@@ -182,6 +151,21 @@ impl Server {
         }
         if let Ok(stanza) = Element::stored(&stanza.to_document()) {
             self.refuse(&stanza, &StanzaCondition::ServiceUnavailable.into());
+        }
+    }
+
+    /// Returns a stanza that has bypassed the log, if its sender waits for something.
+    pub(crate) fn return_routed(&self, stanza: &StanzaText, error: &StanzaError) {
+        let is_awaited = |stanza: &Element| match stanza.name() {
+            "presence" => stanza.attr("type").is_none(),
+            "message" => !is_chat_state(stanza),
+            _ => true,
+        };
+        if let Some(stanza) = Element::stored(&stanza.to_document())
+            .ok()
+            .filter(is_awaited)
+        {
+            self.refuse(&stanza, error);
         }
     }
 

@@ -10,11 +10,11 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use crate::server::Server;
+use super::router::Router;
 
 /// Starts the parcels of barriers. As the start of a routed stanza, it would be stream id 0, which no
 /// stream has.
-pub(super) const BARRIER_PREFIX: [u8; 2] = [1, 0];
+pub(crate) const BARRIER_PREFIX: [u8; 2] = [1, 0];
 /// The relay may lose a parcel.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -28,7 +28,7 @@ impl Barriers {
     }
 }
 
-impl Server {
+impl Router {
     pub(crate) async fn wait_until_routed(&self, node: Uuid) {
         let (id, (sender, echo)) = (self.clients.new_stream_id(), oneshot::channel());
         {
@@ -41,15 +41,11 @@ impl Server {
         }
     }
 
-    pub(super) fn handle_barrier(&self, from: Uuid, parcel: &[u8]) {
-        match postcard::from_bytes(parcel) {
-            Ok((id, false)) => {
-                self.send_barrier(from, id, true);
-            }
-            Ok((id, true)) => drop(self.barriers.lock().remove(&id)),
-            Err(error) => {
-                tracing::warn!(%from, %error, "cannot decode a barrier from another node")
-            }
+    pub(crate) fn handle_barrier(&self, from: Uuid, (id, is_echo): (u64, bool)) {
+        if is_echo {
+            self.barriers.lock().remove(&id);
+        } else {
+            self.send_barrier(from, id, true);
         }
     }
 

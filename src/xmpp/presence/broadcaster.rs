@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_service::Service;
 use hearth_service::rosters::visibility::{
     is_blocked, lists_allow_presence, may_see, watched, watchers,
 };
@@ -17,22 +18,30 @@ use hearth_state::rosters::{Subscription, SubscriptionStanza};
 use hearth_state::sessions::Session;
 use hearth_xml::Element;
 
-use super::stanza::write;
+use super::cache::PresenceCache;
+use super::stanza::{add_avatar, write};
 use super::subscriptions;
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::stanzas::unavailable;
-use crate::server::Server;
+use crate::pubsub::notifier::Notifier;
+use crate::routing::router::Router;
 use crate::session::clients::Client;
 
-impl Server {
-    /// A user's clients on this node.
-    pub(crate) fn clients_of<'s>(
-        &'s self,
-        state: &'s State,
-        user: &'s BareJid,
-    ) -> impl Iterator<Item = (&'s Arc<Session>, Arc<Client>)> {
-        let sessions = state.sessions.of_jid(user);
-        sessions.filter_map(|session| Some((session, self.local_client(session)?)))
+pub(crate) struct Broadcaster {
+    pub(super) service: Arc<Service>,
+    pub(super) router: Arc<Router>,
+    pub(super) pubsub: Arc<Notifier>,
+    pub cache: PresenceCache,
+}
+
+impl Broadcaster {
+    pub(crate) fn new(router: &Arc<Router>, pubsub: &Arc<Notifier>) -> Self {
+        Self {
+            service: Arc::clone(&router.service),
+            router: Arc::clone(router),
+            pubsub: Arc::clone(pubsub),
+            cache: PresenceCache::default(),
+        }
     }
 
     /// Broadcasts a session's presence to the local clients that may see it, including itself and
@@ -47,10 +56,22 @@ impl Server {
         }
     }
 
+    /// Rebroadcasts the presence of a user's sessions with the new avatar hash.
+    pub(crate) fn broadcast_avatar_change(&self, state: &State, user: &Localpart) {
+        let sessions = state.sessions.of(user);
+        for session in sessions.filter(|session| session.presence.available) {
+            let mut presence = write(state, session);
+            if state.vcards.photo(user).is_none() {
+                add_avatar(&mut presence, "");
+            }
+            self.broadcast_presence(state, session, presence);
+        }
+    }
+
     /// Sends unavailable presence to the recipients of a session's directed presence (§4.6.3).
     pub(crate) fn end_directed_presence(&self, sender: &Jid, unavailable: &Element) {
-        let recipients = self.directed.take(sender).into_iter();
-        for client in recipients.filter_map(|stream| self.clients.get(stream)) {
+        let recipients = self.router.directed.take(sender).into_iter();
+        for client in recipients.filter_map(|stream| self.router.clients.get(stream)) {
             client.outbox.push(unavailable.clone().into());
         }
     }
@@ -62,28 +83,19 @@ impl Server {
         state: &'s State,
         user: &'s BareJid,
     ) -> Vec<(&'s Arc<Session>, Arc<Client>)> {
-        let Some(mut subscribers) =
-            watchers(state, self.service.domain(), user, self.clients.len())
-        else {
-            return self.all_clients(state).collect();
+        let Some(mut subscribers) = watchers(
+            state,
+            self.service.domain(),
+            user,
+            self.router.clients.len(),
+        ) else {
+            return self.router.all_clients(state).collect();
         };
         subscribers.insert(user);
         let clients = subscribers
             .into_iter()
-            .map(|jid| self.clients_of(state, jid));
+            .map(|jid| self.router.clients_of(state, jid));
         clients.flatten().collect()
-    }
-
-    pub(crate) fn all_clients<'s>(
-        &'s self,
-        state: &'s State,
-    ) -> impl Iterator<Item = (&'s Arc<Session>, Arc<Client>)> {
-        self.clients.all().into_iter().filter_map(|client| {
-            let (jid, serial) = client.session.get()?;
-            let session = state.sessions.get(jid)?;
-            let is_local = *serial == session.serial && client.is_local.load(Ordering::Relaxed);
-            is_local.then_some((session, client))
-        })
     }
 
     /// Updates the presence that a contact sees of the roster's owner, if the subscription has
@@ -107,7 +119,7 @@ impl Server {
     /// Sends a user's presence to the watcher's local clients, after the watcher's permission to
     /// see it has changed.
     pub(crate) fn resend_presence(&self, state: &State, watcher: &BareJid, user: &BareJid) {
-        let clients = self.clients_of(state, watcher);
+        let clients = self.router.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
             let mut seen = visible_presence(state, &session.jid, user);
             if seen.is_empty() && !is_blocked(state, self.service.domain(), watcher, user) {
@@ -119,7 +131,8 @@ impl Server {
                 client.outbox.push(presence.into());
             }
             let user = std::iter::once(user.clone());
-            self.send_last_items(&client, watcher, Box::new(user));
+            self.pubsub
+                .send_last_items(&client, watcher, Box::new(user));
         }
     }
 
@@ -134,7 +147,7 @@ impl Server {
         let to = self.service.jid(to);
         let filter = state.privacy_filter(self.service.domain(), &to, &from.clone().into());
         let outgoing = subscriptions::write(from, &to, stanza, children);
-        for (session, client) in self.clients_of(state, &to) {
+        for (session, client) in self.router.clients_of(state, &to) {
             let is_target = match stanza {
                 SubscriptionStanza::Subscribe => session.presence.available,
                 _ => client.has_roster.load(Ordering::SeqCst),
@@ -167,10 +180,10 @@ pub(crate) fn visible_presence(state: &State, watcher: &Jid, user: &BareJid) -> 
 /// What a client receives after its initial presence: pending subscription requests, and the
 /// presence of its contacts (§3.1.3, §4.2.2).
 pub(crate) fn initial_presence_stanzas(
-    server: &Arc<Server>,
+    broadcaster: &Arc<Broadcaster>,
     client: &Jid,
 ) -> impl Iterator<Item = Outgoing> + use<> {
-    let service = &server.service;
+    let service = &broadcaster.service;
     let state = service.local();
     let name = client.bare.local_user(service.domain());
     let is_allowed = |from: &BareJid| {
@@ -192,16 +205,16 @@ pub(crate) fn initial_presence_stanzas(
     let requests: Vec<_> = requests.collect();
     let own: Arc<[BareJid]> = Arc::new([client.bare.clone()]);
     let contacts = watched(&state, service.domain(), &client.bare).with_jids(own);
-    let (server, client) = (Arc::clone(server), client.clone());
+    let (broadcaster, client) = (Arc::clone(broadcaster), client.clone());
     let presences = contacts.flat_map(move |contact| {
-        let state = server.service.local();
+        let state = broadcaster.service.local();
         let sessions = state.sessions.of_jid(&contact);
         let available = sessions.filter(|session| session.presence.available);
         let others = available.filter(|session| session.jid != client);
         let watcher = state.sessions.get(&client);
         let seen = others
             .filter(|session| watcher.is_some_and(|watcher| may_see(&state, watcher, session)));
-        seen.map(|session| server.presences.get(&state, session))
+        seen.map(|session| broadcaster.cache.get(&state, session))
             .collect::<Vec<_>>()
     });
     requests.into_iter().chain(presences)

@@ -13,12 +13,12 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::parcels::Parcel;
-use crate::server::Server;
+use super::router::Router;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 const ID_PREFIX: &str = "hearth-";
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The maximum number of open requests that go through [`Server::request`].
+/// The maximum number of open requests that go through [`Router::request`].
 const MAX_OPEN: usize = 20_000;
 
 /// The open requests of this node, each with its recipient.
@@ -31,7 +31,7 @@ impl Requests {
     }
 
     /// Ends a request. Only its recipient can answer it.
-    pub(super) fn complete(&self, id: Uuid, response: Option<Element>) {
+    fn complete(&self, id: Uuid, response: Option<Element>) {
         let mut open = self.lock();
         let Some(response) = response else {
             return drop(open.remove(&id));
@@ -75,7 +75,7 @@ fn origin(stanza: &Element) -> Option<(Uuid, Uuid)> {
     Some((node.parse().ok()?, id.parse().ok()?))
 }
 
-impl Server {
+impl Router {
     /// Prepares a request, which the caller then sends.
     pub(crate) fn open_request(
         &self,
@@ -128,6 +128,12 @@ impl Server {
     pub(crate) fn take_response(&self, stanza: &Element) -> bool {
         matches!(stanza.attr("type"), Some("result" | "error"))
             && self.end_request(stanza, Some(stanza))
+    }
+
+    /// Ends a request of this node with what another node has received for it.
+    pub(crate) fn complete_request(&self, id: Uuid, response: Option<&str>) {
+        self.requests
+            .complete(id, response.and_then(|text| Element::stored(text).ok()));
     }
 
     /// Reports that a request cannot be sent. Returns false if it is not one of the server's.

@@ -20,15 +20,15 @@ const UNCOUNTED_BYTES: usize = 256 << 10;
 /// How long a stanza from a client waits. Its sender has the error within 30 seconds.
 const ROUTED_TIMEOUT: Duration = Duration::from_secs(25);
 
-pub(super) struct Pending {
+pub(crate) struct Pending {
     /// It follows what the log has queued up to this index.
     pub index: u64,
     pub since: Instant,
     pub content: Content,
-    cost: usize,
+    pub(super) cost: usize,
 }
 
-pub(super) enum Content {
+pub(crate) enum Content {
     /// A fully addressed IQ, chat state or directed presence. It is not sent twice.
     Routed(Arc<StanzaText>),
     /// What an event has caused. It waits for as long as messages do.
@@ -41,7 +41,7 @@ pub(super) enum Content {
 }
 
 impl Pending {
-    pub(super) fn new(index: u64, content: Content) -> Self {
+    pub(crate) fn new(index: u64, content: Content) -> Self {
         let cost = ENTRY_BYTES
             + match &content {
                 Content::Routed(stanza) => coalescing::cost(stanza),
@@ -63,7 +63,7 @@ impl Pending {
     }
 }
 
-pub(super) struct Backlog {
+pub(crate) struct Backlog {
     items: VecDeque<Pending>,
     /// The cost of all items, of the routed ones, and of all after the last coalescing.
     cost: usize,
@@ -75,7 +75,7 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    pub(super) fn new(link: &LinkId) -> Self {
+    pub(crate) fn new(link: &LinkId) -> Self {
         Self::with_memory(memory::OUTGOING.reservation(&link.remote))
     }
 
@@ -92,7 +92,7 @@ impl Backlog {
 
     /// Returns false if there is no room for a routed stanza. If there is none for an event, the sources that
     /// take the most lose theirs.
-    pub(super) fn push(&mut self, pending: Pending) -> bool {
+    pub(crate) fn push(&mut self, pending: Pending) -> bool {
         if pending.source().is_none() {
             if self.routed >= MAX_ROUTED_BYTES || !self.reserve(self.cost + pending.cost) {
                 return false;
@@ -154,12 +154,12 @@ impl Backlog {
         self.reserve(self.cost);
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.items.is_empty()
     }
 
     /// The first entry, if it precedes what the log entry at `index` has queued.
-    pub(super) fn pop_before(&mut self, index: u64) -> Option<Pending> {
+    pub(crate) fn pop_before(&mut self, index: u64) -> Option<Pending> {
         self.items.front().filter(|first| first.index < index)?;
         let first = self.items.pop_front()?;
         self.cost -= first.cost;
@@ -173,7 +173,7 @@ impl Backlog {
     }
 
     /// Removes the routed stanzas that have waited too long, and returns them.
-    pub(super) fn expire(&mut self) -> Vec<Arc<StanzaText>> {
+    pub(crate) fn expire(&mut self) -> Vec<Arc<StanzaText>> {
         let is_old = |one: &Pending| one.since.elapsed() >= ROUTED_TIMEOUT;
         match self.routed > 0 && self.items.front().is_some_and(is_old) {
             true => self.remove(|one| one.source().is_none() && is_old(one)),
@@ -182,7 +182,7 @@ impl Backlog {
     }
 
     /// Empties the backlog, and returns its routed stanzas.
-    pub(super) fn clear(&mut self) -> Vec<Arc<StanzaText>> {
+    pub(crate) fn clear(&mut self) -> Vec<Arc<StanzaText>> {
         self.overflowed.clear();
         self.remove(|_| true)
     }
