@@ -233,8 +233,8 @@ since! {
     /// record their issuer, and follow its rename or deletion.
     records_issuers,
     /// A write names the credentials that authenticated it, and is refused if they have been replaced.
-checks_credentials,
-/// A caller can change or delete only the API keys whose permissions they have.
+    checks_credentials,
+    /// A caller can change or delete only the API keys whose permissions they have.
     protects_stronger_keys,
     /// Login tokens and messages in the name of a delegated administrator need none of their scopes.
     treats_delegated_admins_as_chat_users,
@@ -258,15 +258,15 @@ checks_credentials,
     /// body, and a room's history and subject name their author's archive.
     tracks_all_authors,
 
-        // Overload
+    // Overload
 
-        /// Refusals shorten the input that they quote, and large remembered outcomes have a limit in bytes.
-        bounds_outcomes,
-        /// A session forgets no unacknowledged message. At its limit, it gets no further ones.
-        keeps_unacknowledged_messages,
-        /// Messages from rooms and nodes fill an offline queue no further than those of guests, and a request
-        /// invites each account once.
-        limits_indirect_messages,
+    /// Refusals shorten the input that they quote, and large remembered outcomes have a limit in bytes.
+    bounds_outcomes,
+    /// A session forgets no unacknowledged message. At its limit, it gets no further ones.
+    keeps_unacknowledged_messages,
+    /// Messages from rooms, nodes and the server are delivered by the same rules as all others, and fill an offline
+    /// queue no further than those of guests. A request invites each account once.
+    has_one_delivery_path,
 }
 
 #[cfg(test)]

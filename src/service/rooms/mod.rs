@@ -14,6 +14,7 @@ use std::sync::Arc;
 use form::TEXT_MAX;
 pub use form::{Affiliates, RoomForm};
 use hearth_base::jid::BareJid;
+use hearth_state::messages::Posted;
 use hearth_state::rooms::{Address, Command as Chat, Definition};
 use hearth_state::services::label;
 use hearth_state::{Command, Refusal, Reply, State};
@@ -222,9 +223,14 @@ impl RoomManager {
             reason,
             by: None,
         };
-        self.backend
-            .execute(Request::audited(caller, text, Command::Rooms(invite)))
-            .await
+        let reply =
+            self.backend
+                .execute_with_reply(Request::audited(caller, text, Command::Rooms(invite)));
+        match reply.await? {
+            // COMPAT(openfire): one invitee with a full queue does not fail a request that has reached others.
+            Reply::Posted(tally) if tally.accepted == 0 => Err(undelivered_invitations(&tally)),
+            _ => Ok(()),
+        }
     }
 
     /// The address of a room, which need not exist. An invalid name yields a not-found error.
@@ -238,6 +244,15 @@ impl RoomManager {
             None => Ok(room.find(&*self.backend.read_for(caller).await?)?.0),
         }
     }
+}
+
+fn undelivered_invitations(tally: &Posted) -> ServiceError {
+    let all = tally.accepted + tally.rejected;
+    Refusal::TooMany(format!(
+        "messages that wait for {} of the {all} invited users",
+        tally.rejected
+    ))
+    .into()
 }
 
 fn details(definition: &Definition) -> [String; 4] {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::worker::{Next, Worker};
+use hearth_state::Reply;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
     Address, Change, Command as Chat, Decline, JoinRequest, ModerationAction, Password,
@@ -226,7 +227,7 @@ impl RoomManager {
     /// Invites users on behalf of an occupant.
     ///
     /// # Errors
-    /// As [`Self::moderate_room`].
+    /// As [`Self::moderate_room`]. With [`Refusal::TooMany`], the invitees who had room for it have been invited.
     pub async fn invite_to_room(
         &self,
         address: Address,
@@ -234,13 +235,20 @@ impl RoomManager {
         reason: Option<String>,
         by: (Jid, u64),
     ) -> Result<(), ServiceError> {
-        self.change_room(Chat::Invite {
+        let invite = Chat::Invite {
             address,
             names,
             reason,
             by: Some(by),
-        })
-        .await
+        };
+        match self
+            .backend
+            .execute_with_reply(Request::as_node(Command::Rooms(invite)))
+            .await?
+        {
+            Reply::Posted(tally) => Err(super::undelivered_invitations(&tally)),
+            _ => Ok(()),
+        }
     }
 
     /// Uses up the invitation that `invitee` declines.

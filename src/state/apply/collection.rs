@@ -3,6 +3,8 @@
 //! Collections do not call each other. A command declares lookups, which run before it, and
 //! afterwards other collections react to its effects.
 
+use std::sync::Arc;
+
 use hearth_base::clock::Timestamp;
 use hearth_base::formats;
 use hearth_base::jid::{BareJid, Domain, Localpart};
@@ -12,6 +14,7 @@ use crate::audit::Span;
 use crate::changes::ItemChange;
 use crate::encoding::DecodeError;
 use crate::jobs::Batch;
+use crate::messages::Message;
 use crate::util::vec;
 use crate::{Effect, Event, FormatRules, Item, Lookup, LookupResult, ReadSet, Refusal, Reply};
 
@@ -101,6 +104,17 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         Output::default()
     }
 
+    /// Delivers messages that other collections have offered, given the results of their lookups.
+    fn deliver_offered(
+        &mut self,
+        cx: &Context,
+        messages: Vec<Arc<Message>>,
+        read_set: &ReadSet,
+    ) -> Output {
+        let _ = (cx, messages, read_set);
+        Output::default()
+    }
+
     /// Starts tracking changes, if this collection appears in the change feed.
     fn track(&mut self) {}
 
@@ -176,6 +190,9 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
                 let tried = self.clone().execute(cx, command, &read_set);
                 Report::Output(tried.and(Err(refusal)))
             }
+            Task::Deliver(messages, read_set) => {
+                Report::Output(Ok(self.deliver_offered(cx, messages, &read_set)))
+            }
             Task::Follow(effect) if effect.is_traffic() => {
                 Report::Output(Ok(self.on_effect(cx, effect)))
             }
@@ -194,11 +211,15 @@ pub enum Task<C> {
     /// Refuses a command. The collection's own refusal takes precedence (RFC 9110 §13.2.1).
     Refuse(C, ReadSet, Refusal),
     Follow(Effect),
+    Deliver(Vec<Arc<Message>>, ReadSet),
 }
 
 impl<C> Task<C> {
     pub(crate) fn is_change(&self) -> bool {
-        matches!(self, Self::Execute(..) | Self::Follow(_))
+        matches!(
+            self,
+            Self::Execute(..) | Self::Follow(_) | Self::Deliver(..)
+        )
     }
 }
 

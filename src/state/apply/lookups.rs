@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use uuid::Uuid;
 
 use crate::blocks::{self, Lists};
@@ -40,6 +40,8 @@ pub enum Lookup {
     HasTitle(String),
     /// The room at this address.
     Room(Address),
+    /// A room, and whatever is needed to deliver a private message to the occupant with this nickname.
+    Occupant(Address, Resource),
     /// Whether there is a chat service on this domain.
     HasService(Domain),
     /// Whether the limit on chat services has been reached.
@@ -107,6 +109,9 @@ impl Lookup {
             (Self::GroupRecipients { from, .. }, LookupResult::Group(Some(group))) => {
                 messages::group_lookups(group, from)
             }
+            (Self::Occupant(_, nick), LookupResult::Room(Some(room))) => {
+                messages::occupant_lookups(room, nick)
+            }
             _ => Vec::new(),
         }
     }
@@ -121,7 +126,7 @@ impl Lookup {
             | Self::GroupsOf(_)
             | Self::Shared { .. }
             | Self::HasTitle(_) => CollectionId::Groups,
-            Self::Room(_) => CollectionId::Rooms,
+            Self::Room(_) | Self::Occupant(..) => CollectionId::Rooms,
             Self::HasService(_) | Self::ServicesFull => CollectionId::Services,
             Self::Session(_) | Self::SessionsOf(_) => CollectionId::Sessions,
             Self::IsUp(..) => CollectionId::Nodes,

@@ -6,6 +6,7 @@
 //! collection          the interface that every collection implements
 //! lookups             how a command reads other collections
 //! effect              how a change propagates to other collections
+//! offers              the messages that rooms and nodes send as a result
 //! event               changes that clients may need to be notified of
 //! appends             what a request adds to the audit log and the change feed
 //! authority           checks the caller's permissions
@@ -26,6 +27,7 @@ pub(crate) mod effect;
 pub(crate) mod event;
 mod ldap_ownership;
 pub(crate) mod lookups;
+mod offers;
 pub(crate) mod precondition;
 pub(crate) mod proposal;
 pub(crate) mod quotes;

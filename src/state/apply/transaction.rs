@@ -4,7 +4,7 @@
 //! 2. The command's lookups are resolved by other collections.
 //! 3. The caller's permissions and the precondition are checked.
 //! 4. The command is executed.
-//! 5. Other collections react to its effects.
+//! 5. Other collections react to its effects, and the messages that they offer are delivered.
 //! 6. The audit log and the change feed get their entries, and the outcome is remembered.
 //!
 //! For an entry that executes lines of a job, 2 to 6 are repeated for each line. Before format 3,
@@ -15,11 +15,14 @@
 //! as an [`Executed`], which holds the last appends to the audit log and the feed.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use hearth_base::formats;
 
 use super::appends::Appends;
+use super::offers::Offers;
 use super::{ldap_ownership, quotes};
+use crate::Task;
 use crate::audit::Audit;
 use crate::changes::Changes;
 use crate::jobs::Batch;
@@ -113,6 +116,7 @@ pub struct Transaction {
     authority: Authority,
     credential: Option<Credential>,
     effects: VecDeque<(CollectionId, Effect)>,
+    offers: Offers,
     appends: Appends,
     /// The remaining lines of a job.
     batch: Option<Box<Batch>>,
@@ -181,6 +185,7 @@ impl Transaction {
             authority,
             credential,
             effects: VecDeque::new(),
+            offers: Offers::default(),
             appends: Appends::new(audit.filter(|_| is_new)),
             batch: None,
             outputs: 0,
@@ -197,6 +202,7 @@ impl Transaction {
                 .resolve_lookups()
                 .or_else(|| self.execute())
                 .or_else(|| self.follow())
+                .or_else(|| self.deliver_offers())
                 .or_else(|| self.append_before_line());
             if step.is_some() || !self.begin_line() {
                 return step;
@@ -280,6 +286,29 @@ impl Transaction {
         Some(Step::follow(collection, effect))
     }
 
+    /// A command without a reply of its own learns how many of its messages were refused.
+    fn deliver_offers(&mut self) -> Option<Step> {
+        if let Some(batch) = self.offers.take_batch() {
+            return Some(Step::Messages(Task::Deliver(
+                batch,
+                std::mem::take(&mut self.read_set),
+            )));
+        }
+        self.lookups = self.offers.begin_batch(&self.cx);
+        if !self.lookups.is_empty() {
+            return self.resolve_lookups();
+        }
+        let refusals = self.offers.take_refusals()?;
+        if let Some(entry) = &mut self.appends.audit {
+            let (rejected, all) = (refusals.rejected, refusals.rejected + refusals.accepted);
+            entry.add_note(format!("not delivered to {rejected} of {all} users, because too many messages wait for them"));
+        }
+        if self.applied.outcome == Ok(Reply::Done) {
+            self.set_outcome(Ok(Reply::Posted(Box::new(refusals))));
+        }
+        None
+    }
+
     /// The appends of a job are steps, because their size decides whether another line starts.
     fn append_before_line(&mut self) -> Option<Step> {
         self.batch.as_ref()?;
@@ -325,8 +354,10 @@ impl Transaction {
     }
 
     fn collect(&mut self, output: Output) {
-        if let Some(reply) = output.reply {
-            self.set_outcome(Ok(reply));
+        match output.reply {
+            Some(Reply::Posted(reply)) if self.offers.count(&reply) => {}
+            Some(reply) => self.set_outcome(Ok(reply)),
+            None => {}
         }
         if let Some(entry) = &mut self.appends.audit {
             entry.changes = output.changes.or(entry.changes.take());
@@ -346,6 +377,12 @@ impl Transaction {
         vec::append(&mut self.appends.touches, output.touched);
         self.batch = self.batch.take().or(output.batch);
         for effect in output.effects {
+            if let Effect::MessageOffered(message) = &effect
+                && self.cx.rules().has_one_delivery_path()
+            {
+                self.offers.push(Arc::clone(message));
+                continue;
+            }
             if let Effect::UserRenamed { from, to } = &effect {
                 self.appends.origin.renamed = Some((from.to_string(), to.to_string()));
             }

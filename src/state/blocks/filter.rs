@@ -185,8 +185,8 @@ impl ReadSet {
     }
 }
 
-/// A message from a room or the server to an account that has privacy lists. Effects cannot declare
-/// lookups, so it visits the collections that complete its filter.
+/// A message from a room or the server to an account that has privacy lists, in an entry before format 4. It visits the
+/// collections that complete its filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filtering {
     pub message: Arc<Message>,

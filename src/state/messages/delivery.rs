@@ -8,6 +8,7 @@ use hearth_base::jid::Localpart;
 
 use super::{FeedInfo, MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
 use crate::sessions::{Departure, Session, carbon_recipients, permitted, recipients};
+use crate::users::User;
 use crate::util::map::update;
 use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
 
@@ -57,8 +58,22 @@ impl Messages {
         let recipients = recipients.ok_or_else(not_found)?;
         let copied = carbon_recipients(sessions, &message.from, &recipients);
         let filter = reads.privacy_filter(&message.to.bare, &message.from);
-        let (mut recipients, mut copied) =
-            permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
+        let targets = permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
+        self.accept(cx, message, caller, (&user, account), targets, max_offline)
+    }
+
+    /// Sends a new message to these sessions of a user, or queues it if there are none. All limits on what waits for a user
+    /// are here.
+    pub(super) fn accept(
+        &mut self,
+        cx: &Context,
+        message: &Message,
+        caller: Option<&Arc<str>>,
+        (user, account): (&Localpart, Option<&Arc<User>>),
+        (mut recipients, mut copied): (Vec<Arc<Session>>, Vec<Arc<Session>>),
+        max_offline: usize,
+    ) -> Result<(Output, bool), Refusal> {
+        let not_found = || Refusal::UserNotFound(message.to.to_string());
         if cx.rules().keeps_unacknowledged_messages() {
             let has_room = |session: &Arc<Session>| !session.deliveries.is_full();
             if !recipients.is_empty() && !recipients.iter().any(has_room) {
@@ -71,10 +86,10 @@ impl Messages {
             // Nothing waits for a guest.
             let account = account.ok_or_else(not_found)?;
             match !cx.rules().has_optional_offline_queue() || account.has_offline_queue() {
-                true if self.offline(&user) >= max_offline => {
+                true if self.offline(user) >= max_offline => {
                     return Err(Refusal::TooMany("messages that wait for the user".into()));
                 }
-                true => self.enqueue(&user, message),
+                true => self.enqueue(user, message),
                 // Neither the archive nor the feed would have it.
                 false if message.handling.is_transient => return Err(not_found()),
                 false => {}
@@ -201,14 +216,6 @@ impl Messages {
             }
         }
         output
-    }
-}
-
-/// The limit for the messages that a room or a node sends.
-pub(super) fn max_offline_for_indirect(cx: &Context) -> usize {
-    match cx.rules().limits_indirect_messages() {
-        true => MAX_OFFLINE_FOR_OUTSIDERS,
-        false => MAX_OFFLINE_MESSAGES,
     }
 }
 

@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
 
+use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
 use super::legacy_formats::send_unarchived;
 use super::{FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
+use crate::Lookup;
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
 use crate::{Context, Effect, Event, IndexKey, Output, ReadSet, Refusal};
 
@@ -78,7 +80,7 @@ impl Messages {
             _ if !cx.rules().archives_private_room_messages() => {
                 return send_unarchived(&address, room, serial, new);
             }
-            _ => return self.send_privately(cx, &address, room, serial, new),
+            _ => return self.send_privately(cx, reads, (&address, room), serial, new),
         };
         let groupchat = Groupchat {
             nick: speaker.nick.clone(),
@@ -159,8 +161,8 @@ impl Messages {
     fn send_privately(
         &mut self,
         cx: &Context,
-        address: &Address,
-        room: &Room,
+        reads: &ReadSet,
+        (address, room): (&Address, &Room),
         serial: u64,
         new: &NewMessage,
     ) -> Result<Output, Refusal> {
@@ -187,29 +189,58 @@ impl Messages {
             },
         };
         let mut output = Output::default();
+        let author = speaker.session.bare.local_user(&cx.domain);
         if room.with_nick(nick).any(|one| one.is_remote()) {
             for to in clients {
-                let message = Message {
-                    to,
-                    ..message.clone()
-                };
-                output.append(self.send_out(cx, message));
+                output.append(self.send_out(
+                    cx,
+                    Message {
+                        to,
+                        ..message.clone()
+                    },
+                ));
             }
-            let author = speaker.session.bare.local_user(&cx.domain);
-            // A transient message gets the key with the sender's other ones.
-            if let Some(author) =
-                author.filter(|_| cx.rules().tracks_all_authors() && !new.handling.is_transient)
-            {
-                self.add_author_key(&author, &mut output.table);
-            }
+        } else if cx.rules().has_one_delivery_path() {
+            let user = message
+                .to
+                .bare
+                .local_user(&cx.domain)
+                .ok_or(Refusal::NotAnOccupant)?;
+            let sessions = reads
+                .sessions_of(&user)
+                .iter()
+                .filter(|one| clients.contains(&one.jid));
+            let targets = (sessions.cloned().collect(), Vec::new());
+            let recipient = (&user, reads.user(&user));
+            (output, _) = self
+                .accept(
+                    cx,
+                    &message,
+                    None,
+                    recipient,
+                    targets,
+                    MAX_OFFLINE_FOR_OUTSIDERS,
+                )
+                .map_err(|refusal| match refusal {
+                    // It would name the occupant's real JID.
+                    Refusal::UserNotFound(_) => Refusal::NotAnOccupant,
+                    other => other,
+                })?;
         } else {
-            let author = speaker.session.bare.local_user(&cx.domain);
-            let author = author.map(|one| self.archives.assign_author_key(&one, self.last + 1));
+            let author = author
+                .as_ref()
+                .map(|one| self.archives.assign_author_key(one, self.last + 1));
             output.effects.push(Effect::PrivateMessageSent {
                 message: Arc::new(message),
                 clients,
                 author,
             });
+        }
+        // A transient message gets the key with the sender's other ones.
+        if let Some(author) =
+            author.filter(|_| cx.rules().tracks_all_authors() && !new.handling.is_transient)
+        {
+            self.add_author_key(&author, &mut output.table);
         }
         if !is_to_oneself && !speaker.is_remote() {
             output.append(self.archive_for_sender(cx, speaker, new));
@@ -245,4 +276,21 @@ impl Messages {
             ..Output::with_event(Event::Message(Arc::new(sent)))
         }
     }
+}
+
+/// What [`Messages::send_to_room`] needs to know.
+pub(super) fn room_lookups(new: &NewMessage) -> impl Iterator<Item = Lookup> + use<> {
+    let address = Address::of(&new.to.bare);
+    let occupant = address.clone().zip(new.to.resource.clone());
+    let occupant = occupant.map(|(address, nick)| Lookup::Occupant(address, nick));
+    address.map(Lookup::Room).into_iter().chain(occupant)
+}
+
+/// The account and the sessions of the local user who has this nickname.
+pub(crate) fn occupant_lookups(room: &Room, nick: &str) -> Vec<Lookup> {
+    let local = room.with_nick(nick).filter(|one| !one.is_remote());
+    let users = local.filter_map(|one| one.session.bare.local_user(&one.session.bare.to_domain()));
+    users
+        .flat_map(|user| [Lookup::User(user.clone()), Lookup::SessionsOf(user)])
+        .collect()
 }

@@ -15,6 +15,7 @@ mod groupchat;
 mod legacy_formats;
 mod message;
 mod metering;
+mod offers;
 mod post;
 pub mod push;
 mod remote;
@@ -34,12 +35,15 @@ pub use backfill::{Backfill, Segment};
 pub use components::Inbound;
 pub use erased::Erased;
 pub use erasure::{Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation};
+pub(crate) use groupchat::occupant_lookups;
 pub use groupchat::room_index_key;
+use groupchat::room_lookups;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use imbl::{OrdMap, Vector};
 pub use message::{Archived, FeedInfo, Handling, Message, NewMessage, RoomMessageKind, Sent};
+pub(crate) use offers::offer_lookups;
 pub(crate) use post::group_lookups;
 pub use post::{MAX_GROUP_RECIPIENTS, Post, Posted, Recipient, RoomPost};
 pub use remote::RemoteMessages;
@@ -410,13 +414,11 @@ impl Collection for Messages {
         };
         let (to_rooms, to_users): (Vec<_>, Vec<_>) =
             messages.iter().partition(|new| new.room.is_some());
-        let rooms = to_rooms
-            .iter()
-            .filter_map(|new| crate::rooms::Address::of(&new.to.bare));
+
         let lookups = to_users
             .iter()
             .flat_map(|new| recipient_lookups(cx, from, &new.to));
-        let lookups = lookups.chain(rooms.map(Lookup::Room));
+        let lookups = lookups.chain(to_rooms.into_iter().flat_map(room_lookups));
         lookups.chain([Lookup::Session(from.clone())]).collect()
     }
 
@@ -455,8 +457,18 @@ impl Collection for Messages {
         }
     }
 
+    fn deliver_offered(
+        &mut self,
+        cx: &Context,
+        messages: Vec<Arc<Message>>,
+        reads: &ReadSet,
+    ) -> Output {
+        self.deliver_offers(cx, messages, reads)
+    }
+
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
+            // Only entries before format 4 have this effect.
             Effect::MessageRouted {
                 user,
                 message,
@@ -464,8 +476,7 @@ impl Collection for Messages {
                 copied,
                 author,
             } if !recipients.is_empty()
-                || self.offline(&user) < delivery::max_offline_for_indirect(cx)
-                    && !cx.is_guest(&user) =>
+                || self.offline(&user) < MAX_OFFLINE_MESSAGES && !cx.is_guest(&user) =>
             {
                 if recipients.is_empty() {
                     self.enqueue(&user, &message);

@@ -9,7 +9,7 @@ use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
 use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, recipient_lookups};
 use crate::federation::{Item, LinkId, Outbound};
 use crate::quotas::{Quota, message_cost};
-use crate::rooms::{Address, remote_serial};
+use crate::rooms::remote_serial;
 use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// A remote domain can send as much in a day as this many accounts.
@@ -33,7 +33,7 @@ impl RemoteMessages {
         let mut lookups = Vec::new();
         for (from, new) in &self.messages {
             match new.room {
-                Some(_) => lookups.extend(Address::of(&new.to.bare).map(Lookup::Room)),
+                Some(_) => lookups.extend(super::room_lookups(new)),
                 None => lookups.extend(recipient_lookups(cx, from, &new.to)),
             }
         }

@@ -176,7 +176,7 @@ impl Collection for Rooms {
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::Room(address) => {
+            Lookup::Room(address) | Lookup::Occupant(address, _) => {
                 LookupResult::Room(self.get(&address.service, &address.room).cloned())
             }
             _ => LookupResult::Unknown,

@@ -47,7 +47,7 @@ impl Rooms {
                 Entity::Group(group) => to.extend(group_members(reads, &group)),
             }
         }
-        if cx.rules().limits_indirect_messages() {
+        if cx.rules().has_one_delivery_path() {
             let mut accounts = BTreeSet::new();
             to.retain(|jid| accounts.insert(jid.bare.clone()));
         }

@@ -140,6 +140,49 @@ fn a_user_who_blocks_a_room_gets_no_invitations() {
     }
 }
 
+#[test]
+fn invitations_and_private_messages_have_the_limits_of_other_messages() {
+    let mut fixture = with_occupants(&["cid", "dan"]);
+    fixture.world.apply(create("eve")).outcome.unwrap();
+    let mut invite = |name| {
+        let command = Command::Invite {
+            address: address(),
+            names: vec![named(name)],
+            reason: None,
+            by: None,
+        };
+        fixture.world.apply(command).outcome.unwrap()
+    };
+    let refused = (0..1000).position(|_| invite("eve") != crate::Reply::Done);
+    assert_eq!(refused, Some(800));
+    assert_eq!(invite("nobody"), crate::Reply::Done);
+    assert_eq!(fixture.world.state.messages.offline("eve"), 800);
+
+    let dan = Jid::new(address().jid(), Some(Resource::parse("dan").unwrap()));
+    let whisper = |number| messages::NewMessage {
+        number,
+        to: dan.clone(),
+        stanza: "<message type='chat'><body>psst</body></message>".into(),
+        handling: messages::Handling {
+            is_chat: true,
+            has_body: true,
+            ..Default::default()
+        },
+        room: Some(messages::RoomMessageKind::Private),
+    };
+    let is_refused = |event: &Event| matches!(event, Event::MessageRefused { .. });
+    let refused = (1..6000).find(|number| {
+        let send = messages::Command::Send {
+            from: session("cid"),
+            serial: serial("cid"),
+            messages: vec![whisper(*number)],
+            history: 0,
+        };
+        fixture.world.apply(send).events.iter().any(is_refused)
+    });
+    assert!(refused.is_some_and(|number| number <= 5001), "{refused:?}");
+}
+
 /// XEP-0313 §6.1.1. Neither user learns the other's real JID.
 #[test]
 fn a_private_message_is_in_the_archives_of_both() {
@@ -168,8 +211,8 @@ fn a_private_message_is_in_the_archives_of_both() {
         _ => None,
     });
     let expected = [
-        (session("cid"), nick("dan"), 0),
         (nick("cid"), session("dan"), 1),
+        (session("cid"), nick("dan"), 0),
     ];
     assert_eq!(sent.collect::<Vec<_>>(), expected);
     // One index key for the user's whole archive, and one for the room within it. The recipient's
@@ -177,7 +220,7 @@ fn a_private_message_is_in_the_archives_of_both() {
     let kept = applied.table.iter();
     let kept = kept.filter(|put| put.table == Table::Archive);
     let key_counts = kept.map(|put| put.index_keys.len());
-    assert_eq!(key_counts.collect::<Vec<_>>(), [2, 3]);
+    assert_eq!(key_counts.collect::<Vec<_>>(), [3, 2]);
 }
 
 #[test]

@@ -1,0 +1,46 @@
+//! Delivers the messages that rooms, nodes and the server itself send: invitations, requests for approval and greetings.
+
+use std::sync::Arc;
+
+use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
+use super::{Message, Messages, Posted, recipient_lookups};
+use crate::{Context, Lookup, Output, ReadSet, Refusal, Reply};
+
+pub(crate) fn offer_lookups(cx: &Context, messages: &[Arc<Message>]) -> Vec<Lookup> {
+    let lookups = messages
+        .iter()
+        .flat_map(|one| recipient_lookups(cx, &one.from, &one.to));
+    lookups.collect()
+}
+
+impl Messages {
+    /// The reply counts the messages that were accepted, and those for which there was no room. It does not reveal who
+    /// blocks the sender, or which accounts exist.
+    pub(super) fn deliver_offers(
+        &mut self,
+        cx: &Context,
+        messages: Vec<Arc<Message>>,
+        reads: &ReadSet,
+    ) -> Output {
+        let (mut output, mut tally) = (Output::default(), Posted::default());
+        for message in messages {
+            let mut message = Arc::unwrap_or_clone(message);
+            let user = message.to.bare.local_user(&cx.domain);
+            let mut sessions = user.iter().flat_map(|user| reads.sessions_of(user));
+            // It is meant for the user, also if the named client has gone.
+            if !sessions.any(|one| one.jid == message.to) {
+                message.to.resource = None;
+            }
+            match self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS) {
+                Ok((delivered, _)) => {
+                    tally.accepted += 1;
+                    output.append(self.index_on_behalf(cx, delivered));
+                }
+                Err(Refusal::TooMany(_)) => tally.rejected += 1,
+                Err(_) => tally.accepted += 1,
+            }
+        }
+        output.reply = Some(Reply::Posted(Box::new(tally)));
+        output
+    }
+}
