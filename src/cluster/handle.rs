@@ -447,6 +447,11 @@ impl Cluster {
         self.relay.send(node, content)
     }
 
+    /// Waits briefly while the queue of parcels for a node is long.
+    pub async fn wait_for_relay(&self, node: Uuid) {
+        self.relay.wait_for_room(node).await;
+    }
+
     /// Sends a request to another node's [`CallHandler`], and waits for the response.
     ///
     /// # Errors

@@ -7,6 +7,7 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
@@ -15,6 +16,7 @@ use hearth_raft::NodeId;
 use hearth_transport::relay::Parcels;
 use hearth_transport::relay::relay_client::RelayClient;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::{Instant, sleep};
 use tokio_stream::wrappers::ReceiverStream;
 use uuid::Uuid;
 
@@ -30,6 +32,9 @@ const MAX_QUEUED_BYTES: usize = 4 << 20;
 const MAX_BATCH_SIZE: usize = 256;
 /// The capacity of the queue of incoming deliveries.
 const MAX_QUEUED_DELIVERIES: usize = 16;
+/// How long a sender waits for room, and how often it looks. The other node may be frozen.
+const MAX_WAIT: Duration = Duration::from_secs(1);
+const WAIT_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Why a parcel could not be queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -71,6 +76,12 @@ struct QueuedParcel {
 }
 
 impl Outbox {
+    fn is_congested(&self) -> bool {
+        let is_half_full = self.queue.capacity() < MAX_QUEUED_PARCELS / 2
+            || self.capacity.available_permits() < MAX_QUEUED_BYTES / 2;
+        is_half_full && !self.queue.is_closed()
+    }
+
     fn push(&self, content: Bytes) -> Result<(), RelayError> {
         let size = u32::try_from(content.len()).map_err(|_| RelayError::Full)?;
         let capacity = Arc::clone(&self.capacity)
@@ -120,6 +131,26 @@ impl Relay {
             }
         };
         outbox.push(content)
+    }
+
+    /// Waits while the queue for a node is half full, which leaves the other half to senders that cannot wait.
+    pub(crate) async fn wait_for_room(&self, node: Uuid) {
+        let is_congested = || {
+            let outboxes = self.outboxes.lock().unwrap_or_else(PoisonError::into_inner);
+            let incarnation = self
+                .views
+                .load()
+                .nodes
+                .get(node)
+                .map(|member| member.incarnation);
+            outboxes.get(&node).is_some_and(|outbox| {
+                Some(outbox.incarnation) == incarnation && outbox.is_congested()
+            })
+        };
+        let deadline = Instant::now() + MAX_WAIT;
+        while is_congested() && Instant::now() < deadline {
+            sleep(WAIT_INTERVAL).await;
+        }
     }
 
     /// Receives the next parcels from other nodes. The queues are bounded, so senders get

@@ -1,16 +1,18 @@
-//! Reads the bodies of requests from parties that have not logged in, within their share of the memory budget.
+//! Keeps request bodies within the memory budget.
 
 use std::net::IpAddr;
 use std::time::Duration;
 
 use actix_web::HttpRequest;
 use actix_web::error::PayloadError;
+use actix_web::http::header;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use hearth_base::addresses::client_network;
+use hearth_base::config::Limits;
 use hearth_base::memory::{self, Reservation};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::reading::{self, BodyError};
 
@@ -20,6 +22,36 @@ const FREE_BYTES: usize = 4 << 10;
 const FREE_TIME: Duration = Duration::from_millis(500);
 /// The buffers of a connection with a small request.
 const CONNECTION_BYTES: usize = 32 << 10;
+
+/// The body of an authenticated caller needs no share up to this size.
+const FREE_CALLER_BYTES: usize = 16 << 10;
+
+pub fn has_body(request: &HttpRequest) -> bool {
+    let headers = request.headers();
+    let length = headers.get(header::CONTENT_LENGTH);
+    length.is_some_and(|length| length != "0") || headers.contains_key(header::TRANSFER_ENCODING)
+}
+
+/// Waits until the caller's share has room for the body. `None` if that takes half of the request's timeout. A streamed
+/// upload counts like the largest body that is buffered.
+pub async fn reserve_body(
+    request: &HttpRequest,
+    caller: &str,
+    limits: &Limits,
+) -> Option<Reservation> {
+    let length = request.headers().get(header::CONTENT_LENGTH);
+    let length = length.and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
+    let bytes = length
+        .unwrap_or(limits.body_bytes)
+        .min(limits.bulk_body_bytes.max(limits.body_bytes));
+    if !has_body(request) || bytes <= FREE_CALLER_BYTES {
+        return Some(memory::REQUESTS.reservation(()));
+    }
+    let reserve = memory::REQUESTS.reserve(caller, bytes);
+    Box::pin(timeout(limits.request_timeout() / 2, reserve))
+        .await
+        .ok()
+}
 
 /// Like [`reading::read`]. A request that exceeds the share of its address is [`BodyError::Broken`].
 ///

@@ -38,7 +38,7 @@ pub mod trust;
 
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
-pub use body_budget::read_anonymous;
+pub use body_budget::{has_body, read_anonymous, reserve_body};
 pub use connections::Connections;
 pub use encryption::{CertificateSource, is_encrypted, is_secure};
 use futures_util::future::LocalBoxFuture;

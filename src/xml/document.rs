@@ -13,6 +13,8 @@ use super::tree::{Part, Tree};
 /// The maximum number of bytes passed to the parser at a time. It scans the whole slice for each
 /// name and text node in it.
 const MAX_SLICE_BYTES: usize = 4096;
+/// The memory of a node beside its text, with the spare capacity of its list.
+const NODE_BYTES: usize = 128;
 
 /// A parser and its stack of open elements.
 #[derive(Debug)]
@@ -48,6 +50,11 @@ impl Document {
     pub(super) fn relax(&mut self, limits: &Limits) {
         self.tree.relax(*limits);
         (self.remaining_bytes, self.max_bytes) = (limits.stanza_bytes, limits.stanza_bytes);
+    }
+
+    /// See [`super::Reader::buffered`].
+    pub(super) fn buffered(&self) -> usize {
+        self.max_bytes - self.remaining_bytes + self.tree.nodes() * NODE_BYTES
     }
 
     /// Frees buffers that are needed only during parsing.

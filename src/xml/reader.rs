@@ -100,6 +100,14 @@ impl Reader {
         received
     }
 
+    /// An estimate of the memory that the unfinished stanza takes, in bytes.
+    pub fn buffered(&self) -> usize {
+        match self.state {
+            ReaderState::InElement => self.document.buffered(),
+            _ => 0,
+        }
+    }
+
     /// Reads within the stream's byte limit.
     fn read_allowed(&mut self, input: &mut &[u8]) -> Result<Option<Received>, StreamError> {
         let allowed = usize::try_from(self.remaining_bytes)

@@ -274,6 +274,11 @@ impl Tree {
         self.count()
     }
 
+    /// The elements, attributes and texts of the part that is being read.
+    pub(super) fn nodes(&self) -> usize {
+        self.nodes as usize
+    }
+
     fn count(&mut self) -> Result<(), StreamError> {
         self.nodes = self.nodes.saturating_add(1);
         check_limit(

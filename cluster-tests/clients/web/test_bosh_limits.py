@@ -55,3 +55,18 @@ def test_small_unfinished_requests_are_charged_for_their_headers():
             eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="memory"}') == 200 - 126, "the refusals")
     finally:
         node.kill()
+
+
+def test_requests_that_wait_for_an_earlier_one_are_charged_to_their_address():
+    node = Node(CONFIG + "[limits]\nmemory_bytes = 67108864\n").serving()
+    try:
+        sessions, early = [Session([node]) for _ in range(4)], []
+        for session in sessions:
+            session.create()
+            session.rid += 1
+            early += [session.start(f"<message><body>{'x' * 400_000}</body></message>") for _ in range(3)]
+        eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="memory"}') > 0 and any(one.is_answered() for one in early), "a refusal")
+        create_user(node, "ann")
+        Session([node]).login("ann")
+    finally:
+        node.kill()

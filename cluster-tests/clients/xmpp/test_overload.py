@@ -12,6 +12,7 @@ from harness.node import Node, jid
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp import component
+from harness.xmpp.client import Raw, WebSocket
 from harness.xmpp.conversation import CLIENT
 from harness.xmpp.muc import MUC
 from harness.xmpp.user import User, body, create_room
@@ -19,11 +20,12 @@ from xmpp.resumption import Phone
 
 # More than the queue of a client and its unacknowledged stanzas hold together.
 OCCUPANTS = 3500
+MEMORY_HITS = 'hearth_bound_hits_total{bound="memory"}'
 
 
 @pytest.fixture(scope="module")
 def node():
-    node = Node(component.LISTENER + "[limits]\nmemory_bytes = 67108864\n").serving()
+    node = Node(component.LISTENER + "[xmpp]\nsessions_per_user = 40\n[limits]\nmemory_bytes = 67108864\n").serving()
     yield node
     assert node.stop() == 0, "".join(node.log)
 
@@ -81,7 +83,7 @@ def test_a_malformed_address_of_a_component_fails_only_its_stanza(node):
     assert ann.expect("message").body == "plain"
 
 
-def test_invitations_leave_room_for_the_messages_of_local_users(node):
+def test_invitations_are_refused_before_they_leave_no_room_for_the_messages_of_local_users(node):
     owner, absent = User(node), account(node)
     room = create_room(node, owner.jid)
     owner.join(room, "Owner")
@@ -90,8 +92,45 @@ def test_invitations_leave_room_for_the_messages_of_local_users(node):
     assert call(node, "GET", f"/users/{absent}/export").text.count("<invite ") == 1
     for _ in range(1000):
         owner.message(room, invitation, kind="normal")
-    owner.settle()
+    assert [one.error for one in owner.settle() if one.get("type") == "error"] == ["resource-constraint"] * 201
+    path, present = f"/chatrooms/{room.partition('@')[0]}/invite", online(node)
+    assert node.api("POST", path, json={"jidsToInvite": [absent]}).status_code == 409
+    assert node.api("POST", path, json={"jidsToInvite": [absent, present.jid]}).ok
+    assert "not delivered to 1 of 2 users" in node.api("GET", "/logs/security").json()["logs"][0]["details"]
+    present.expect("message", sender=room)
     send(node, absent, "still arrives")
+
+
+def test_unfinished_stanzas_of_one_user_hold_bounded_memory_and_spare_other_users(node):
+    name, before, hits = account(node), memory_usage(node.process.pid).resident, metric(node, MEMORY_HITS)
+    # Each takes 2 MB as a tree.
+    unfinished = "<message><body>" + "<a/>" * 8000
+    flood = [Raw(node, "tls").login(name, str(number)).send(unfinished) for number in range(40)]
+    eventually(lambda: metric(node, MEMORY_HITS) > hits, "a connection that waits")
+    ann = online(node)
+    assert ann.message(ann.jid, body("x" * 200_000)).expect("message").body == "x" * 200_000
+    assert memory_usage(node.process.pid).resident - before < 50 << 20
+    for client in flood:
+        client.socket.close()
+
+
+def test_large_stanzas_of_one_user_wait_for_each_other_and_all_arrive(node):
+    name, recipient = account(node), online(node)
+    senders = [Raw(node, "tls").login(name, str(number)) for number in range(40)]
+    with concurrent.futures.ThreadPoolExecutor(len(senders)) as pool:
+        for sender in senders:
+            pool.submit(sender.send, f"<message to='{recipient.jid}' type='headline'>{body('x' * 100_000)}</message>")
+        assert {len(recipient.expect("message").body) for _ in senders} == {100_000}
+
+
+def test_unfinished_websocket_messages_of_one_address_wait_for_its_share(node):
+    hits, clients = metric(node, MEMORY_HITS), [WebSocket(node) for _ in range(30)]
+    for client in clients:
+        client.socket.sendall(b"\x81\xff" + (250_000).to_bytes(8, "big") + bytes(4) + b" " * 100_000)
+    eventually(lambda: metric(node, MEMORY_HITS) > hits, "a connection that waits")
+    assert "<open" in WebSocket(node).open().receive()
+    for client in clients:
+        client.socket.close()
 
 
 @pytest.mark.smoke
@@ -109,10 +148,11 @@ def test_large_requests_of_one_caller_wait_for_each_other_and_all_succeed(node):
     for name in members:
         create_user(node, name)
     assert node.api("POST", "/groups", json={"name": "everybody", "members": members}).ok
+    hits = metric(node, MEMORY_HITS)
     with concurrent.futures.ThreadPoolExecutor(20) as pool:
         answers = list(pool.map(lambda _: post(node, None, "x" * 30_000, group="everybody"), range(20)))
     assert {answer.status_code for answer in answers} == {201}
-    assert metric(node, 'hearth_bound_hits_total{bound="memory"}') > 0
+    assert metric(node, MEMORY_HITS) > hits
 
 
 def test_a_restart_replays_large_entries_in_the_memory_that_applied_them():

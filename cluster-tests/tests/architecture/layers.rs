@@ -3,6 +3,7 @@
 //! - A protocol crate reaches the cluster only through the service layer, and does not depend on
 //!   another protocol.
 //! - The crates that the rest of the build waits for do not depend on the HTTP server.
+//! - The XMPP server only holds its parts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -89,5 +90,27 @@ fn the_lower_crates_do_not_depend_on_the_http_server() {
     for name in WITHOUT_HTTP_SERVER {
         let found = http_server_dependencies(&lock, &format!("hearth-{name}"));
         assert_eq!(found, [""; 0], "{name}");
+    }
+}
+
+#[test]
+fn no_module_adds_methods_to_the_whole_xmpp_server() {
+    let mut folders = vec![repository().join("src/xmpp")];
+    while let Some(folder) = folders.pop() {
+        for path in fs::read_dir(folder)
+            .unwrap()
+            .map(|entry| entry.unwrap().path())
+        {
+            if path.is_dir() {
+                folders.push(path);
+            } else if !path.ends_with("server.rs") {
+                let text = fs::read_to_string(&path).unwrap();
+                assert!(
+                    !text.contains("impl Server {"),
+                    "{}: extend the part that it belongs to",
+                    path.display()
+                );
+            }
+        }
     }
 }

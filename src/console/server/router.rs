@@ -226,6 +226,17 @@ impl Console {
             Route::Page(_) | Route::Backup | Route::UserExport | Route::Logout | Route::Theme
                 if is_form =>
             {
+                let (operator, limits) = (
+                    call.viewer.operator.name.to_string(),
+                    &self.service.config().limits,
+                );
+                let Some(_memory) = hearth_http::reserve_body(&request, &operator, limits).await
+                else {
+                    return error_page(
+                        StatusCode::SERVICE_UNAVAILABLE,
+                        "The server is busy. Try again.",
+                    );
+                };
                 let call = match dispatch::read_form(call, &request, payload).await {
                     Ok(call) => call,
                     Err(refused) => return refused,

@@ -11,8 +11,9 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
-use hearth_base::memory::{self, Reservation};
+use hearth_base::memory::Reservation;
 use hearth_base::telemetry::trace::{self, Phase};
+use hearth_http::has_body;
 use hearth_http::reading::{self, BodyError};
 use hearth_http::{HttpService, HttpSpan};
 use hearth_service::oidc::JwtKey;
@@ -28,9 +29,6 @@ use crate::request::EventStreamRequest;
 use crate::request::error::{ApiError, Result};
 use crate::request::negotiation::{self, BadContentType};
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
-
-/// A body up to this size needs no share of the memory budget.
-const UNCOUNTED_BODY_BYTES: usize = 16 << 10;
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
 static CONSISTENCY_HEADER: HeaderName = HeaderName::from_static("x-hearth-consistency");
@@ -125,28 +123,16 @@ impl Api {
         Ok(response)
     }
 
-    /// Waits until the caller's share of the memory budget has room for the body. A streamed upload counts
-    /// like the largest body that is buffered.
     async fn reserve_body(
         &self,
         request: &HttpRequest,
         path: &str,
         caller: &Caller,
-    ) -> Result<Option<Reservation>> {
+    ) -> Result<Reservation> {
         let limits = &self.service.config().limits;
-        let length = request.headers().get(header::CONTENT_LENGTH);
-        let length = length.and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
-        let bytes = length
-            .unwrap_or(limits.body_bytes)
-            .min(limits.bulk_body_bytes.max(limits.body_bytes));
-        if !has_body(request) || bytes <= UNCOUNTED_BODY_BYTES {
-            return Ok(None);
-        }
-        let reserve = memory::REQUESTS.reserve(&caller.name, bytes);
-        match Box::pin(tokio::time::timeout(limits.request_timeout() / 2, reserve)).await {
-            Ok(reservation) => Ok(Some(reservation)),
-            Err(_) => Err(ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1)),
-        }
+        let reserved = hearth_http::reserve_body(request, &caller.name, limits).await;
+        reserved
+            .ok_or_else(|| ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1))
     }
 
     fn incoming<'r>(
@@ -342,12 +328,6 @@ fn live(request: &HttpRequest) -> Option<EventStreamRequest> {
     is_wanted.then(|| EventStreamRequest {
         last_event: headers.get("last-event-id").and_then(text),
     })
-}
-
-fn has_body(request: &HttpRequest) -> bool {
-    let headers = request.headers();
-    let length = headers.get(header::CONTENT_LENGTH);
-    length.is_some_and(|length| length != "0") || headers.contains_key(header::TRANSFER_ENCODING)
 }
 
 /// The format of the request body, if the endpoint parses one.

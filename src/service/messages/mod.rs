@@ -179,6 +179,11 @@ impl MessageManager {
         self.backend.cluster.send(node, content)
     }
 
+    /// Waits briefly while the queue of [`Self::send_to_node`] is long.
+    pub async fn wait_for_relay(&self, node: Uuid) {
+        self.backend.cluster.wait_for_relay(node).await;
+    }
+
     /// Sends a request to another node, and waits for the response.
     ///
     /// # Errors

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use hearth_base::clock::Timestamp;
+use hearth_base::guests::is_guest;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::Service;
@@ -22,6 +23,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::channel_binding::ChannelBinding;
+use crate::connection::intake::Intake;
 use crate::connection::tls::Acceptor;
 use crate::server::Server;
 use crate::session::clients::{BoundClient, Client};
@@ -101,7 +103,10 @@ impl Negotiation<'_> {
 
     /// Authenticates the client, then binds a new session or resumes an existing one.
     pub(crate) async fn log_in(&mut self) -> Result<SessionStart, StreamEnd> {
-        match with_deadline(self.accepted_at + REGISTRATION_TIMEOUT, self.authenticate()).await? {
+        let outcome =
+            with_deadline(self.accepted_at + REGISTRATION_TIMEOUT, self.authenticate()).await?;
+        self.channel.charge_to(self.intake(&outcome));
+        match outcome {
             PostAuth::Restart(user) => {
                 self.channel.restart(&Limits::AFTER_LOGIN);
                 let features = after_login(features(&self.server.service));
@@ -111,6 +116,20 @@ impl Negotiation<'_> {
             PostAuth::AwaitBind(user) => self.bind(user).await,
             PostAuth::SessionReady(start) => Ok(start),
         }
+    }
+
+    fn intake(&self, outcome: &PostAuth) -> Intake {
+        let user = match outcome {
+            PostAuth::Restart(user)
+            | PostAuth::AwaitBind(user)
+            | PostAuth::SessionReady(SessionStart::New(user, ..)) => Some(&**user),
+            PostAuth::SessionReady(SessionStart::Resumed(client, _)) => client
+                .session
+                .get()
+                .and_then(|(jid, _)| jid.bare.local_name(self.server.service.domain())),
+        };
+        user.filter(|name| !is_guest(name))
+            .map_or_else(|| Intake::anonymous(self.address), Intake::of)
     }
 
     async fn bind(&mut self, user: Localpart) -> Result<SessionStart, StreamEnd> {

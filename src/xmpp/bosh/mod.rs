@@ -17,6 +17,7 @@ mod task;
 mod tests;
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -33,6 +34,7 @@ use tokio::time::{sleep, timeout};
 
 use self::task::Input;
 use crate::connection::bosh::BoshChannels;
+use crate::connection::intake::Intake;
 use crate::local_node::LocalNode;
 
 /// How many requests can wait for the task of one session, which is never busy for long.
@@ -97,7 +99,7 @@ impl BoshSessions {
     pub(crate) async fn handle(
         self: &Arc<Self>,
         body: Bytes,
-        security: Security,
+        (address, security): (IpAddr, Security),
         connect: impl FnOnce(BoshChannels) -> bool,
         gone: impl Future<Output = ()>,
     ) -> Option<Bytes> {
@@ -106,7 +108,9 @@ impl BoshSessions {
         let (id, request) = match parsed {
             Ok((Ok(id), request)) => (Ok(id), request),
             Ok((Err(_), _)) if self.node.is_stopping() => return None,
-            Ok((Err(creation), request)) => (self.create(&creation, &request, connect), request),
+            Ok((Err(creation), request)) => {
+                (self.create(&creation, &request, address, connect), request)
+            }
             Err(terminal) => return Some(terminal.response()),
         };
         let id = match id {
@@ -143,6 +147,7 @@ impl BoshSessions {
         self: &Arc<Self>,
         creation: &Creation,
         first: &Request,
+        address: IpAddr,
         connect: impl FnOnce(BoshChannels) -> bool,
     ) -> Result<SessionId, Terminal> {
         let secret = ids::random_bytes().map_err(|_| Terminal::InternalServerError)?;
@@ -150,7 +155,13 @@ impl BoshSessions {
             node: self.service.own_node(),
             secret: u128::from_be_bytes(secret),
         };
-        let (task, channels) = task::Task::new(id, creation, first, self.service.domain());
+        let (task, channels) = task::Task::new(
+            id,
+            creation,
+            first,
+            self.service.domain(),
+            Intake::anonymous(address),
+        );
         // Sessions that have ended stay for a moment, and no longer count as connections.
         let has_room = self.lock().len() < self.service.config().xmpp.connections;
         if !has_room || !connect(channels) {

@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::request::{Creation, Request, SessionId, Terminal};
+use crate::connection::intake::Intake;
 
 /// How far a `rid` may be ahead, and how many responses are kept. That is more than the announced
 /// `requests`, which some clients exceed.
@@ -45,6 +46,8 @@ pub(super) struct Sequence {
     next_rid: u64,
     /// Requests that have arrived but whose payload has not been passed on.
     arrived: BTreeMap<u64, (Request, Reply)>,
+    /// Pays for those of them that wait for an earlier one.
+    intake: Intake,
     held: VecDeque<Held>,
     sent: VecDeque<Sent>,
     unsent: String,
@@ -63,6 +66,7 @@ impl Sequence {
         creation: &Creation,
         rid: u64,
         domain: &str,
+        intake: Intake,
         now: Instant,
     ) -> Self {
         let seconds = |span: Duration| span.as_secs().to_string();
@@ -84,6 +88,7 @@ impl Sequence {
             ],
             next_rid: rid,
             arrived: BTreeMap::new(),
+            intake,
             held: VecDeque::new(),
             sent: VecDeque::new(),
             unsent: String::new(),
@@ -124,7 +129,16 @@ impl Sequence {
         if let Some(replaced) = replaced {
             answer(replaced, bosh::response(&[("type", "error")], "").into());
         }
-        Ok(())
+        self.count_early_requests()
+            .then_some(())
+            .ok_or(Terminal::Overloaded)
+    }
+
+    /// Returns false if the client's address has no memory left for them.
+    fn count_early_requests(&mut self) -> bool {
+        let early = self.arrived.range(self.next_rid + 1..);
+        self.intake
+            .hold(early.map(|(_, (request, _))| request.payload.len()).sum())
     }
 
     /// The response that a request has had.
@@ -142,6 +156,7 @@ impl Sequence {
     pub(super) fn next(&mut self, now: Instant) -> Option<Request> {
         let (request, reply) = self.arrived.remove(&self.next_rid)?;
         self.next_rid += 1;
+        self.count_early_requests();
         self.is_closing |= request.is_terminate;
         let is_poll = request.payload.is_empty() && !request.is_restart;
         self.acknowledge(&request, is_poll);

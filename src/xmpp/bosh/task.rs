@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::request::{Creation, Request, Security, SessionId, Terminal, stream_end};
 use super::sequence::{Reply, Sequence, answer};
 use crate::connection::bosh::{BoshChannels, BoshOutput, Receipts};
+use crate::connection::intake::Intake;
 
 /// How long an ended session still tells the client why it has ended.
 const LINGER: Duration = Duration::from_secs(5);
@@ -49,12 +50,13 @@ impl Task {
         creation: &Creation,
         first: &Request,
         domain: &str,
+        intake: Intake,
     ) -> (Self, BoshChannels) {
         let (to_stream, incoming) = mpsc::channel(1);
         let (outgoing, from_stream) = mpsc::channel(2);
         let (receipts, now) = (Arc::<Receipts>::default(), Instant::now());
         let task = Self {
-            sequence: Sequence::new(id, creation, first.rid, domain, now),
+            sequence: Sequence::new(id, creation, first.rid, domain, intake, now),
             stream_header: creation.stream_header.clone(),
             first_rid: first.rid,
             is_secure: first.security == Security::Https,

@@ -6,6 +6,7 @@ use tokio::time::Instant;
 
 use super::request::{Creation, Request, SessionId, Terminal};
 use super::sequence::{INACTIVITY, Sequence, WINDOW};
+use crate::connection::intake::Intake;
 
 const WAIT: Duration = Duration::from_secs(20);
 
@@ -30,7 +31,7 @@ impl Client {
             version: 6,
         };
         let now = Instant::now();
-        let sequence = Sequence::new(id, &creation, 1, "example.org", now);
+        let sequence = Sequence::new(id, &creation, 1, "example.org", Intake::default(), now);
         let mut client = Self {
             sequence,
             now,

@@ -17,6 +17,7 @@ use super::stream::ComponentStream;
 use crate::auth::negotiation::{LOGIN_TIMEOUT, no_quorum_error, with_deadline};
 use crate::connection::admission::PreAuthPermit;
 use crate::connection::channel::{Channel, StreamEnd};
+use crate::connection::intake::Intake;
 use crate::connection::transport::ClientSocket;
 use crate::server::Server;
 
@@ -131,6 +132,7 @@ async fn connect(
                 link.add_departed(component.directed.sessions());
             }
             channel.set_limits(&Limits::AFTER_LOGIN);
+            channel.charge_to(Intake::of(&domain));
             channel.put(&Element::new("handshake", ns::CLIENT));
             let end = ComponentStream::new(server, &link, serial, &mut channel)
                 .run()

@@ -20,6 +20,7 @@ use tokio::time::{Instant, sleep_until};
 use super::expiry::return_messages;
 use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::{Channel, StreamEnd};
+use crate::delivery::archive;
 use crate::delivery::stanzas::outbound;
 use crate::foreign::Inbox;
 use crate::presence::subscriptions;
@@ -155,7 +156,9 @@ impl<'s> ComponentStream<'s> {
                 Received::End => return Err(StreamEnd::ClosedByClient),
                 Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
             }
-            match (count < BATCH_SIZE)
+            match self
+                .inbox
+                .has_room(count)
                 .then(|| self.channel.receive().now_or_never())
                 .flatten()
             {
@@ -196,24 +199,17 @@ impl<'s> ComponentStream<'s> {
             Some(first) if *first <= self.last_suspect => 1,
             _ => unwritten.len().min(BATCH_SIZE),
         };
-        let next = unwritten
-            .get(count)
-            .copied()
-            .unwrap_or(state.messages.archived().end);
+        let end = state.messages.archived().end;
         let has_cancellations = self.ping.is_none() && self.put_cancellations(&state);
         drop(state);
-        if let Some(last) = unwritten[..count].last() {
-            let messages = self
-                .server
-                .service
-                .messages
-                .archived(unwritten[..count].to_vec());
-            for (number, archived) in messages.await.map_err(failed)? {
-                self.put_stanzas_before(number);
-                self.channel.put_stanza(&outbound(&archived), None);
-            }
-            self.written = *last;
+        let mut unread = unwritten[..count].to_vec();
+        for (number, archived) in archive::read_next(&self.server.service, &mut unread).await? {
+            self.put_stanzas_before(number);
+            self.channel.put_stanza(&outbound(&archived), None);
         }
+        let (batch, rest) = unwritten.split_at(count - unread.len());
+        self.written = batch.last().copied().unwrap_or(self.written);
+        let next = rest.first().copied().unwrap_or(end);
         if count > 0 || has_cancellations {
             self.put_ping();
         }

@@ -13,9 +13,10 @@ use hearth_xml::{
 };
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::channel_binding::ChannelBinding;
+use super::intake::{Intake, RETRY_INTERVAL};
 use super::rate_limit::ClientRateLimiter;
 use super::tls::Acceptor;
 use super::transport::ClientSocket;
@@ -58,6 +59,7 @@ pub struct Channel {
     /// The incremental parser. `None` for WebSocket, where each message is its own document.
     reader: Option<Box<Reader>>,
     unread: Bytes,
+    intake: Intake,
     /// Pending output: one string per element for WebSocket, otherwise a single string.
     pending: VecDeque<String>,
     /// How many bytes of the first pending string have been written.
@@ -78,6 +80,7 @@ impl Channel {
             limits: &Limits::BEFORE_LOGIN,
             reader: None,
             unread: Bytes::new(),
+            intake: Intake::default(),
             pending: VecDeque::new(),
             written: 0,
             is_header_sent: false,
@@ -145,6 +148,16 @@ impl Channel {
         self.limits = limits;
     }
 
+    /// From now on, this party pays for large stanzas while they arrive.
+    pub(crate) fn charge_to(&mut self, intake: Intake) {
+        match &mut self.wire {
+            ClientSocket::WebSocket(channels) => {
+                drop(channels.login.take().map(|login| login.send(intake)))
+            }
+            _ => self.intake = intake,
+        }
+    }
+
     /// Applies the size limit and the byte rate to a stanza as it will be stored and sent.
     pub(crate) fn check_size(&mut self, stanza: &Element) -> Result<(), StanzaError> {
         let max = self
@@ -166,6 +179,12 @@ impl Channel {
             if let Some(received) = self.parse()? {
                 self.pace.count_stanza();
                 return Ok(received);
+            }
+            while !self
+                .intake
+                .hold(self.reader.as_ref().map_or(0, |reader| reader.buffered()))
+            {
+                Box::pin(sleep(RETRY_INTERVAL)).await; // boxed, because idle sessions must be small
             }
             self.pace.wait().await;
             match self.wire.read().await {

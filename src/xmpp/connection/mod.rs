@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! admission, rate_limit   connection limits; per-client limits on stanzas and bytes
+//! intake                  the memory of unfinished input
 //! proxy_protocol          the PROXY protocol, versions 1 and 2
 //! tls, tls_stream         the TLS handshake; a TLS connection without idle buffers
 //! channel_binding         TLS channel binding data for SASL
@@ -13,6 +14,7 @@ pub(crate) mod admission;
 pub(crate) mod bosh;
 pub(crate) mod channel;
 pub(crate) mod channel_binding;
+pub(crate) mod intake;
 pub mod proxy_protocol;
 pub(crate) mod rate_limit;
 pub(crate) mod tls;

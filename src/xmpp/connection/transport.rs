@@ -12,9 +12,10 @@ use futures_util::FutureExt;
 use hearth_xml::Transport;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use super::bosh::BoshChannels;
+use super::intake::Intake;
 use super::tls_stream::TlsStream;
 
 /// The size of the read buffer, in bytes.
@@ -25,6 +26,8 @@ const READ_BUFFER_SIZE: usize = 4096;
 pub struct WebSocketChannels {
     pub incoming: mpsc::Receiver<Bytes>,
     pub outgoing: mpsc::Sender<String>,
+    /// Tells that thread who has logged in.
+    pub login: Option<oneshot::Sender<Intake>>,
 }
 
 pub enum ClientSocket {

@@ -31,6 +31,9 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// The limits on the subscription requests from other servers that are pending for one user.
 const MAX_REQUESTS: usize = 50;
 const MAX_REQUEST_BYTES: usize = 1024;
+/// The limits on the stanzas that share a log entry.
+const BATCH_SIZE: usize = 100;
+const BATCH_BYTES: usize = 256 << 10;
 
 /// What one connection has received.
 #[derive(Default)]
@@ -39,6 +42,7 @@ pub(crate) struct Inbox {
     count: u64,
     /// The messages that have not been proposed yet, each with its sender.
     pending: Vec<(Jid, NewMessage)>,
+    pending_bytes: usize,
     /// The other nodes to which earlier stanzas may still be on their way.
     routed_to: BTreeSet<Uuid>,
 }
@@ -54,6 +58,11 @@ impl Inbox {
         }
     }
 
+    /// Whether another stanza can join a batch of `count`.
+    pub(crate) fn has_room(&self, count: usize) -> bool {
+        count < BATCH_SIZE && self.pending_bytes < BATCH_BYTES
+    }
+
     /// The pending messages, once they can no longer overtake earlier stanzas.
     pub(crate) async fn take(&mut self, server: &Server) -> Vec<(Jid, NewMessage)> {
         while !self.pending.is_empty()
@@ -61,6 +70,7 @@ impl Inbox {
         {
             server.router.wait_until_routed(node).await;
         }
+        self.pending_bytes = 0;
         std::mem::take(&mut self.pending)
     }
 
@@ -91,11 +101,11 @@ impl Inbox {
                 self.handle_message(&sender, (to, owner), stanza).await
             }
             (_, "iq") => {
-                self.note_route(server, &to);
+                self.note_route(server, &to).await;
                 MessageOutcome::Done(handle_iq((&sender, None), &stanza, Some(to), owner).await)
             }
             _ => {
-                self.note_route(server, &to);
+                self.note_route(server, &to).await;
                 let handled = match owner {
                     DomainOwner::Accounts => handle_presence(&sender, &to, &stanza).await,
                     DomainOwner::PubSub => Ok(()),
@@ -122,7 +132,7 @@ impl Inbox {
                 failed => failed,
             }
         } else {
-            self.note_route(&sender.server, &to);
+            self.note_route(&sender.server, &to).await;
             send_unlogged(&sender.server.router, &sender.jid, &to, &stanza)
         };
         MessageOutcome::Done(handled.err().and_then(|error| error.reply_to(&stanza)))
@@ -131,16 +141,23 @@ impl Inbox {
     /// Returns the error for a message that exceeds the budget of a log entry.
     fn add_pending(&mut self, server: &Server, message: (Jid, NewMessage)) -> Option<Element> {
         let Err(error) = server.service.messages.check_inbound(&message) else {
+            self.pending_bytes += message.1.stanza.len();
             self.pending.push(message);
             return None;
         };
         crate::message::reject(&message.0, &message.1, &error.into())
     }
 
-    fn note_route(&mut self, server: &Server, to: &Jid) {
+    /// Waits while the way to the recipient's nodes is congested, which slows down a sender's burst.
+    async fn note_route(&mut self, server: &Server, to: &Jid) {
         let (state, own) = (server.service.local(), server.service.own_node());
         let nodes = state.sessions.of_jid(&to.bare).map(|session| session.node);
-        self.routed_to.extend(nodes.filter(|node| *node != own));
+        let nodes: Vec<_> = nodes.filter(|node| *node != own).collect();
+        drop(state);
+        for node in nodes {
+            self.routed_to.insert(node);
+            server.service.messages.wait_for_relay(node).await;
+        }
     }
 }
 

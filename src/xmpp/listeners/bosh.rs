@@ -57,7 +57,12 @@ pub(super) async fn handle(
             };
             server
                 .bosh
-                .handle(body, security, connect, hearth_http::disconnected(request))
+                .handle(
+                    body,
+                    (origin.address(), security),
+                    connect,
+                    hearth_http::disconnected(request),
+                )
                 .await
         }
         Err(BodyError::TooLarge) => Some(Terminal::TooLarge.response()),

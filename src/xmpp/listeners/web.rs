@@ -65,7 +65,7 @@ impl HttpService for WebService {
                 HOST_META => self.host_meta(&request, "application/xrd+xml", xml),
                 HOST_META_JSON => self.host_meta(&request, "application/json", json),
                 WEBSOCKET | "/ws" if is_allowed => {
-                    websocket::connect(&self.server, &origin, &request, payload)
+                    websocket::connect(&self.server, &origin, &request, payload).await
                 }
                 WEBSOCKET | "/ws" => {
                     HttpResponse::Forbidden().body("XMPP over WebSocket requires HTTPS")

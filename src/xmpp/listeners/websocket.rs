@@ -3,26 +3,36 @@
 //! The HTTP connection stays on its worker thread. Channels carry the elements to and from the XMPP
 //! runtime.
 
+use std::cell::RefCell;
+use std::rc::Rc;
 use std::sync::Arc;
 
+use actix_web::error::PayloadError;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::web::Payload;
+use actix_web::{FromRequest, dev};
 use actix_web::{HttpRequest, HttpResponse};
 use actix_ws::{AggregatedMessage, AggregatedMessageStream};
 use bytes::Bytes;
+use futures_util::stream::unfold;
+use futures_util::{Stream, StreamExt};
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_xml::{Limits, websocket};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::sleep;
 
 use super::accept;
 use super::origin::Origin;
+use crate::connection::intake::{Intake, RETRY_INTERVAL};
 use crate::connection::transport::{ClientSocket, WebSocketChannels};
 use crate::server::Server;
 
 /// The capacity of the message channel in each direction.
 const CHANNEL_CAPACITY: usize = 4;
+/// RFC 6455 §5.2.
+const MAX_FRAME_HEADER_BYTES: usize = 14;
 
-pub(super) fn connect(
+pub(super) async fn connect(
     server: &Arc<Server>,
     origin: &Origin,
     request: &HttpRequest,
@@ -31,10 +41,21 @@ pub(super) fn connect(
     if !speaks_xmpp(request) {
         return HttpResponse::BadRequest().body("the WebSocket subprotocol must be xmpp");
     }
-    let (mut response, session, messages) = match actix_ws::handle(request, payload) {
-        Ok(opened) => opened,
-        Err(error) => return HttpResponse::from_error(error),
+    let (login, logged_in) = oneshot::channel();
+    let meter = Rc::new(RefCell::new(Meter {
+        intake: Intake::anonymous(origin.address()),
+        logged_in,
+        bytes: 0,
+    }));
+    let mut metered: dev::Payload = dev::Payload::Stream {
+        payload: Box::pin(metered(payload, Rc::clone(&meter))),
     };
+    let payload = Payload::from_request(request, &mut metered).await;
+    let (mut response, session, messages) =
+        match payload.and_then(|payload| actix_ws::handle(request, payload)) {
+            Ok(opened) => opened,
+            Err(error) => return HttpResponse::from_error(error),
+        };
     let protocol = HeaderValue::from_static(websocket::PROTOCOL);
     response
         .headers_mut()
@@ -46,9 +67,13 @@ pub(super) fn connect(
         .max_continuation_size(max_bytes);
     let (to_server, incoming) = mpsc::channel(CHANNEL_CAPACITY);
     let (outgoing, to_client) = mpsc::channel(CHANNEL_CAPACITY);
-    actix_web::rt::spawn(receive(messages, session.clone(), to_server));
+    actix_web::rt::spawn(receive(messages, session.clone(), to_server, meter));
     actix_web::rt::spawn(send(session, to_client));
-    let wire = ClientSocket::WebSocket(WebSocketChannels { incoming, outgoing });
+    let wire = ClientSocket::WebSocket(WebSocketChannels {
+        incoming,
+        outgoing,
+        login: Some(login),
+    });
     accept::serve(server, origin.connection(wire, ClientTransport::WebSocket));
     response
 }
@@ -61,21 +86,69 @@ fn speaks_xmpp(request: &HttpRequest) -> bool {
     offered.any(|one| one.trim().eq_ignore_ascii_case(websocket::PROTOCOL))
 }
 
+/// Counts the bytes that have been read from a connection, until its session has taken them.
+struct Meter {
+    intake: Intake,
+    logged_in: oneshot::Receiver<Intake>,
+    bytes: usize,
+}
+
+impl Meter {
+    /// Returns false if the connection must not read further.
+    fn reserve(&mut self) -> bool {
+        if let Ok(intake) = self.logged_in.try_recv() {
+            self.intake = intake;
+        }
+        self.intake.hold(self.bytes)
+    }
+
+    fn release_frame(&mut self, len: usize) {
+        self.bytes = self.bytes.saturating_sub(len + MAX_FRAME_HEADER_BYTES);
+        self.reserve();
+    }
+}
+
+fn metered(
+    payload: Payload,
+    meter: Rc<RefCell<Meter>>,
+) -> impl Stream<Item = Result<Bytes, PayloadError>> {
+    unfold((payload, meter), |(mut payload, meter)| async move {
+        while !meter.borrow_mut().reserve() {
+            sleep(RETRY_INTERVAL).await;
+        }
+        let chunk = payload.next().await?;
+        meter.borrow_mut().bytes += chunk.as_ref().map_or(0, Bytes::len);
+        Some((chunk, (payload, meter)))
+    })
+}
+
 async fn receive(
     mut messages: AggregatedMessageStream,
     mut session: actix_ws::Session,
     to_server: mpsc::Sender<Bytes>,
+    meter: Rc<RefCell<Meter>>,
 ) {
-    while let Some(Ok(message)) = messages.recv().await {
-        let taken = match message {
-            AggregatedMessage::Text(text) => to_server.send(text.into_bytes()).await.is_ok(),
-            AggregatedMessage::Ping(ping) => session.pong(&ping).await.is_ok(),
-            AggregatedMessage::Pong(_) => true,
-            AggregatedMessage::Binary(_) | AggregatedMessage::Close(_) => false,
+    loop {
+        let message = tokio::select! {
+            message = messages.recv() => message,
+            () = to_server.closed() => return,
         };
-        if !taken {
+        let (len, is_taken) = match message {
+            Some(Ok(AggregatedMessage::Text(text))) => {
+                (text.len(), to_server.send(text.into_bytes()).await.is_ok())
+            }
+            Some(Ok(AggregatedMessage::Ping(ping))) => {
+                (ping.len(), session.pong(&ping).await.is_ok())
+            }
+            Some(Ok(AggregatedMessage::Pong(pong))) => (pong.len(), true),
+            _ => return,
+        };
+        if !is_taken
+            || Intake::is_counted(len) && to_server.reserve_many(CHANNEL_CAPACITY).await.is_err()
+        {
             return;
         }
+        meter.borrow_mut().release_frame(len);
     }
 }
 

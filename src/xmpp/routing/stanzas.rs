@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_base::jid::Jid;
+use hearth_service::cluster::RelayError;
 use hearth_service::domains::DomainOwner;
 use hearth_state::State;
 use hearth_state::sessions::Session;
@@ -127,8 +128,14 @@ impl Router {
         };
         let content = postcard::to_allocvec(&routed).map(Bytes::from);
         let sent = content.map(|content| self.service.messages.send_to_node(node, content));
-        if !matches!(sent, Ok(Ok(()))) {
-            self.bounce(&outgoing.stanza);
+        match sent {
+            Ok(Ok(())) => {}
+            Ok(Err(RelayError::Full)) if !outgoing.stanza.as_str().starts_with("<presence") => self
+                .return_routed(
+                    &outgoing.stanza,
+                    &StanzaCondition::ResourceConstraint.into(),
+                ),
+            _ => self.bounce(&outgoing.stanza),
         }
     }
 

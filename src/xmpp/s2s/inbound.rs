@@ -23,8 +23,6 @@ use crate::message::{refusal_error, reject};
 use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
-/// How many stanzas share a log entry, at most.
-const BATCH_SIZE: usize = 100;
 /// The peer connects again when it has something to send.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// The total time to wait for the last stanzas of a peer. The time to handle them does not count.
@@ -64,7 +62,9 @@ impl Incoming<'_> {
             };
             for count in 1.. {
                 self.read(received).await?;
-                match (count < BATCH_SIZE)
+                match self
+                    .inbox
+                    .has_room(count)
                     .then(|| self.channel.receive().now_or_never())
                     .flatten()
                 {

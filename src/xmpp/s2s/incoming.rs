@@ -24,6 +24,7 @@ use super::tls::Chain;
 use crate::auth::negotiation::{LOGIN_TIMEOUT, no_quorum_error, with_deadline};
 use crate::connection::admission::PreAuthPermit;
 use crate::connection::channel::{Channel, StreamEnd};
+use crate::connection::intake::Intake;
 use crate::connection::rate_limit::ClientRateLimiter;
 use crate::connection::transport::ClientSocket;
 use crate::foreign::Inbox;
@@ -257,6 +258,7 @@ impl Incoming<'_> {
 
     fn accept(&mut self, link: LinkId) {
         self.server.federation.report_peer_connected(&link.remote);
+        self.channel.charge_to(Intake::of(&link.remote));
         self.authenticated.insert(link);
         self.channel.set_limits(&Limits::SERVER);
     }
