@@ -21,6 +21,7 @@ from harness.console import Fields, Visitor, audit, stored, text
 from harness.faults.clock import Clock
 from harness.health import expect
 from harness.node import PASSWORD, Node
+from harness.process import let_pass
 from harness.rest import create_user
 from harness.servers.identity_provider import AUDIENCE, CLIENT_SECRET, Provider
 from harness.waiting import TIMEOUT, eventually
@@ -429,9 +430,22 @@ def test_a_withdrawn_key_stops_working_after_ten_minutes_without_any_request(mod
         token = provider.sign(exp=int(time.time()) + 3600)
         assert status(node, token) == 200
         provider.control("rotate")
-        clock.advance(datetime.timedelta(minutes=10))
-        eventually(lambda: node.api("GET", "/users").ok, "that the node has caught up")
+        let_pass(node, clock, datetime.timedelta(minutes=10))
         assert status(node, token) == 401
+
+
+def test_the_keys_of_an_unreachable_provider_are_used_for_24_hours(modules, authority):
+    clock = Clock()
+    node = Node(f'[oidc]\nca = "{authority.root.cert}"\n', faults=[clock]).serving()
+    try:
+        with connected(node, modules, authority) as provider:
+            token = provider.sign(exp=int(time.time()) + 48 * 3600)
+            assert status(node, token) == 200
+        for hours, expected in ((23, 200), (2, 503)):
+            let_pass(node, clock, datetime.timedelta(hours=hours))
+            assert status(node, token) == expected
+    finally:
+        node.kill()
 
 
 def test_a_login_needs_the_required_claims(standalone):

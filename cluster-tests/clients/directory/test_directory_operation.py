@@ -3,11 +3,13 @@
 import concurrent.futures
 import re
 import signal
+from datetime import timedelta
 
 import pytest
 import requests
 
 from harness.directory import change, company, dn_of, gets_in, person, renew, use, worker
+from harness.faults.clock import Clock
 from harness.libfaketime import on_day
 from harness.node import SECRET, Node
 from harness.rest import create_user
@@ -159,5 +161,28 @@ def test_a_certificate_that_has_expired_is_refused(slapd):
         last = node.api("POST", "/directory/check", own=True).json()["steps"][-1]
         assert not last["good"] and "has expired" in last["says"], last
         assert not gets_in(node, "ann")
+    finally:
+        node.kill()
+
+
+def test_cached_passwords_last_72_hours_and_the_accounts_of_leavers_30_days(slapd):
+    clock = Clock()
+    node = Node(faults=[clock]).serving()
+    try:
+        # The directory's certificate would expire meanwhile.
+        use(node, {"ldap.leavers.percent": "100"} | dict(reversed(slapd.settings(ACTIVE, startTlsEnabled="false").items())))
+        renew(node)
+        slapd.modify(ACTIVE, entry(dn_of("bob")) + "changetype: delete\n")
+        renew(node, confirm="true")
+        assert gets_in(node, "ann")
+        slapd.halt()
+        for hours, is_accepted in ((71, True), (2, False)):
+            clock.jump(timedelta(hours=hours))
+            assert gets_in(node, "ann") == is_accepted
+        slapd.start()
+        for days, status in ((26, 200), (2, 404)):
+            clock.jump(timedelta(days=days))
+            renew(node)
+            assert node.api("GET", "/users/bob").status_code == status
     finally:
         node.kill()

@@ -7,13 +7,16 @@ import hashlib
 import os
 import random
 import shutil
+from datetime import timedelta
 
 import pytest
 
 from harness.cli import run_cli
 from harness.cluster import start_cluster
+from harness.faults.clock import Clock
 from harness.metrics import metric
 from harness.node import OLD_0_2, Node, free_ports
+from harness.process import let_pass
 from harness.rest import create_user
 from harness.uploads import LISTENER, People, https, put
 from harness.waiting import eventually
@@ -204,6 +207,17 @@ def test_the_scrub_repairs_files_that_nobody_reads(nodes):
     flip_bit(cluster[1], flipped)
     copy_of(cluster[1], deleted).unlink()
     eventually(lambda: is_intact(cluster[1], flipped) and is_intact(cluster[1], deleted), "the repair")
+
+
+def test_the_scrub_starts_after_ten_minutes_and_runs_again_after_a_day(nodes):
+    clock = Clock()
+    node = Node(LISTENER, faults=[clock]).serving()
+    nodes.append(node)
+    create_user(node, "ann")
+    for data, span in zip(upload([node], count=2).values(), (timedelta(minutes=11), timedelta(hours=25)), strict=True):
+        flip_bit(node, data)
+        let_pass(node, clock, span)
+        eventually(lambda data=data: not copy_of(node, data).exists(), "the removal of the corrupt copy")
 
 
 def test_a_backup_that_lacks_files_fails_and_keeps_older_backups(nodes, tmp_path):

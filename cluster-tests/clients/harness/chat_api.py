@@ -78,10 +78,11 @@ def online(node, name=None):
 
 
 def hibernate(node, client):
-    """Drops the connection of a client, whose session then waits to be resumed (XEP-0198)."""
-    client.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>").expect("enabled")
+    """Drops the connection of a client, whose session then waits to be resumed (XEP-0198). Returns the id for that."""
+    enabled = client.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>").expect("enabled")
     client.socket.close()
     eventually(lambda: not node.sessions()[f"{client.jid}/r"]["secure"], "a detached session")
+    return enabled.get("id")
 
 
 def block(client, address):

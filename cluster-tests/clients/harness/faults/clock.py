@@ -38,7 +38,7 @@ class Clock:
         the new time, so a chain of timers needs several steps.
 
         actix-web makes up for every missed tick of its own 0.5 s clock, and may answer new connections with 408 until it
-        is done. That takes seconds for each day in an unoptimised build, so poll for the expected response, and prefer
+        is done. That takes seconds for each day in an unoptimised build, so call `process.let_pass` instead, and prefer
         `jump` for what depends only on timestamps."""
         if span < datetime.timedelta(0):
             raise ValueError("the monotonic clock cannot go backwards: use jump() to set the wall clock back")
