@@ -1,35 +1,39 @@
 //! Writes proposals to the log from any node, and waits until this node has applied them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_actors::Views;
-use hearth_base::memory;
+
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_state::budget::{Budget, Cost};
 use hearth_state::encoding::DecodeError;
 use hearth_state::{LogEntry, Outcome, Proposal, Reply};
 
+use super::admission::{Admission, Party};
 use crate::raft_group::{RaftCallError, RaftClient};
 use crate::{OpenraftGroup, Unavailable};
 
 /// After this timeout the caller gets an error and may retry.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A proposal that replicates and stores up to this much needs no share of the memory budget.
-const UNCOUNTED_BYTES: usize = 64 << 10;
-
 /// Submits proposals to the Raft log. Clones share the same log.
 #[derive(Clone)]
 pub struct Proposer<G = OpenraftGroup> {
     group: G,
     views: Views,
+    admission: Arc<Admission>,
 }
 
 impl<G: RaftClient> Proposer<G> {
     /// Outcomes of locally applied proposals are read from `views`.
     pub fn new(group: G, views: Views) -> Self {
-        Self { group, views }
+        Self {
+            group,
+            views,
+            admission: Arc::default(),
+        }
     }
 
     /// Calls [`Proposer::propose_within`] with the client budget.
@@ -63,11 +67,11 @@ impl<G: RaftClient> Proposer<G> {
         }
         let (id, fingerprint) = (proposal.id, proposal.fingerprint);
         let bytes = cost.entry_bytes.saturating_add(cost.stored_bytes);
-        let party = (bytes > UNCOUNTED_BYTES).then(|| proposal.authority.clone());
+        let party = Party::of(&proposal, bytes);
         let payload = self.encode(proposal)?;
         let write = async {
-            let _memory = match party {
-                Some(party) => Some(Box::pin(memory::PROPOSALS.reserve(party, bytes)).await),
+            let _admitted = match party {
+                Some(party) => Some(Box::pin(self.admission.admit(party, bytes)).await),
                 None => None,
             };
             self.write_and_await_apply(payload).await
