@@ -1,21 +1,21 @@
 //! Rosters: a user's contacts, including those from shared groups.
 //!
 //! ```text
+//! effective    the stored contacts merged with the members of shared groups
 //! visibility   who may see whose presence, by rosters, shared groups and privacy lists
 //! ```
 
+mod effective;
 pub mod visibility;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use data_encoding::BASE64URL_NOPAD;
-use hearth_base::jid::{BareJid, Domain, Localpart};
-use hearth_state::groups::{MergedJids, Viewer};
+pub use effective::{EffectiveContact, candidates, contact, contacts, version};
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_state::groups::Viewer;
 use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};
-use hearth_state::users::User;
 use hearth_state::{Command, Refusal, State};
-use sha2::{Digest, Sha256};
 
 use super::users::exists;
 use super::{AuditText, Caller, Invalid, ServiceError};
@@ -47,150 +47,6 @@ pub struct Item {
 pub enum OmittedFields {
     Keep,
     Clear,
-}
-
-/// An effective roster item: the stored contact merged with shared groups.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct EffectiveContact {
-    /// The contact, with its effective subscription.
-    pub contact: Contact,
-    /// The display names of the shared groups that put it in the roster.
-    pub shared_groups: Vec<Arc<str>>,
-}
-
-/// All contacts of a user, by JID.
-pub fn contacts<'s>(
-    state: &'s State,
-    domain: &'s Domain,
-    owner: &'s BareJid,
-) -> impl Iterator<Item = (BareJid, EffectiveContact)> + 's {
-    let candidates = candidates(state, domain, owner);
-    candidates.filter_map(|jid| contact(state, domain, owner, &jid).map(|seen| (jid, seen)))
-}
-
-/// All JIDs that may be in a user's roster.
-pub fn candidates(state: &State, domain: &Domain, owner: &BareJid) -> MergedJids {
-    let stored = state.rosters.of_jid(domain, owner);
-    let stored = stored.map(|(jid, _)| jid.clone()).collect();
-    let groups = state.groups.seen_by(Viewer::user(owner)).into_iter();
-    groups.fold(
-        MergedJids::default().with_jids(stored),
-        |candidates, (_, group)| candidates.with_group(group),
-    )
-}
-
-/// One item of a user's roster, if it exists. Someone who only sees the user through a shared group
-/// has no item.
-pub fn contact(
-    state: &State,
-    domain: &Domain,
-    owner: &BareJid,
-    contact: &BareJid,
-) -> Option<EffectiveContact> {
-    let name = owner.local_user(domain);
-    let stored = name.and_then(|name| state.rosters.contact(&name, contact));
-    let shared_groups = state
-        .groups
-        .roster_group_names(Viewer::user(owner), contact);
-    let local = contact.local_user(domain);
-    let account = local.as_ref().and_then(|name| state.users.get(name));
-    let nickname = match shared_groups.is_empty() {
-        true => None,
-        false => default_nickname(contact, local.as_ref(), account),
-    };
-    let stored = match stored {
-        Some(stored) => Contact::clone(stored),
-        None => nickname.is_some().then(Contact::default)?,
-    };
-    let viewer = Viewer {
-        jid: contact,
-        is_user: account.is_some(),
-    };
-    let sees = stored.subscription.has_to() || !shared_groups.is_empty();
-    let is_seen = stored.subscription.has_from() || state.groups.sees(viewer, owner);
-    let contact = Contact {
-        nickname: stored.nickname.or(nickname),
-        groups: stored.groups,
-        subscription: Subscription::of(sees, is_seen),
-        pending_out: stored.pending_out && !sees,
-        pre_approved: stored.pre_approved && !is_seen,
-    };
-    Some(EffectiveContact {
-        contact,
-        shared_groups,
-    })
-}
-
-/// The default nickname of a contact from a shared group, used unless the owner chose another. A
-/// local JID without an account has none, and is not listed.
-fn default_nickname(
-    contact: &BareJid,
-    local: Option<&Localpart>,
-    account: Option<&Arc<User>>,
-) -> Option<Box<str>> {
-    let Some(name) = local else {
-        return Some(contact.as_str().into());
-    };
-    let chosen = account?.name.clone();
-    Some(chosen.unwrap_or_else(|| name.as_str().into()))
-}
-
-/// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
-/// `max_items` contacts, because hashing them would hold up other work.
-pub fn version(
-    state: &State,
-    domain: &Domain,
-    owner: &BareJid,
-    max_items: usize,
-) -> Option<String> {
-    let groups = state.groups.seen_by(Viewer::user(owner));
-    if groups.iter().any(|(_, group)| group.len() > max_items) {
-        return None;
-    }
-    let mut digest = Sha256::new();
-    for (
-        count,
-        (
-            jid,
-            EffectiveContact {
-                contact,
-                shared_groups,
-            },
-        ),
-    ) in contacts(state, domain, owner).enumerate()
-    {
-        if count == max_items {
-            return None;
-        }
-        let Contact {
-            nickname,
-            groups,
-            subscription,
-            pending_out,
-            pre_approved: approved,
-        } = contact;
-        let subscription = version_label(subscription);
-        let flags = format!("{subscription} {pending_out} {approved} {}", groups.len());
-        let own = groups.iter().map(|group| &**group);
-        let groups = own.chain(shared_groups.iter().map(|title| &**title));
-        let nickname = nickname.as_deref().unwrap_or_default();
-        for part in [&*jid, &flags, nickname].into_iter().chain(groups) {
-            digest.update((part.len() as u64).to_be_bytes());
-            digest.update(part);
-        }
-    }
-    Some(BASE64URL_NOPAD.encode(&digest.finalize()[..15]))
-}
-
-/// Part of the hash input of a roster version. Changing a label makes clients download their
-/// rosters again.
-fn version_label(subscription: Subscription) -> &'static str {
-    match subscription {
-        Subscription::None => "None",
-        Subscription::To => "To",
-        Subscription::From => "From",
-        Subscription::Both => "Both",
-    }
 }
 
 /// Changes rosters and presence subscriptions.
@@ -478,6 +334,7 @@ impl RosterManager {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_base::jid::Domain;
     use hearth_state::groups::{Command as Group, Definition, Sharing, arbitrary};
     use hearth_state::testing::{World, domain};
     use proptest::prelude::*;

@@ -1,11 +1,12 @@
 //! Presence visibility, as determined by rosters, shared groups and privacy lists.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
-use hearth_state::groups::{MergedJids, Viewer};
+use hearth_state::groups::{Group, MergedJids, Viewer};
 use hearth_state::sessions::Session;
 
 /// Whether the session `watcher` may see the presence of the session `user`.
@@ -13,6 +14,36 @@ pub fn may_see(state: &State, watcher: &Session, user: &Session) -> bool {
     let (one, other) = (&watcher.jid.bare, &user.jid.bare);
     let is_granted = || grants(state, (user.username(), other), one);
     one == other || is_granted() && lists_allow_presence(state, watcher, user)
+}
+
+/// The shared groups of one user. Their members see each other, which settles most of [`may_see`] with one lookup.
+#[derive(Default)]
+pub struct Colleagues(Vec<Arc<Group>>);
+
+impl Colleagues {
+    pub fn of(state: &State, user: &BareJid) -> Self {
+        Self(
+            state
+                .groups
+                .shared_of(user)
+                .map(|(_, group)| Arc::clone(group))
+                .collect(),
+        )
+    }
+
+    /// The same as [`may_see`], for a session of this user and one of `other`, in either order.
+    pub fn may_see(
+        &self,
+        state: &State,
+        other: &BareJid,
+        watcher: &Session,
+        user: &Session,
+    ) -> bool {
+        match self.0.iter().any(|group| group.role(other).is_some()) {
+            true => watcher.jid.bare == user.jid.bare || lists_allow_presence(state, watcher, user),
+            false => may_see(state, watcher, user),
+        }
+    }
 }
 
 /// Whether the privacy lists of both sessions let the presence of `user` through to `watcher`. A

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
+use hearth_service::rosters;
 use hearth_state::sessions::{Session, Show};
 use hearth_state::{Refusal, State};
 use hearth_xml::Element;
@@ -135,11 +136,8 @@ impl IqRequest<'_> {
         let sessions: Vec<_> = state.sessions.of(&user).collect();
         let addresses = sessions.iter().filter_map(|one| one.address);
         let resources = sessions.iter().filter_map(|one| one.jid.resource.as_ref());
-        let contacts = roster::list(
-            &state,
-            self.session.service().domain(),
-            &self.session.account(&user),
-        );
+        let account = self.session.account(&user);
+        let contacts = rosters::contacts(&state, self.session.service().domain(), &account).count();
         let fields = [
             (
                 "accountjids",
@@ -151,11 +149,7 @@ impl IqRequest<'_> {
                 "list-multi",
                 addresses.map(|one| one.to_string()).collect(),
             ),
-            (
-                "rostersize",
-                "text-single",
-                vec![contacts.children().count().to_string()],
-            ),
+            ("rostersize", "text-single", vec![contacts.to_string()]),
             (
                 "onlineresources",
                 "text-multi",

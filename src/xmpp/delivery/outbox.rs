@@ -36,6 +36,8 @@ const LIST_BYTES: usize = 4 << 10;
 const CHUNK_SIZE: usize = 100;
 /// After PubSub events are sent, further ones are coalesced for this long.
 const EVENT_COALESCE_WINDOW: Duration = Duration::from_millis(20);
+/// The same for the presence of contacts, which thousands of clients receive in a wave of logins.
+const PRESENCE_COALESCE_WINDOW: Duration = Duration::from_millis(250);
 /// Coalescing ends early once the events fill a TLS record.
 const EVENT_COALESCE_BYTES: usize = 16 << 10;
 
@@ -148,8 +150,9 @@ struct OutboxQueue {
     memory: Option<Box<Reservation>>,
     /// Since when the queue has been long without progress.
     stalled_since: Option<Instant>,
-    /// How many of the items are PubSub events.
+    /// How many of the items are PubSub events or presence, and the coalescing window of the last one.
     events: usize,
+    window: Duration,
     /// The end of the coalescing window that the last events opened.
     next_events: Option<Instant>,
     lists: VecDeque<Items>,
@@ -194,11 +197,20 @@ impl Outbox {
     /// Queues a PubSub event. Events in quick succession are coalesced, because the socket write is
     /// most of their cost.
     pub(crate) fn push_event(&self, outgoing: Outgoing) {
+        self.push_coalesced(outgoing, EVENT_COALESCE_WINDOW);
+    }
+
+    /// Like [`Outbox::push_event`], for the presence of a contact.
+    pub(crate) fn push_presence(&self, outgoing: Outgoing) {
+        self.push_coalesced(outgoing, PRESENCE_COALESCE_WINDOW);
+    }
+
+    fn push_coalesced(&self, outgoing: Outgoing, window: Duration) {
         let mut queue = self.lock();
         if queue.is_closed() {
             return;
         }
-        queue.events += 1;
+        (queue.events, queue.window) = (queue.events + 1, window);
         queue.add(Item::Stanza(outgoing));
         // The first event has already woken the task.
         let is_awake = queue.events > 1 && queue.can_coalesce();
@@ -467,7 +479,7 @@ impl OutboxQueue {
 
     fn take_items(&mut self) -> VecDeque<Item> {
         if self.events > 0 {
-            self.next_events = Some(Instant::now() + EVENT_COALESCE_WINDOW);
+            self.next_events = Some(Instant::now() + self.window);
         }
         self.taken = self.cost.saturating_sub(self.largest);
         (

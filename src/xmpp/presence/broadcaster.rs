@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use hearth_service::Service;
 use hearth_service::rosters::visibility::{
-    is_blocked, lists_allow_presence, may_see, watched, watchers,
+    Colleagues, is_blocked, lists_allow_presence, may_see, watched, watchers,
 };
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
@@ -47,11 +47,17 @@ impl Broadcaster {
     /// Broadcasts a session's presence to the local clients that may see it, including itself and
     /// its user's other sessions (§4.4.2, §4.5.2).
     pub(crate) fn broadcast_presence(&self, state: &State, about: &Session, presence: Element) {
-        let outgoing = Outgoing::from(presence);
+        let (outgoing, colleagues) = (
+            Outgoing::from(presence),
+            Colleagues::of(state, &about.jid.bare),
+        );
         for (session, client) in self.audience(state, &about.jid.bare) {
-            let is_same = session.serial == about.serial;
-            if (is_same || session.presence.available) && may_see(state, session, about) {
+            if session.serial == about.serial {
                 client.outbox.push(outgoing.clone());
+            } else if session.presence.available
+                && colleagues.may_see(state, &session.jid.bare, session, about)
+            {
+                client.outbox.push_presence(outgoing.clone());
             }
         }
     }
@@ -206,14 +212,25 @@ pub(crate) fn initial_presence_stanzas(
     let own: Arc<[BareJid]> = Arc::new([client.bare.clone()]);
     let contacts = watched(&state, service.domain(), &client.bare).with_jids(own);
     let (broadcaster, client) = (Arc::clone(broadcaster), client.clone());
+    // The client's session and its user's groups, as of a log index.
+    let mut known: Option<(u64, Option<Arc<Session>>, Colleagues)> = None;
     let presences = contacts.flat_map(move |contact| {
         let state = broadcaster.service.local();
+        known.take_if(|(index, ..)| *index != state.index);
+        let (_, watcher, colleagues) = known.get_or_insert_with(|| {
+            (
+                state.index,
+                state.sessions.get(&client).cloned(),
+                Colleagues::of(&state, &client.bare),
+            )
+        });
         let sessions = state.sessions.of_jid(&contact);
-        let available = sessions.filter(|session| session.presence.available);
-        let others = available.filter(|session| session.jid != client);
-        let watcher = state.sessions.get(&client);
-        let seen = others
-            .filter(|session| watcher.is_some_and(|watcher| may_see(&state, watcher, session)));
+        let others = sessions.filter(|session| session.presence.available && session.jid != client);
+        let seen = others.filter(|session| {
+            watcher
+                .as_ref()
+                .is_some_and(|watcher| colleagues.may_see(&state, &contact, watcher, session))
+        });
         seen.map(|session| broadcaster.cache.get(&state, session))
             .collect::<Vec<_>>()
     });

@@ -153,10 +153,16 @@ pub(crate) fn due(
     contacts.flat_map(move |contact| {
         let (state, domain) = (service.local(), service.domain());
         let name = contact.local_user(domain).filter(|_| contact != client);
-        let name = name.filter(|_| is_granted(&state, domain, &client, &contact));
+        let name = name.filter(|name| {
+            has_nodes(&state, name) && is_granted(&state, domain, &client, &contact)
+        });
         let of_contact = |name| of_account(&state, domain, (&name, &client), &gained, false);
         name.map(of_contact).unwrap_or_default()
     })
+}
+
+fn has_nodes(state: &State, owner: &Localpart) -> bool {
+    state.pubsub.usage(&Host::Account(owner.clone())).nodes > 0 || state.vcards.get(owner).is_some()
 }
 
 fn of_account(
@@ -167,7 +173,7 @@ fn of_account(
     was_notified: bool,
 ) -> Vec<Notification> {
     let host = Host::Account(owner.clone());
-    if state.pubsub.usage(&host).nodes == 0 && state.vcards.get(owner).is_none() {
+    if !has_nodes(state, owner) {
         return Vec::new();
     }
     let mut due = Vec::new();

@@ -11,6 +11,7 @@ mod shared_groups;
 use std::sync::atomic::Ordering;
 
 use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::xml::{EscapeContext, escape};
 use hearth_service::rosters::{self, EffectiveContact};
 use hearth_state::{Event, State};
 use hearth_xml::Element;
@@ -26,9 +27,16 @@ const VERSIONED_MAX: usize = 1000;
 
 /// The user's whole roster.
 pub(crate) fn list(state: &State, domain: &Domain, owner: &BareJid) -> Element {
-    let contacts = rosters::contacts(state, domain, owner);
-    let items = contacts.map(|(jid, seen)| item(&jid, &seen));
-    Element::new("query", ns::ROSTER).with_children(items)
+    let mut items = String::new();
+    for (jid, seen) in rosters::contacts(state, domain, owner) {
+        write_item(&mut items, &jid, &seen);
+    }
+    let query = Element::new("query", ns::ROSTER);
+    if items.is_empty() {
+        query
+    } else {
+        query.with_serialized(items)
+    }
 }
 
 /// A roster push with the item's current state. The id must be unique. It also serves as the
@@ -42,35 +50,58 @@ pub(crate) fn push(
     id: String,
     version: Option<String>,
 ) -> Element {
-    let removed = || {
-        Element::new("item", ns::ROSTER)
-            .with_attr("jid", contact.as_str())
-            .with_attr("subscription", "remove")
+    let query =
+        Element::new("query", ns::ROSTER).with_attr("ver", version.unwrap_or_else(|| id.clone()));
+    let query = match rosters::contact(state, domain, owner, contact) {
+        Some(seen) => {
+            let mut item = String::new();
+            write_item(&mut item, contact, &seen);
+            query.with_serialized(item)
+        }
+        None => {
+            let removed = Element::new("item", ns::ROSTER).with_attr("jid", contact.as_str());
+            query.with_child(removed.with_attr("subscription", "remove"))
+        }
     };
-    let seen = rosters::contact(state, domain, owner, contact);
-    let query = Element::new("query", ns::ROSTER)
-        .with_attr("ver", version.unwrap_or_else(|| id.clone()))
-        .with_child(seen.map_or_else(removed, |seen| item(contact, &seen)));
     Element::new("iq", ns::CLIENT)
         .with_attr("type", "set")
         .with_attr("id", id)
         .with_child(query)
 }
 
-fn item(jid: &BareJid, seen: &EffectiveContact) -> Element {
+/// Writes text instead of building an element, because a wave of logins needs millions of items.
+fn write_item(out: &mut String, jid: &BareJid, seen: &EffectiveContact) {
     let contact = &seen.contact;
     let shared = seen.shared_groups.iter().map(|group| &**group);
     // A shared group may have the same name as one of the user's own groups.
     let is_own = |name: &&str| shared.clone().all(|group| group != *name);
     let own = contact.groups.iter().map(|group| &**group).filter(is_own);
-    let group = |name: &str| Element::new("group", ns::ROSTER).with_text(name);
-    Element::new("item", ns::ROSTER)
-        .with_attr("jid", jid.as_str())
-        .with_optional_attr("name", contact.nickname.as_deref())
-        .with_attr("subscription", contact.subscription.as_str())
-        .with_optional_attr("ask", contact.pending_out.then_some("subscribe"))
-        .with_optional_attr("approved", contact.pre_approved.then_some("true"))
-        .with_children(own.chain(shared.clone()).map(group))
+    let attributes = [
+        ("jid", Some(jid.as_str())),
+        ("name", contact.nickname.as_deref()),
+        ("subscription", Some(contact.subscription.as_str())),
+        ("ask", contact.pending_out.then_some("subscribe")),
+        ("approved", contact.pre_approved.then_some("true")),
+    ];
+    out.push_str("<item");
+    for (name, value) in attributes {
+        if let Some(value) = value {
+            out.extend([" ", name, "='"]);
+            escape(out, value, EscapeContext::Attribute);
+            out.push('\'');
+        }
+    }
+    let mut groups = own.chain(shared.clone()).peekable();
+    if groups.peek().is_none() {
+        return out.push_str("/>");
+    }
+    out.push('>');
+    for name in groups {
+        out.push_str("<group>");
+        escape(out, name, EscapeContext::Text);
+        out.push_str("</group>");
+    }
+    out.push_str("</item>");
 }
 
 /// The contact that the event changes in this user's roster, if any.

@@ -1,0 +1,240 @@
+//! A user's roster as clients see it: the stored contacts merged with the members of shared groups.
+
+use std::sync::Arc;
+
+use data_encoding::BASE64URL_NOPAD;
+use hearth_base::jid::{BareJid, Domain};
+use hearth_state::State;
+use hearth_state::groups::{MergedJids, Viewer};
+use hearth_state::rosters::{Contact, Subscription};
+use hearth_state::users::User;
+use sha2::{Digest, Sha256};
+
+/// An effective roster item: the stored contact merged with shared groups.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct EffectiveContact {
+    /// The contact, with its effective subscription.
+    pub contact: Contact,
+    /// The display names of the shared groups that put it in the roster.
+    pub shared_groups: Vec<Arc<str>>,
+}
+
+/// All contacts of a user, by JID.
+pub fn contacts<'s>(
+    state: &'s State,
+    domain: &'s Domain,
+    owner: &'s BareJid,
+) -> impl Iterator<Item = (BareJid, EffectiveContact)> + 's {
+    // One pass over the sorted members of each group, which is several times faster than looking each one up.
+    let groups = state.groups.seen_by(Viewer::user(owner));
+    let stored = state.rosters.of_jid(domain, owner);
+    let mut listings: Vec<_> = stored
+        .map(|(jid, contact)| (jid, Listing::Stored(contact)))
+        .collect();
+    for (name, group) in groups {
+        let listing = Listing::Group {
+            title: group.display_name(name),
+            has_owner: group.role(owner).is_some(),
+        };
+        listings.extend(
+            group
+                .members()
+                .filter(|jid| *jid != owner)
+                .map(|jid| (jid, listing)),
+        );
+    }
+    listings.sort_by_key(|(jid, _)| *jid);
+    let mut listings = listings.into_iter().peekable();
+    let next = move || {
+        let jid = listings.peek()?.0;
+        let mut sources = Sources::default();
+        while let Some((_, listing)) = listings.next_if(|(other, _)| *other == jid) {
+            sources.add(listing);
+        }
+        Some(
+            sources
+                .merge(state, domain, owner, jid)
+                .map(|seen| (jid.clone(), seen)),
+        )
+    };
+    std::iter::from_fn(next).flatten()
+}
+
+/// Why a JID may be in a roster.
+#[derive(Clone, Copy)]
+enum Listing<'s> {
+    Stored(&'s Contact),
+    Group {
+        title: &'s Arc<str>,
+        has_owner: bool,
+    },
+}
+
+/// What a roster item is made of.
+#[derive(Default)]
+struct Sources<'s> {
+    stored: Option<&'s Contact>,
+    shared_groups: Vec<Arc<str>>,
+    /// True only if the owner and the contact are members of one shared group.
+    is_colleague: bool,
+}
+
+impl<'s> Sources<'s> {
+    fn add(&mut self, listing: Listing<'s>) {
+        match listing {
+            Listing::Stored(contact) => self.stored = Some(contact),
+            Listing::Group { title, has_owner } => {
+                self.is_colleague |= has_owner;
+                if !self.shared_groups.contains(title) {
+                    self.shared_groups.push(Arc::clone(title));
+                }
+            }
+        }
+    }
+
+    fn merge(
+        self,
+        state: &State,
+        domain: &Domain,
+        owner: &BareJid,
+        contact: &BareJid,
+    ) -> Option<EffectiveContact> {
+        let Self {
+            stored,
+            shared_groups,
+            is_colleague,
+        } = self;
+        let local = contact.local_name(domain);
+        let account = local.and_then(|name| state.users.get(name));
+        let nickname = match shared_groups.is_empty() {
+            true => None,
+            false => default_nickname(contact, local, account),
+        };
+        let stored = match stored {
+            Some(stored) => stored.clone(),
+            None => nickname.is_some().then(Contact::default)?,
+        };
+        let viewer = Viewer {
+            jid: contact,
+            is_user: account.is_some(),
+        };
+        let sees = stored.subscription.has_to() || !shared_groups.is_empty();
+        let is_seen =
+            is_colleague || stored.subscription.has_from() || state.groups.sees(viewer, owner);
+        let contact = Contact {
+            nickname: stored.nickname.or(nickname),
+            groups: stored.groups,
+            subscription: Subscription::of(sees, is_seen),
+            pending_out: stored.pending_out && !sees,
+            pre_approved: stored.pre_approved && !is_seen,
+        };
+        Some(EffectiveContact {
+            contact,
+            shared_groups,
+        })
+    }
+}
+
+/// All JIDs that may be in a user's roster.
+pub fn candidates(state: &State, domain: &Domain, owner: &BareJid) -> MergedJids {
+    let stored = state.rosters.of_jid(domain, owner);
+    let stored = stored.map(|(jid, _)| jid.clone()).collect();
+    let groups = state.groups.seen_by(Viewer::user(owner)).into_iter();
+    groups.fold(
+        MergedJids::default().with_jids(stored),
+        |candidates, (_, group)| candidates.with_group(group),
+    )
+}
+
+/// One item of a user's roster, if it exists. Someone who only sees the user through a shared group
+/// has no item.
+pub fn contact(
+    state: &State,
+    domain: &Domain,
+    owner: &BareJid,
+    contact: &BareJid,
+) -> Option<EffectiveContact> {
+    let stored = owner
+        .local_name(domain)
+        .and_then(|name| state.rosters.contact(name, contact));
+    let sources = Sources {
+        stored: stored.map(|stored| &**stored),
+        shared_groups: state
+            .groups
+            .roster_group_names(Viewer::user(owner), contact),
+        is_colleague: false,
+    };
+    sources.merge(state, domain, owner, contact)
+}
+
+/// The default nickname of a contact from a shared group, used unless the owner chose another. A
+/// local JID without an account has none, and is not listed.
+fn default_nickname(
+    contact: &BareJid,
+    local: Option<&str>,
+    account: Option<&Arc<User>>,
+) -> Option<Box<str>> {
+    let Some(name) = local else {
+        return Some(contact.as_str().into());
+    };
+    let chosen = account?.name.clone();
+    Some(chosen.unwrap_or_else(|| name.into()))
+}
+
+/// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
+/// `max_items` contacts, because hashing them would hold up other work.
+pub fn version(
+    state: &State,
+    domain: &Domain,
+    owner: &BareJid,
+    max_items: usize,
+) -> Option<String> {
+    let groups = state.groups.seen_by(Viewer::user(owner));
+    if groups.iter().any(|(_, group)| group.len() > max_items) {
+        return None;
+    }
+    let mut digest = Sha256::new();
+    for (
+        count,
+        (
+            jid,
+            EffectiveContact {
+                contact,
+                shared_groups,
+            },
+        ),
+    ) in contacts(state, domain, owner).enumerate()
+    {
+        if count == max_items {
+            return None;
+        }
+        let Contact {
+            nickname,
+            groups,
+            subscription,
+            pending_out,
+            pre_approved: approved,
+        } = contact;
+        let subscription = version_label(subscription);
+        let flags = format!("{subscription} {pending_out} {approved} {}", groups.len());
+        let own = groups.iter().map(|group| &**group);
+        let groups = own.chain(shared_groups.iter().map(|title| &**title));
+        let nickname = nickname.as_deref().unwrap_or_default();
+        for part in [&*jid, &flags, nickname].into_iter().chain(groups) {
+            digest.update((part.len() as u64).to_be_bytes());
+            digest.update(part);
+        }
+    }
+    Some(BASE64URL_NOPAD.encode(&digest.finalize()[..15]))
+}
+
+/// Part of the hash input of a roster version. Changing a label makes clients download their
+/// rosters again.
+fn version_label(subscription: Subscription) -> &'static str {
+    match subscription {
+        Subscription::None => "None",
+        Subscription::To => "To",
+        Subscription::From => "From",
+        Subscription::Both => "Both",
+    }
+}
