@@ -4,11 +4,10 @@ The two servers exchange messages with each other, in alternating directions, so
 """
 
 import math
-import os
-import pathlib
 import statistics
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.process import cpu_seconds
 from harness.servers.internet import private_internet
 from harness.servers.peers import Hearth, Prosody, federate
 from harness.xmpp.streams import BackgroundClient
@@ -19,8 +18,7 @@ UNLIMITED = "stanzas_per_s = 0\nbytes_per_s = 0\n"
 
 
 def cpu_micros(pids: list[int]) -> float:
-    fields = (pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
-    return sum(int(one[11]) + int(one[12]) for one in fields) * 1e6 / os.sysconf("SC_CLK_TCK")
+    return sum(map(cpu_seconds, pids)) * 1e6
 
 
 def converse(pair: tuple[BackgroundClient, BackgroundClient]) -> None:

@@ -78,7 +78,7 @@ class Server(contextlib.AbstractContextManager):
 class Hearth(Server):
     """A cluster in which every node is a gateway. Clients are spread over the nodes."""
 
-    def __init__(self, internet, domain=DOMAIN, size=1, config="", xmpp="", **options):
+    def __init__(self, internet, domain=DOMAIN, size=1, config="", xmpp="", binary="", faults=(), **options):
         super().__init__(internet, domain, size, **options)
         self.nodes, self.turns = [], itertools.count()
         seeds = [f"{address}:5275" for address in self.addresses]
@@ -86,7 +86,8 @@ class Hearth(Server):
             federation = f'listen = "{address}:{STARTTLS_PORT}"\ntls_listen = "{address}:{TLS_PORT}"\nallow = ["{RANGE}"]\nca = "{internet.ca}"\n'
             cluster = ["--cluster-listen", seed, "--cluster-advertise", seed, "--cluster-seeds", ",".join(seeds)]
             cluster += ["--cluster-bootstrap-expect", str(size)]
-            node = Node(f"[xmpp]\n{xmpp}{self.certificate.config()}[federation]\n{federation}{config}", cluster if size > 1 else [], start=False)
+            settings = f"[xmpp]\n{xmpp}{self.certificate.config()}[federation]\n{federation}{config}"
+            node = Node(settings, cluster if size > 1 else [], start=False, binary=binary, faults=faults)
             node.command = internet.command(*(domain if part == DOMAIN else part for part in node.command))
             node.environment["HEARTH_CLUSTER_SECRET"] = f"the cluster secret of {domain}"
             node.address, node.process = address, None
@@ -158,10 +159,13 @@ class Hearth(Server):
 
 
 class ThirdParty(Server):
-    """A server of one process, whose accounts are created by in-band registration (XEP-0077)."""
+    """A server of one process, whose accounts are created by in-band registration (XEP-0077).
 
-    def __init__(self, internet, domain, **options):
+    The users in `everybody` are in one shared group."""
+
+    def __init__(self, internet, domain, everybody=(), **options):
         super().__init__(internet, domain, **options)
+        self.everybody = everybody
         self.folder, self.process = internet.directory(domain), None
         (self.address,), (self.port, self.component_port) = self.addresses, free_ports(2)
 
@@ -208,6 +212,8 @@ class Prosody(ThirdParty):
     def start(self):
         modules = ["disco", "roster", "saslauth", "tls", "ping", "register", "blocklist", "carbons", "mam", "pep", "smacks", "vcard_legacy"]
         modules += ["dialback"] if self.dialback else []
+        modules += ["groups"] if self.everybody else []
+        (self.folder / "groups.txt").write_text("[Everybody]\n" + "".join(f"{name}@{self.domain}\n" for name in self.everybody))
         (self.folder / "prosody.cfg.lua").write_text(f"""
             run_as_root = true
             data_path = "{self.folder}"
@@ -227,6 +233,7 @@ class Prosody(ThirdParty):
             ssl = {{ cafile = "{self.internet.ca}", certificate = "{self.certificate.cert}", key = "{self.certificate.key}" }}
             authentication = "internal_plain"
             allow_registration = true
+            groups_file = "{self.folder}/groups.txt"
             modules_enabled = {{ {", ".join(f'"{name}"' for name in modules)} }}
             VirtualHost "{self.domain}"
             Component "conference.{self.domain}" "muc"
@@ -279,11 +286,14 @@ class Ejabberd(ThirdParty):
               mod_roster: {{}}
               mod_vcard: {{}}
               {"mod_s2s_dialback: {}" if self.dialback else ""}
+              {"mod_shared_roster: {}" if self.everybody else ""}
         """)
         # One scheduler that does not spin while it is idle.
         frugal = ["+S", "1", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]
+        options = '[{label, <<"Everybody">>}, {all_users, true}, {displayed_groups, [<<"all">>]}]'
+        group = ["-eval", f'mod_shared_roster:create_group(<<"{self.domain}">>, <<"all">>, {options})'] if self.everybody else []
         self.run(
-            *["erl", "-noinput", *frugal, "-mnesia", "dir", f'"{self.folder}"', "-s", "ejabberd"],
+            *["erl", "-noinput", *frugal, "-mnesia", "dir", f'"{self.folder}"', "-s", "ejabberd", *group],
             ERL_LIBS=str(self.libraries.parent),
             EJABBERD_CONFIG_PATH=str(config),
             EJABBERD_LOG_PATH=str(self.folder / "ejabberd.log"),

@@ -1,0 +1,99 @@
+"""Parties that send as much as they can. Each function runs until its process is killed."""
+
+import asyncio
+import contextlib
+import itertools
+import socket
+import threading
+from collections.abc import Callable
+
+import requests
+
+from harness.chat_api import bearer, create_key, post
+from harness.node import DOMAIN, jid
+from harness.servers.peers import Hearth
+from harness.servers.scripted_peer import ScriptedPeer
+from tools.crowd import Client
+
+SOURCE = "127.0.2.1"
+# The account that floods, and a group of absent users that it writes to.
+FLOODER, GROUP = "flooder", [f"absent{number}" for number in range(200)]
+CONNECTIONS, SESSIONS_PER_USER = 48, 10
+LARGE = "x" * 30_000
+
+
+def in_threads(work: Callable[[int], object]) -> None:
+    def repeat(number: int) -> None:
+        while True:
+            with contextlib.suppress(OSError, requests.RequestException):
+                work(number)
+
+    for number in range(CONNECTIONS):
+        threading.Thread(target=repeat, args=(number,), daemon=True).start()
+    threading.Event().wait()
+
+
+def key(hearth: Hearth) -> None:
+    """Large messages to a group, and large requests that are refused."""
+    _, secret = create_key(hearth.nodes[0], "chat:write", "rooms:write")
+    room = {"roomName": "refused", "members": ["x y " * 200_000]}
+
+    def request(number: int) -> object:
+        node = hearth.nodes[number % 3]
+        return post(node, None, LARGE, key=secret, group="Absent") if number % 2 else node.api("POST", "/chatrooms", json=room, headers=bearer(secret))
+
+    in_threads(request)
+
+
+async def clients(hearth: Hearth, name: str, count: int) -> None:
+    """Half of the sessions never finish a large stanza. The others send messages and requests."""
+
+    async def session(number: int) -> None:
+        client = await Client(name, DOMAIN, SOURCE).log_in(hearth.nodes[number % 3].ports["starttls"])
+        if number % 2:
+            client.send("<message><body>" + "<a/>" * 8000)
+            await asyncio.Event().wait()
+        for absent in itertools.cycle(GROUP):
+            client.send(f"<message to='{jid(absent)}' type='chat'><body>{LARGE}</body></message><presence><status>{absent}</status></presence>")
+            await client.iq("get", "<query xmlns='jabber:iq:roster'/>")
+
+    await asyncio.gather(*map(session, range(count)), return_exceptions=True)
+
+
+def user(hearth: Hearth) -> None:
+    asyncio.run(clients(hearth, FLOODER, SESSIONS_PER_USER))
+
+
+def guest(hearth: Hearth) -> None:
+    asyncio.run(clients(hearth, "", CONNECTIONS))
+
+
+def peer(hearth: Hearth, server: ScriptedPeer) -> None:
+    """Messages to absent users, and to accounts with long names that do not exist."""
+    recipients = [jid(name) for absent in GROUP[:10] for name in (absent, absent * 100)]
+    burst = "".join(f"<message from='{server.jid()}' to='{to}' type='chat'><body>{LARGE[:2000]}</body></message>" for to in recipients)
+
+    def stream(number: int) -> None:
+        connection = server.connect(node=hearth.nodes[number % 3])
+        while not connection.ended.is_set():
+            connection.send(burst)
+
+    in_threads(stream)
+
+
+def address(hearth: Hearth) -> None:
+    """Unfinished BOSH requests of the largest size, and connections that never log in."""
+    size = 512 << 10
+    request = f"POST /http-bind/ HTTP/1.1\r\nHost: {DOMAIN}\r\nContent-Length: {size}\r\n\r\n".encode() + b" " * (size - 1)
+
+    def connections(number: int) -> None:
+        node = hearth.nodes[number % 3]
+        with contextlib.ExitStack() as stack:
+            for _ in range(40):
+                stack.enter_context(socket.create_connection(("127.0.0.1", node.ports["starttls"]), 10, (SOURCE, 0)))
+                web = stack.enter_context(socket.create_connection(("127.0.0.1", node.ports["http"]), 10, (SOURCE, 0)))
+                with contextlib.suppress(OSError):
+                    web.sendall(request)
+            threading.Event().wait(5)
+
+    in_threads(connections)
