@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use hearth_base::jid::BareJid;
 use hearth_base::memory::{self, Reservation};
@@ -14,6 +15,10 @@ const UNCOUNTED_BYTES: usize = 64 << 10;
 const WINDOW_BYTES: u32 = 1 << 20;
 /// What the smallest proposal counts as.
 const MIN_BYTES: u32 = 2 << 10;
+/// After a large proposal, a party with a full window rests this many times as long as that took. The log is then idle often
+/// enough for the writes, reads and heartbeats of others.
+const REST_FACTOR: u32 = 3;
+const MAX_REST: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Party {
@@ -47,21 +52,34 @@ impl Party {
 #[derive(Default)]
 pub(super) struct Admission(Mutex<HashMap<Party, Weak<Semaphore>>>);
 
+/// A proposal counts until this is dropped.
+pub(super) struct Admitted {
+    turn: Option<OwnedSemaphorePermit>,
+    memory: Option<Reservation>,
+}
+
+impl Admitted {
+    /// For how much longer to keep the turn, after the proposal has taken this long.
+    pub(super) fn rest(&mut self, took: Duration) -> Option<Duration> {
+        self.memory.take()?;
+        let window = self.turn.as_ref()?.semaphore();
+        let is_full = window.available_permits() == 0 && Arc::strong_count(window) > 1;
+        is_full.then(|| (took * REST_FACTOR).min(MAX_REST))
+    }
+}
+
 impl Admission {
-    /// Waits for the party's earlier proposals, and for memory. The proposal counts until the result is dropped.
-    pub(super) async fn admit(
-        &self,
-        party: Party,
-        bytes: usize,
-    ) -> (Option<OwnedSemaphorePermit>, Option<Reservation>) {
+    /// Waits for the party's earlier proposals, and for memory.
+    pub(super) async fn admit(&self, party: Party, bytes: usize) -> Admitted {
         let counted =
             u32::try_from(bytes).map_or(WINDOW_BYTES, |bytes| bytes.clamp(MIN_BYTES, WINDOW_BYTES));
         // A window is never closed.
         let turn = self.window(&party).acquire_many_owned(counted).await.ok();
-        match bytes > UNCOUNTED_BYTES {
-            true => (turn, Some(memory::PROPOSALS.reserve(party, bytes).await)),
-            false => (turn, None),
-        }
+        let memory = match bytes > UNCOUNTED_BYTES {
+            true => Some(memory::PROPOSALS.reserve(party, bytes).await),
+            false => None,
+        };
+        Admitted { turn, memory }
     }
 
     fn window(&self, party: &Party) -> Arc<Semaphore> {
@@ -95,5 +113,17 @@ mod tests {
         drop(large);
         let small: Vec<_> = std::iter::from_fn(|| admit("flood", 60 << 10)).collect();
         assert_eq!(small.len(), 17);
+    }
+
+    #[tokio::test]
+    async fn only_a_party_with_further_proposals_rests_after_a_large_one() {
+        let admission = Admission::default();
+        let admit =
+            || Box::pin(admission.admit(Party::Caller(Authority::Key("bulk".into())), 2 << 20));
+        let took = Duration::from_millis(100);
+        assert_eq!(admit().await.rest(took), None);
+        let (mut first, mut second) = (admit().await, admit());
+        assert!((&mut second).now_or_never().is_none());
+        assert_eq!(first.rest(took), Some(3 * took));
     }
 }

@@ -12,7 +12,7 @@ use hearth_state::encoding::DecodeError;
 use hearth_state::{LogEntry, Outcome, Proposal, Reply};
 
 use super::admission::{Admission, Party};
-use crate::raft_group::{RaftCallError, RaftClient};
+use crate::raft_group::{RaftCallError, RaftMember};
 use crate::{OpenraftGroup, Unavailable};
 
 /// After this timeout the caller gets an error and may retry.
@@ -26,7 +26,7 @@ pub struct Proposer<G = OpenraftGroup> {
     admission: Arc<Admission>,
 }
 
-impl<G: RaftClient> Proposer<G> {
+impl<G: RaftMember> Proposer<G> {
     /// Outcomes of locally applied proposals are read from `views`.
     pub fn new(group: G, views: Views) -> Self {
         Self {
@@ -70,28 +70,33 @@ impl<G: RaftClient> Proposer<G> {
         let party = Party::of(&proposal, bytes);
         let payload = self.encode(proposal)?;
         let write = async {
-            let _admitted = match party {
+            let admitted = match party {
                 Some(party) => Some(Box::pin(self.admission.admit(party, bytes)).await),
                 None => None,
             };
-            self.write_and_await_apply(payload).await
+            let started = self.group.now();
+            self.write_and_await_apply(payload).await?;
+            Ok::<_, Unavailable>((admitted, started))
         };
-        tokio::select! {
+        let (mut admitted, started) = tokio::select! {
             biased;
             () = self.group.lease_lost() => return Err(Unavailable::NoQuorum),
             done = self.group.within(PROPOSE_TIMEOUT, write) => {
                 done.ok_or(Unavailable::TimedOut)??
             }
-        }
-        let Some(id) = id else {
-            return Ok(Ok(Reply::Done));
         };
+        let outcome = id.map_or(Some(Ok(Reply::Done)), |id| {
+            self.views.load().requests.recall(id, fingerprint)
+        });
+        let now = self.group.now();
+        if let Some(rest) = admitted
+            .as_mut()
+            .and_then(|admitted| admitted.rest(now - started))
+        {
+            Box::pin(self.group.sleep_until(now + rest)).await;
+        }
         // The outcome is missing only if thousands of other requests were applied in the meantime.
-        self.views
-            .load()
-            .requests
-            .recall(id, fingerprint)
-            .ok_or(Unavailable::TimedOut)
+        outcome.ok_or(Unavailable::TimedOut)
     }
 
     fn encode(&self, proposal: Proposal) -> Result<Bytes, Unavailable> {

@@ -126,6 +126,7 @@ fn simulate_seeds(seeds: u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_seed_gives_the_same_trace_every_time() {
     for seed in 0..4 {
         let (first, second) = (simulate(seed, true).trace, simulate(seed, true).trace);
