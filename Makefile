@@ -123,6 +123,7 @@ test-one: ## Build what has changed and run one test, file or directory (T)
 WITH_SERVER := test-one crate-tests smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
 WITH_SERVER += soak power-cut damage pictures fuzz-api collector-test
 $(WITH_SERVER): export HEARTH_BIN := $(SERVER)
+$(WITH_SERVER): export TEST_KEY_CACHE := $(TARGET)/test-keys
 
 # These tests often wait, so four processes are worthwhile on two cores.
 PYTEST_SUITE := $(PYTEST) -q -n 4 --dist loadfile cluster-tests/clients
@@ -230,6 +231,10 @@ bench-cluster: ## Benchmark a three-node cluster against etcd, including failove
 bench-federation: venv ## Benchmark federation against Prosody (needs root, Prosody and dnsmasq)
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
 	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_federation.py
+
+bench-overload: venv ## Benchmark login waves, failures and floods (needs root, Prosody, ejabberd and dnsmasq; BENCH, HEARTH_BEFORE)
+	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
+	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
 
 clean: ## Remove the build output
 	$(CARGO) clean

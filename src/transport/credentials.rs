@@ -215,8 +215,7 @@ fn is_renewal_due(issued: Timestamp, now: Timestamp) -> bool {
     issued > now || now.millis().saturating_sub(issued.millis()) > RENEW_AFTER_DAYS * DAY_MS
 }
 
-fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
-    let mut der = PKCS8_PREFIX.to_vec();
+fn stretch(secret: &Secret) -> [u8; 32] {
     let mut key = [0; 32];
     ring::pbkdf2::derive(
         ring::pbkdf2::PBKDF2_HMAC_SHA256,
@@ -225,7 +224,15 @@ fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
         secret.expose().as_bytes(),
         &mut key,
     );
-    der.extend(key);
+    key
+}
+
+fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
+    #[cfg(feature = "testing")]
+    let key = crate::key_cache::get_or_derive(secret, stretch);
+    #[cfg(not(feature = "testing"))]
+    let key = stretch(secret);
+    let der = [&PKCS8_PREFIX[..], &key].concat();
     KeyPair::from_pkcs8_der_and_sign_algo(&PrivatePkcs8KeyDer::from(der), &rcgen::PKCS_ED25519)
         .map_err(certificate_error)
 }

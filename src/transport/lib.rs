@@ -7,11 +7,14 @@
 //! connections, resolver         HTTP/2 over mutual TLS; a caching DNS resolver
 //! credentials, names            node certificates, derived from the cluster's secret, and their
 //!                               names
+//! key_cache                     for tests: shares the key that is derived from that secret
 //! raft, cluster, files, relay   the generated messages and gRPC services
 //! ```
 
 mod connections;
 mod credentials;
+#[cfg(feature = "testing")]
+mod key_cache;
 mod names;
 mod resolver;
 

@@ -37,6 +37,7 @@ def set_property(node, key, value):
     assert node.api("POST", "/system/properties", json={"key": key, "value": value}).ok
 
 
+@pytest.mark.smoke
 def test_a_token_lasts_ten_minutes_and_an_app_password_a_year(node, clock):
     ann = account(node)
     token, app_password = (issue(node, ann, **more)["password"] for more in ({}, {"name": "laptop"}))

@@ -11,8 +11,6 @@ import pytest
 
 from harness.paths import SUITE
 
-pytestmark = pytest.mark.smoke
-
 FOLDERS = {init.parent.name for init in SUITE.glob("*/__init__.py")}
 
 

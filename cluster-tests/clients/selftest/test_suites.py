@@ -7,8 +7,6 @@ import pytest
 
 from harness.paths import ROOT
 
-pytestmark = pytest.mark.smoke
-
 QUICK = {"server", "smoke", "crate-tests", "black-box"}
 EXTENDED = {"server", "clients", "black-box-extended", "simulation", "release-binary", "upgrade-test"}
 LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "shellcheck"}

@@ -7,8 +7,6 @@ import pytest
 
 from harness.paths import ROOT
 
-pytestmark = pytest.mark.smoke
-
 # A stand-in for make, cargo and pytest that records its arguments and answers as libtest does.
 PROGRAM = r"""#!/usr/bin/env bash
 echo "$(basename "$0") $*" >>"$(dirname "$0")/ran"

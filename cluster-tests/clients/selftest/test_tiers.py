@@ -10,8 +10,6 @@ import pytest
 
 from harness.paths import SUITE
 
-pytestmark = pytest.mark.smoke
-
 TIERS = """
 @pytest.mark.smoke
 def test_smoke(): pass

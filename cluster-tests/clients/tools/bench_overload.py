@@ -58,14 +58,17 @@ def peak_mib(hearth: Hearth) -> int:
 async def login_wave(what: str, server: Server, pids: list[int], count: int) -> float:
     """The server's CPU time until everybody has logged in, and has the roster and everybody's presence."""
 
-    async def come_online(name: str) -> Client:
-        return await (await Client(name, server.domain).log_in(server.client_port())).come_online()
+    async def log_in(name: str) -> Client:
+        return await (await Client(name, server.domain).log_in(server.client_port())).fetch_roster()
 
     before, start = sum(map(cpu_seconds, pids)), time.monotonic()
-    clients = await each(come_online, names(count))
+    clients = await each(log_in, names(count))
+    logins = sum(map(cpu_seconds, pids)) - before
+    await each(Client.announce, clients)
     await until(lambda: all(one.presences >= count or not one.is_open for one in clients), "everybody's presence")
     cpu, closed = sum(map(cpu_seconds, pids)) - before, sum(not one.is_open for one in clients)
-    print(f"{what}, {count} members log in: {cpu:.1f} s of CPU time, {time.monotonic() - start:.0f} s elapsed, {closed} sessions closed")
+    times = f"{cpu:.1f} s of CPU time, of which {cpu - logins:.1f} s for presence, in {time.monotonic() - start:.0f} s"
+    print(f"{what}, {count} members log in: {times}, {closed} sessions closed")
     for client in clients:
         client.drop()
     return cpu

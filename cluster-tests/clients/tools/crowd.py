@@ -23,6 +23,8 @@ LISTED = "".join(f"<feature var='{one}'/>" for one in FEATURES)
 INFO = f"<query xmlns='{DISCO_INFO}' node='urn:example:tests#{CAPS_HASH}'><identity category='client' type='pc'/>{LISTED}</query>"
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
+# As current clients do, whatever the configuration of this machine prefers.
+CONTEXT.set_ecdh_curve("X25519")
 serials = itertools.count()
 
 
@@ -122,11 +124,13 @@ class Client(asyncio.Protocol):
         proof = coded(bytes(one ^ other for one, other in zip(key, signature, strict=True)))
         await self.ask(f"<response xmlns='{SASL}'>{coded(f'{final},p={proof}'.encode())}</response>", "<success")
 
-    async def come_online(self) -> Self:
+    async def fetch_roster(self) -> Self:
         await self.iq("get", "<query xmlns='jabber:iq:roster'/>")
+        return self
+
+    async def announce(self) -> None:
         self.send(PRESENCE)
         await self.iq("get", "<ping xmlns='urn:xmpp:ping'/>")
-        return self
 
     def drop(self) -> None:
         self.transport.abort()

@@ -85,6 +85,7 @@ fn the_same_idempotency_key_at_another_node_gets_the_original_response() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_local_read_reports_the_applied_index() {
     let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("local"));
     put(&cluster, 0, "k", "1");

@@ -30,6 +30,7 @@ fn status(cluster: &Cluster, node: usize, key: &str) -> u16 {
 }
 
 #[test]
+#[ignore = "long"]
 fn preconditions_and_api_keys_are_enforced_at_every_node() {
     let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("shared rules"));
     put(&cluster, 0, "k", "0");

@@ -149,6 +149,7 @@ fn our_services_and_components_cannot_have_a_rule() {
 }
 
 #[test]
+#[ignore = "long"]
 fn there_are_at_most_10000_rules() {
     let (node, deny) = (Node::start(), json!({ "policy": "deny" }));
     let client = node.client();

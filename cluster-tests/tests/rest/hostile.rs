@@ -202,6 +202,7 @@ fn truncated_bodies_are_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn deeply_nested_bodies_are_refused() {
     let node = Node::start();
     let client = node.client();
@@ -768,6 +769,7 @@ fn pipelined_requests_are_answered_in_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn slow_clients_are_disconnected() {
     let node = Node::configured("[limits]\nrequest_timeout_s = 2\nidle_s = 3\n");
     let head = format!(

@@ -348,6 +348,7 @@ fn an_encrypted_backup_opens_with_its_key_alone() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_that_dies_leaves_no_backup() {
     let dir = tempfile::tempdir().unwrap();
     let (data, backups) = (dir.path().join("data"), dir.path().join("backups"));

@@ -268,6 +268,7 @@ fn duplicate_segment_header(db: &Path) {
 
 /// Each error is one line with words that an operator understands.
 #[test]
+#[ignore = "long"]
 fn a_damaged_file_is_reported_in_one_line() {
     let mut rng = SeededRng::new("one line");
     let dir = tempfile::tempdir().unwrap();

@@ -15,7 +15,7 @@ fn acknowledged_writes_survive_ten_kills_under_load() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "slow"]
 fn acknowledged_writes_survive_fifty_kills_under_load() {
     kill_under_load(50);
 }

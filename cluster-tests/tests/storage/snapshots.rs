@@ -33,6 +33,7 @@ fn restored(node: &Node) -> Value {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_restart_replays_only_the_log_after_the_snapshot() {
     let mut rng = SeededRng::new("snapshots");
     let dir = tempfile::tempdir().unwrap();

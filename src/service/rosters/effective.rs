@@ -238,3 +238,16 @@ fn version_label(subscription: Subscription) -> &'static str {
         Subscription::Both => "Both",
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_labels_in_roster_versions_are_stable() {
+        assert_eq!(version_label(Subscription::None), "None");
+        assert_eq!(version_label(Subscription::To), "To");
+        assert_eq!(version_label(Subscription::From), "From");
+        assert_eq!(version_label(Subscription::Both), "Both");
+    }
+}

@@ -334,7 +334,6 @@ impl RosterManager {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use hearth_base::jid::Domain;
     use hearth_state::groups::{Command as Group, Definition, Sharing, arbitrary};
     use hearth_state::testing::{World, domain};
     use proptest::prelude::*;
@@ -379,14 +378,6 @@ mod tests {
         contacts(&world.state, &domain(), &owner)
             .map(line)
             .collect()
-    }
-
-    #[test]
-    fn the_labels_in_roster_versions_are_stable() {
-        assert_eq!(version_label(Subscription::None), "None");
-        assert_eq!(version_label(Subscription::To), "To");
-        assert_eq!(version_label(Subscription::From), "From");
-        assert_eq!(version_label(Subscription::Both), "Both");
     }
 
     #[test]

@@ -175,6 +175,7 @@ fn reads_like_a_map<E: LogEngine>(seed: u64, rounds: u64, open: impl Fn() -> E) 
 }
 
 #[test]
+#[ignore = "long"]
 fn sled_reads_like_a_map() {
     for seed in 0..4 {
         let dir = tempfile::tempdir().unwrap();
