@@ -14,7 +14,7 @@ use super::tree::{Part, Tree};
 /// name and text node in it.
 const MAX_SLICE_BYTES: usize = 4096;
 /// The memory of a node beside its text, with the spare capacity of its list.
-const NODE_BYTES: usize = 128;
+pub(super) const NODE_BYTES: usize = 128;
 
 /// A parser and its stack of open elements.
 #[derive(Debug)]

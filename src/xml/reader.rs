@@ -2,6 +2,7 @@
 //! never reads ahead, so the caller knows exactly which bytes are still unread.
 
 use super::document::Document;
+use super::document::NODE_BYTES;
 use super::element::Element;
 use super::errors::{StreamCondition, StreamError};
 use super::header::ClientHeader;
@@ -106,6 +107,11 @@ impl Reader {
             ReaderState::InElement => self.document.buffered(),
             _ => 0,
         }
+    }
+
+    /// The most that [`Reader::buffered`] can be.
+    pub fn max_buffered(limits: &Limits) -> usize {
+        limits.stanza_bytes + limits.nodes * NODE_BYTES
     }
 
     /// Reads within the stream's byte limit.

@@ -5,7 +5,7 @@ import concurrent.futures
 
 import pytest
 
-from harness.chat_api import account, call, online, post, send
+from harness.chat_api import account, call, hibernate, online, post, send
 from harness.faults.memory import memory_usage
 from harness.metrics import metric
 from harness.node import Node, jid
@@ -112,6 +112,58 @@ def test_unfinished_stanzas_of_one_user_hold_bounded_memory_and_spare_other_user
     assert memory_usage(node.process.pid).resident - before < 50 << 20
     for client in flood:
         client.socket.close()
+
+
+def test_stanzas_that_arrive_in_parts_and_need_more_than_the_share_are_all_answered(node):
+    clients = [User(node) for _ in range(30)]
+    for part in ["<iq type='get' id='large'><query xmlns='urn:example:unknown'>", *["<a/>" * 1000] * 8, "</query></iq>"]:
+        for client in clients:
+            client.send(part)
+    assert {client.expect("iq", id="large").error for client in clients} == {"service-unavailable"}
+
+
+def test_a_sender_is_refused_before_a_slow_component_is_disconnected(node):
+    gateway, senders = component.connect(node, component.register(node)), [online(node) for _ in range(20)]
+    request = f"<iq type='set' id='large' to='{gateway.domain}'><data xmlns='urn:example:data'>{'x' * 200_000}</data></iq>"
+
+    def flood():
+        return [one.error for sender in senders for one in sender.send(request).settle() if one.get("id") == "large"]
+
+    assert set(eventually(flood, "a refusal")) == {"resource-constraint"}
+    gateway.settle()
+
+
+def test_a_client_gets_a_large_history_only_as_it_acknowledges(node):
+    owner, reader = User(node), User(node)
+    room = create_room(node, owner.jid)
+    owner.join(room, "Owner")
+    for number in range(12):
+        owner.say(room, body("x" * 30_000), id=str(number))
+    reader.send("<enable xmlns='urn:xmpp:sm:3'/>").expect("enabled")
+    came = reader.send(f"<presence to='{room}/Reader'><x xmlns='{MUC}'/></presence>").collect("r")
+    while not any(one.name == "message" for one in came):
+        came += reader.send(f"<a xmlns='urn:xmpp:sm:3' h='{sum(one.name != 'r' for one in came)}'/>").collect("r")
+    assert sum(one.name == "message" for one in came) < 12
+    while not any(one.matches("message", child="subject") for one in came):
+        came += reader.send(f"<a xmlns='urn:xmpp:sm:3' h='{sum(one.name != 'r' for one in came)}'/>").collect("r")
+    assert [one.get("id") for one in came if one.body] == [str(number) for number in range(12)]
+
+
+def test_private_room_messages_to_a_detached_session_leave_room_for_local_users(node):
+    sender, asleep = User(node), online(node)
+    room = create_room(node, sender.jid)
+    sender.join(room, "Sender")
+    asleep.join(room, "Asleep")
+    hibernate(node, asleep)
+
+    def errors(count):
+        for _ in range(count):
+            sender.message(f"{room}/Asleep", body("psst"))
+        return [one.error for one in sender.settle() if one.get("type") == "error"]
+
+    assert errors(800) == []
+    assert errors(10) == ["resource-constraint"] * 10
+    send(node, asleep.user, "still arrives")
 
 
 def test_large_stanzas_of_one_user_wait_for_each_other_and_all_arrive(node):

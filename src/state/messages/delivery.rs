@@ -75,7 +75,14 @@ impl Messages {
     ) -> Result<(Output, bool), Refusal> {
         let not_found = || Refusal::UserNotFound(message.to.to_string());
         if cx.rules().keeps_unacknowledged_messages() {
-            let has_room = |session: &Arc<Session>| !session.deliveries.is_full();
+            // What a detached session has not acknowledged enters the offline queue when it ends.
+            let is_limited = |session: &Session| {
+                max_offline < MAX_OFFLINE_MESSAGES && session.detached.is_some()
+            };
+            let has_room = |session: &Arc<Session>| match is_limited(session) {
+                true => session.deliveries.unconfirmed().count() < max_offline,
+                false => !session.deliveries.is_full(),
+            };
             if !recipients.is_empty() && !recipients.iter().any(has_room) {
                 return Err(Refusal::TooMany("messages that wait for the user".into()));
             }

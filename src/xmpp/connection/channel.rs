@@ -13,7 +13,7 @@ use hearth_xml::{
 };
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::{sleep, timeout, timeout_at};
 
 use super::channel_binding::ChannelBinding;
 use super::intake::{Intake, RETRY_INTERVAL};
@@ -178,16 +178,24 @@ impl Channel {
         loop {
             if let Some(received) = self.parse()? {
                 self.pace.count_stanza();
+                self.intake.release();
                 return Ok(received);
             }
-            while !self
-                .intake
-                .hold(self.reader.as_ref().map_or(0, |reader| reader.buffered()))
-            {
+            let buffered = self.reader.as_ref().map_or(0, |reader| reader.buffered());
+            while !self.intake.hold_stanza(buffered, self.limits) {
                 Box::pin(sleep(RETRY_INTERVAL)).await; // boxed, because idle sessions must be small
             }
             self.pace.wait().await;
-            match self.wire.read().await {
+            let read = match self.intake.deadline {
+                Some(deadline) => Box::pin(timeout_at(deadline, self.wire.read()))
+                    .await
+                    .map_err(|_| {
+                        StreamError::new(StreamCondition::ConnectionTimeout)
+                            .with_text("a large stanza was not completed in time")
+                    })?,
+                None => self.wire.read().await,
+            };
+            match read {
                 Ok(Some(bytes)) => {
                     self.pace.count_bytes(bytes.len());
                     self.unread = bytes;

@@ -20,6 +20,8 @@ use super::tls_stream::TlsStream;
 
 /// The size of the read buffer, in bytes.
 const READ_BUFFER_SIZE: usize = 4096;
+/// How much output is passed to a WebSocket before it has to ask for more.
+pub(crate) const WEBSOCKET_BUFFER_BYTES: usize = 16 << 10;
 
 /// The channels of a WebSocket, whose HTTP connection is owned by another thread.
 #[derive(Debug)]
@@ -82,6 +84,16 @@ impl ClientSocket {
             Self::Server(socket) => write(socket.as_mut(), text, written).await,
             Self::WebSocket(messages) => {
                 let gone = |_| io::Error::from(io::ErrorKind::BrokenPipe);
+                if text.len() > WEBSOCKET_BUFFER_BYTES {
+                    // A large message waits for an empty channel, which bounds that in bytes.
+                    drop(
+                        messages
+                            .outgoing
+                            .reserve_many(messages.outgoing.max_capacity())
+                            .await
+                            .map_err(gone)?,
+                    );
+                }
                 let permit = messages.outgoing.reserve().await.map_err(gone)?;
                 permit.send(std::mem::take(text));
                 Ok(())

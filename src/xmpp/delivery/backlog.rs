@@ -63,6 +63,7 @@ impl Backlog {
     pub(crate) fn next(
         &mut self,
         has_room: bool,
+        has_room_for_archived: bool,
         can_send: impl Fn(&Outgoing) -> bool,
     ) -> Option<BacklogPart> {
         loop {
@@ -74,6 +75,11 @@ impl Backlog {
                 Item::Stanza(one) if !can_send(one) => return None,
                 Item::Stanza(_) => None,
                 _ if !has_room => return None,
+                Item::History(rest) | Item::Offline(rest)
+                    if !rest.is_empty() && !has_room_for_archived =>
+                {
+                    return None;
+                }
                 Item::List(list) => list.next().map(BacklogPart::Stanza),
                 Item::History(messages) => page(messages).map(BacklogPart::History),
                 Item::Offline(messages) => page(messages).map(BacklogPart::Offline),
@@ -121,7 +127,8 @@ mod tests {
         let mut written = Vec::new();
         while !backlog.is_empty() {
             let before = written.len();
-            while let Some(BacklogPart::Stanza(one)) = backlog.next(management.has_room(), |_| true)
+            while let Some(BacklogPart::Stanza(one)) =
+                backlog.next(management.has_room(), true, |_| true)
             {
                 written.push(one.stanza.as_str().to_owned());
                 management.sent(one).unwrap();
@@ -142,13 +149,13 @@ mod tests {
             Item::Offline(all.clone()),
             Item::History(vec![7]),
         ]));
-        assert!(backlog.next(false, |_| true).is_none());
+        assert!(backlog.next(false, true, |_| true).is_none());
         let mut read = Vec::new();
-        while let Some(BacklogPart::Offline(page)) = backlog.next(true, |_| true) {
+        while let Some(BacklogPart::Offline(page)) = backlog.next(true, true, |_| true) {
             assert!(page.len() <= ARCHIVE_PAGE_SIZE);
             read.extend(page);
         }
         assert_eq!(read, all);
-        assert!(backlog.next(true, |_| true).is_none() && backlog.is_empty());
+        assert!(backlog.next(true, true, |_| true).is_none() && backlog.is_empty());
     }
 }

@@ -260,6 +260,10 @@ impl Outbox {
         self.waker.wake();
     }
 
+    pub(crate) fn queued_bytes(&self) -> usize {
+        self.lock().excess()
+    }
+
     /// Records that the client has read or acknowledged something.
     pub(crate) fn note_progress(&self) {
         self.lock().stalled_since = None;

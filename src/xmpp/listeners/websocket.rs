@@ -4,9 +4,12 @@
 //! runtime.
 
 use std::cell::RefCell;
+use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 
+use actix_web::body::{BodySize, BoxBody, MessageBody};
 use actix_web::error::PayloadError;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::web::Payload;
@@ -18,13 +21,13 @@ use futures_util::stream::unfold;
 use futures_util::{Stream, StreamExt};
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_xml::{Limits, websocket};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::sleep;
 
 use super::accept;
 use super::origin::Origin;
 use crate::connection::intake::{Intake, RETRY_INTERVAL};
-use crate::connection::transport::{ClientSocket, WebSocketChannels};
+use crate::connection::transport::{ClientSocket, WEBSOCKET_BUFFER_BYTES, WebSocketChannels};
 use crate::server::Server;
 
 /// The capacity of the message channel in each direction.
@@ -68,14 +71,15 @@ pub(super) async fn connect(
     let (to_server, incoming) = mpsc::channel(CHANNEL_CAPACITY);
     let (outgoing, to_client) = mpsc::channel(CHANNEL_CAPACITY);
     actix_web::rt::spawn(receive(messages, session.clone(), to_server, meter));
-    actix_web::rt::spawn(send(session, to_client));
+    let demand = Rc::new(Notify::new());
+    actix_web::rt::spawn(send(session, to_client, Rc::clone(&demand)));
     let wire = ClientSocket::WebSocket(WebSocketChannels {
         incoming,
         outgoing,
         login: Some(login),
     });
     accept::serve(server, origin.connection(wire, ClientTransport::WebSocket));
-    response
+    response.map_body(|_, frames| BoxBody::new(Output { frames, demand }))
 }
 
 fn speaks_xmpp(request: &HttpRequest) -> bool {
@@ -152,10 +156,52 @@ async fn receive(
     }
 }
 
-async fn send(mut session: actix_ws::Session, mut to_client: mpsc::Receiver<String>) {
+/// The frames for a client. `demand` is notified when the connection has taken them all and could take more, or has ended.
+struct Output {
+    frames: BoxBody,
+    demand: Rc<Notify>,
+}
+
+impl MessageBody for Output {
+    type Error = <BoxBody as MessageBody>::Error;
+
+    fn size(&self) -> BodySize {
+        self.frames.size()
+    }
+
+    fn poll_next(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Bytes, Self::Error>>> {
+        let next = Pin::new(&mut self.frames).poll_next(cx);
+        if next.is_pending() {
+            self.demand.notify_waiters();
+        }
+        next
+    }
+}
+
+impl Drop for Output {
+    fn drop(&mut self) {
+        self.demand.notify_one();
+    }
+}
+
+/// `actix_ws` would queue 32 messages of any size for a client that does not read.
+async fn send(
+    mut session: actix_ws::Session,
+    mut to_client: mpsc::Receiver<String>,
+    demand: Rc<Notify>,
+) {
+    let mut queued = 0;
     while let Some(text) = to_client.recv().await {
+        queued += text.len();
         if session.text(text).await.is_err() {
             return;
+        }
+        if queued > WEBSOCKET_BUFFER_BYTES {
+            demand.notified().await;
+            queued = 0;
         }
     }
     let _ = session.close(None).await; // the client may be gone

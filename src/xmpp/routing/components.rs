@@ -125,6 +125,10 @@ impl Link {
         self.push(StanzaText::addressed(stanza).into());
     }
 
+    pub(crate) fn queued_bytes(&self) -> usize {
+        lock(&self.queue).bytes
+    }
+
     pub(crate) fn is_overflowing(&self) -> bool {
         lock(&self.queue).bytes >= MAX_QUEUED_BYTES
     }

@@ -20,6 +20,9 @@ use crate::delivery::handling::is_chat_state;
 use crate::delivery::outbox::Outgoing;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
+/// With this much waiting for a client or a component, senders are refused before the recipient would be disconnected.
+const MAX_RECIPIENT_BYTES: usize = 4 << 20;
+
 /// A stanza that is forwarded to another node.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RoutedStanza {
@@ -77,19 +80,39 @@ impl Router {
         directed: Option<&DirectedSender>,
     ) -> bool {
         if let Some(client) = self.clients.get(stream) {
+            if client.outbox.queued_bytes() > MAX_RECIPIENT_BYTES
+                && self.refuse_if_awaited(&outgoing.stanza)
+            {
+                return true;
+            }
             let may_get_it =
                 directed.is_none_or(|directed| self.track_directed_presence(directed, stream));
             if !may_get_it || client.outbox.try_push(outgoing.clone()) {
                 return true;
             }
         } else if let Some(link) = self.components.by_stream(stream) {
-            return link.push(Arc::clone(&outgoing.stanza));
+            let is_refused = link.queued_bytes() > MAX_RECIPIENT_BYTES
+                && self.refuse_if_awaited(&outgoing.stanza);
+            return is_refused || link.push(Arc::clone(&outgoing.stanza));
         }
         let moved = self.clients.moved_to(stream);
         if let Some(node) = moved {
             self.forward_to_node(node, vec![stream], outgoing, directed);
         }
         moved.is_some()
+    }
+
+    /// Returns a message or a request for which there is no room. Presence and responses are not refused.
+    fn refuse_if_awaited(&self, stanza: &StanzaText) -> bool {
+        let Ok(parsed) = Element::stored(&stanza.to_document()) else {
+            return false;
+        };
+        let is_refused =
+            parsed.name() != "presence" && !matches!(parsed.attr("type"), Some("result" | "error"));
+        if is_refused && !is_chat_state(&parsed) {
+            self.refuse(&parsed, &StanzaCondition::ResourceConstraint.into());
+        }
+        is_refused
     }
 
     /// Tracks directed presence to a client. Returns whether the stanza may be delivered.
@@ -130,11 +153,9 @@ impl Router {
         let sent = content.map(|content| self.service.messages.send_to_node(node, content));
         match sent {
             Ok(Ok(())) => {}
-            Ok(Err(RelayError::Full)) if !outgoing.stanza.as_str().starts_with("<presence") => self
-                .return_routed(
-                    &outgoing.stanza,
-                    &StanzaCondition::ResourceConstraint.into(),
-                ),
+            Ok(Err(RelayError::Full)) => {
+                self.refuse_if_awaited(&outgoing.stanza);
+            }
             _ => self.bounce(&outgoing.stanza),
         }
     }

@@ -79,7 +79,8 @@ impl InFlight {
             self.management.as_deref(),
             self.deferred.as_deref(),
         );
-        self.backlog.next(has_room, |one| {
+        let has_room_for_archived = management.is_none_or(StreamManagement::has_room_for_archived);
+        self.backlog.next(has_room, has_room_for_archived, |one| {
             is_detached || can_send(management, deferred, one)
         })
     }

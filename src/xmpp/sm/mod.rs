@@ -23,6 +23,8 @@ use super::delivery::outbox::Outgoing;
 const UNACKED_MAX: usize = 2_000;
 /// The maximum size of the unacknowledged stanzas, in bytes.
 const UNACKED_BYTES_MAX: usize = 2 << 20;
+/// Messages are read from the archive only while less is unacknowledged, because each client gets a copy of its own.
+const ARCHIVE_WINDOW_BYTES: usize = 128 << 10;
 
 /// For how long stanzas wait for a client that acknowledges nothing.
 const ACK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -160,6 +162,10 @@ impl StreamManagement {
     /// Whether the unacknowledged queue is less than half full.
     pub(crate) fn has_room(&self) -> bool {
         self.unacked.len() < UNACKED_MAX / 2 && self.bytes < UNACKED_BYTES_MAX / 2
+    }
+
+    pub(crate) fn has_room_for_archived(&self) -> bool {
+        self.bytes < ARCHIVE_WINDOW_BYTES
     }
 
     /// Whether to send an `<r/>` now. If so, marks it as outstanding.
