@@ -8,6 +8,7 @@ use hearth_base::jid::BareJid;
 use hearth_base::memory::{self, Reservation};
 use hearth_state::{Authority, Command, Proposal, messages, quotas};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use hearth_base::telemetry::metrics::Bound;
 
 /// A proposal that replicates and stores up to this much needs no share of the memory budget.
 const UNCOUNTED_BYTES: usize = 64 << 10;
@@ -73,8 +74,12 @@ impl Admission {
     pub(super) async fn admit(&self, party: Party, bytes: usize) -> Admitted {
         let counted =
             u32::try_from(bytes).map_or(WINDOW_BYTES, |bytes| bytes.clamp(MIN_BYTES, WINDOW_BYTES));
+        let window = self.window(&party);
+        if window.available_permits() < counted as usize {
+            Bound::Memory.hit();
+        }
         // A window is never closed.
-        let turn = self.window(&party).acquire_many_owned(counted).await.ok();
+        let turn = window.acquire_many_owned(counted).await.ok();
         let memory = match bytes > UNCOUNTED_BYTES {
             true => Some(memory::PROPOSALS.reserve(party, bytes).await),
             false => None,
