@@ -100,11 +100,13 @@ async def lose_nodes(hearth: Hearth) -> None:
     """Half of the clients use stream management."""
 
     async def log_in(node: Node, group: list[str]) -> list[Client]:
+        return await each(lambda at: Client(group[at], DOMAIN).log_in(node.ports["starttls"], is_managed=at % 2 == 1), range(len(group)))
+
+    async def announce(group: list[Client]) -> None:
         """They become available at the same moment."""
-        clients = await each(lambda at: Client(group[at], DOMAIN).log_in(node.ports["starttls"], is_managed=at % 2 == 1), range(len(group)))
-        for client in clients:
+        for client in group:
             client.send(PRESENCE)
-        return clients
+        await settle()
 
     async def settle() -> None:
         counts = [-1, sum(one.presences for group in clients for one in group)]
@@ -114,7 +116,7 @@ async def lose_nodes(hearth: Hearth) -> None:
 
     start, users = time.monotonic(), [names(COMPANY)[at::3] for at in range(3)]
     clients = [await log_in(node, group) for node, group in zip(hearth.nodes, users, strict=True)]
-    await settle()
+    await announce([one for group in clients for one in group])
     print(f"{COMPANY} members have logged in after {time.monotonic() - start:.0f} s, with at most {peak_mib(hearth)} MiB per node")
     faults = {"killed": crash, "frozen": lambda node: node.process.send_signal(signal.SIGSTOP), "restarted": Node.halt}
     for at, (what, fault) in enumerate(faults.items()):
@@ -132,7 +134,7 @@ async def lose_nodes(hearth: Hearth) -> None:
             await asyncio.to_thread(crash, node)
             await asyncio.to_thread(hearth.start)
             clients[at] = await log_in(node, users[at])
-            await settle()
+            await announce(clients[at])
         closed = sum(not one.is_open for one in others)
         print(f"A node is {what}: {closed} of {len(others)} other sessions closed, all told after {told:.0f} s, at most {peak_mib(hearth)} MiB per node")
 
