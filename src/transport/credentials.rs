@@ -94,16 +94,28 @@ impl Credentials {
     /// # Errors
     /// See [`CredentialsError`].
     pub fn derive(secret: &Secret) -> Result<Arc<Self>, CredentialsError> {
-        if secret.expose().chars().count() < SECRET_LEN_MIN {
-            return Err(CredentialsError::SecretTooShort);
+        Self::derive_accepting(secret, None)
+    }
+
+    /// Like [`Credentials::derive`], and also trusts the nodes that use the `other` secret.
+    ///
+    /// # Errors
+    /// See [`CredentialsError`].
+    pub fn derive_accepting(
+        secret: &Secret,
+        other: Option<&Secret>,
+    ) -> Result<Arc<Self>, CredentialsError> {
+        let (key, other) = (
+            authority_key(secret)?,
+            other.map(authority_key).transpose()?,
+        );
+        let (params, mut roots) = (authority_params(), RootCertStore::empty());
+        for key in std::iter::once(&key).chain(&other) {
+            let certificate = params.self_signed(key).map_err(certificate_error)?;
+            roots
+                .add(certificate.der().clone())
+                .map_err(certificate_error)?;
         }
-        let key = authority_key(secret)?;
-        let params = authority_params();
-        let certificate = params.self_signed(&key).map_err(certificate_error)?;
-        let mut roots = RootCertStore::empty();
-        roots
-            .add(certificate.der().clone())
-            .map_err(certificate_error)?;
         let authority = Issuer::new(params, key);
         let current = ArcSwap::from_pointee(issue(&authority, None)?);
         let provider = Arc::new(provider::default_provider());
@@ -228,6 +240,9 @@ fn stretch(secret: &Secret) -> [u8; 32] {
 }
 
 fn authority_key(secret: &Secret) -> Result<KeyPair, CredentialsError> {
+    if secret.expose().chars().count() < SECRET_LEN_MIN {
+        return Err(CredentialsError::SecretTooShort);
+    }
     #[cfg(feature = "testing")]
     let key = crate::key_cache::get_or_derive(secret, stretch);
     #[cfg(not(feature = "testing"))]
