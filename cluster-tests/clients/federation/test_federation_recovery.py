@@ -9,7 +9,9 @@ import pytest
 from federation import fixtures
 from federation.fixtures import befriend
 from harness.chat_api import get
-from harness.node import DOMAIN, is_listening
+from harness.cli import cli_output, run_cli
+from harness.metrics import metric
+from harness.node import DOMAIN, Node, is_listening
 from harness.servers.internet import STARTTLS_PORT
 from harness.servers.scripted_peer import chat
 from harness.waiting import eventually
@@ -152,3 +154,16 @@ def test_only_a_contact_can_subscribe_to_a_users_open_node(hearth, start_peer):
     assert (subscribe("cid").error, subscribe("bob").get("type")) == ("not-authorized", "result")
     publish("second")
     peer.take("message", sender=ann.jid, to=peer.jid("bob"), containing="id='second'")
+
+
+def test_a_restore_leaves_out_the_queue_unless_it_is_asked_for(hearth, start_peer, tmp_path):
+    peer, ann = start_peer(listens=False), hearth.online()
+    ann.say(peer.jid(), "waiting").settle()
+    cli_output(hearth.node, "backup", tmp_path / "backup")
+    for options, queued in (([], False), (["--resend-queued"], True)):
+        node = Node(start=False)
+        restored = run_cli(None, "restore", tmp_path / "backup", "--data-dir", node.data, *options, check=True)
+        assert ("were left out" in restored.stderr) != queued
+        node.resume()
+        assert (metric(node, "hearth_federation_queued_stanzas") > 0) == queued
+        node.kill()

@@ -10,10 +10,10 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
 use hearth_base::clock::Timestamp;
-use hearth_raft::backup::BackupHeader;
+use hearth_raft::backup::{BackupHeader, Record};
 pub use hearth_raft::backup::{BackupReader, RestoreError, restore};
 use hearth_state::nodes::Command as Nodes;
-use hearth_state::{Command, State, Table, audit};
+use hearth_state::{Command, State, Table, audit, federation};
 pub use inspection::Inspection;
 
 use super::{AuditText, Caller, ServiceError};
@@ -37,6 +37,11 @@ pub fn file_name(time: Timestamp) -> String {
     let stamp = time.to_stamp();
     let second = stamp.split('.').next().unwrap_or_default();
     format!("hearth-{}Z.{EXTENSION}", second.replace(':', ""))
+}
+
+/// Whether a record is a stanza that was waiting for another server when the backup was taken.
+pub fn is_queued_stanza(record: &Record) -> bool {
+    matches!(record, Record::State { collection, bytes } if federation::is_queued_stanza(*collection, bytes))
 }
 
 /// The error for a node that is at its limit of concurrent backups.

@@ -34,8 +34,8 @@ use super::encoding::{self, DecodeError};
 use super::messages::Message;
 use super::sessions::Session;
 use super::{
-    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    State,
+    Collection, CollectionId, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet,
+    Records, Refusal, State,
 };
 
 /// The maximum number of recorded gateways. Those of removed nodes are the first to be forgotten.
@@ -111,6 +111,12 @@ enum Record {
     Queued(LinkId, Queued<BareJid>),
     Status(LinkId, Arc<Status>),
     Directed(Directed),
+}
+
+/// Whether a record of a snapshot or a backup is a stanza that waits for another server.
+pub fn is_queued_stanza(collection: u8, record: &[u8]) -> bool {
+    collection == CollectionId::Federation as u8
+        && matches!(encoding::decode(record), Ok(Record::Queued(..)))
 }
 
 impl State {

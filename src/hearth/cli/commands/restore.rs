@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use hearth_service::backup::{RestoreError, restore};
+use hearth_service::backup::{RestoreError, is_queued_stanza, restore};
 
 use super::backup::{Source, incomplete};
 use crate::cli::{Failure, print_stdout};
@@ -20,19 +20,33 @@ pub(crate) struct Restore {
     /// An empty directory. The restored files get the same owner.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
+    /// Send the stanzas that were waiting for other servers when the backup was taken. Most have arrived since.
+    #[arg(long)]
+    resend_queued: bool,
 }
 
 impl Restore {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let mut records = self.source.open("restoring")?;
         let (index, time) = (records.head().index, records.head().time.to_stamp());
-        let cluster = restore(&self.data_dir, index, &mut records);
+        let mut unsent = 0;
+        let kept = records.by_ref().filter(|record| {
+            let is_left_out = !self.resend_queued && record.as_ref().is_ok_and(is_queued_stanza);
+            unsent += u64::from(is_left_out);
+            !is_left_out
+        });
+        let cluster = restore(&self.data_dir, index, kept);
         let cluster = cluster.map_err(|error| match error {
             RestoreError::Backup(error) => self.source.named(&error),
             error => error.into(),
         })?;
         let missing = records.missing_files();
         drop(records); // clears the progress line
+        if unsent > 0 {
+            eprintln!(
+                "hearth: {unsent} stanzas for other servers were left out; restore with --resend-queued to send them"
+            );
+        }
         if missing > 0 {
             eprintln!("hearth: warning: {}", incomplete(missing));
         }
