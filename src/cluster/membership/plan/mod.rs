@@ -214,6 +214,7 @@ impl Planner {
             .or_else(|| end_sessions(view))
             .or_else(|| finish(view))
             .or_else(|| self.promote(view))
+            .or_else(|| self.remove_superseded(view))
             .or_else(|| self.remove(view))
             .or_else(|| raise(view))
             .or_else(|| self.transfer(view))
@@ -262,6 +263,24 @@ impl Planner {
             .map(|learner| Action::Promote(learner.id));
         let mut actions = replacements.chain(promotions);
         actions.find(|action| self.is_due(action))
+    }
+
+    /// Removes a learner whose address a newer member has: its node was wiped again while it joined.
+    fn remove_superseded(&self, view: &ClusterView) -> Option<Action> {
+        let is_superseded = |old: &&MemberView| {
+            let is_successor =
+                |new: &MemberView| new.id > old.id && new.at.is_some() && new.at == old.at;
+            !old.voter
+                && !view.is_up(old)
+                && !view.is_changing()
+                && view.members.iter().any(is_successor)
+        };
+        let mut removals = view
+            .members
+            .iter()
+            .filter(is_superseded)
+            .map(|old| Action::Remove(old.id));
+        removals.find(|action| self.is_due(action))
     }
 
     fn remove(&self, view: &ClusterView) -> Option<Action> {

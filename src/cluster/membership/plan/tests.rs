@@ -169,6 +169,16 @@ fn a_node_at_the_address_of_a_dead_voter_replaces_it() {
 }
 
 #[test]
+fn a_learner_that_was_wiped_again_while_it_joined_is_removed() {
+    let mut seen = view(3, 1);
+    (seen.members[1].voter, seen.members[3].voter) = (false, true);
+    seen.up.retain(|(node, _)| *node != uuid(2));
+    assert_eq!(planner().next_action(&seen), None);
+    seen.members[3].at = seen.members[1].at.clone();
+    assert_eq!(planner().next_action(&seen), Some(Action::Remove(2)));
+}
+
+#[test]
 fn a_waiting_learner_does_not_block_a_replacement() {
     let mut seen = view(5, 2);
     seen.members[6].at = seen.members[1].at.clone();
