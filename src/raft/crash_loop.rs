@@ -31,6 +31,9 @@ const TRACKED_AFTER_START: u64 = 4096;
 /// After a crash, this many entries at the end of the log are suspects.
 const SUSPECTED_TAIL: u64 = 256;
 
+/// A kill or a power cut can hit any entry once.
+const MIN_REPORTED_CRASHES: u64 = 2;
+
 /// The entries that a node was applying when its process ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Crash {
@@ -119,6 +122,10 @@ impl ApplyTracker {
             return Ok(());
         }
         let (index, crashes) = (entry.index, crash.count);
+        if crashes < MIN_REPORTED_CRASHES {
+            tracing::info!("the previous run ended while applying log {entry}");
+            return Ok(());
+        }
         let (command, author) = (entry.command.as_str(), entry.author.as_deref());
         tracing::error!(
             index,
