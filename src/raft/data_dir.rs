@@ -3,13 +3,15 @@
 //! ```text
 //! lock        held while a process uses the directory
 //! node.json   the node's identity
-//! log/        the log engine's files
+//! log/        the Raft log; before store format 4 also the tables
+//! tables/     the audit log, the archive, PubSub payloads and the change feed
 //! snapshots/  the newest snapshot
 //! index/      the index of archived messages; rebuilt if missing
 //! files/      uploaded files; missing ones are fetched from other nodes
 //! applying    which entries are being applied, to report a crash loop
 //! diverged    why the node must not start, if it has diverged from its cluster
 //! hearth.sock the CLI's socket to the running node
+//! set-aside-* damaged data that a repair has replaced
 //! ```
 //!
 //! A node that lost its log or its identity could vote twice in one term, so either both must be
@@ -21,7 +23,7 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hearth_store::engine::{Engine, TableReader, damaged};
+use hearth_store::engine::{Engine, LogEngine, TableReader, damaged};
 use hearth_store::file_ownership::{DataDirLock, first_inaccessible};
 use hearth_store::files::FILES_DIR;
 use hearth_store::writer::Writer;
@@ -31,8 +33,8 @@ use super::log_store::{CacheLimits, RecoveredLog};
 use super::snapshot::SnapshotStore;
 use super::types::NodeId;
 
-const LOG_DIR: &str = "log";
-const SNAPSHOTS_DIR: &str = "snapshots";
+pub(super) const LOG_DIR: &str = "log";
+pub(super) const SNAPSHOTS_DIR: &str = "snapshots";
 pub(super) const INDEX_DIR: &str = "index";
 
 /// Why a node cannot start. Each message is one line that tells the operator what to do.
@@ -42,12 +44,12 @@ pub enum OpenError {
     InUse(PathBuf),
     /// The stored data is corrupt.
     #[error(
-        "the store in {dir} is damaged ({reason}); it cannot be repaired automatically: move the directory away and let the node rejoin, or restore it from a backup"
+        "the store in {dir} is damaged ({reason}); nothing was changed: restore it from a backup, or run `hearth recover` to save what is readable"
     )]
     Damaged { dir: PathBuf, reason: String },
     /// There is an identity but no log.
     #[error(
-        "{file} says this is node {node_id}, but its log is gone; a node must not reuse its id without its log: move the directory away and let the node rejoin, or restore it from a backup"
+        "{file} says this is node {node_id}, but its log is gone; a node must not reuse its id without its log: restore it from a backup, or run `hearth recover` to save what is readable"
     )]
     LogMissing { file: PathBuf, node_id: NodeId },
     /// There is a log, but the identity is missing or belongs to another node.
@@ -73,8 +75,16 @@ pub enum OpenError {
 }
 
 impl OpenError {
+    /// Whether the data is lost, as opposed to inaccessible for the moment.
+    pub const fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::Damaged { .. } | Self::LogMissing { .. } | Self::IdentityMissing(_)
+        )
+    }
+
     /// Maps an I/O error by its kind: corruption, use by another process, permissions, or other.
-    pub(super) fn disk(dir: &Path, error: io::Error) -> Self {
+    pub fn disk(dir: &Path, error: io::Error) -> Self {
         let dir = dir.to_owned();
         match error.kind() {
             io::ErrorKind::InvalidData => Self::Damaged {
@@ -111,18 +121,29 @@ impl DataDir {
         engine: &Engine,
         new: impl FnOnce() -> io::Result<Identity>,
     ) -> Result<Self, OpenError> {
-        Self::open_as(dir, engine, |identity, log| match identity {
+        let decide = |identity, log: &RecoveredLog| match identity {
             Some(identity) => check_identity(dir, identity, log),
             None => new().map_err(|error| OpenError::disk(dir, error)),
-        })
+        };
+        // The node will vouch for its log before it writes anything.
+        Self::open_then(dir, engine, decide, |engine| engine.activate())
     }
 
-    /// Opens the directory. `decide` gets the saved identity, if any, and the log, and returns the
+    /// Opens the directory, which stays unchanged until the first write. `decide` gets the saved identity, if any, and the log, and returns the
     /// identity to use. Blocks.
     pub(crate) fn open_as(
         dir: &Path,
         engine: &Engine,
         decide: impl FnOnce(Option<Identity>, &RecoveredLog) -> Result<Identity, OpenError>,
+    ) -> Result<Self, OpenError> {
+        Self::open_then(dir, engine, decide, |_| Ok(()))
+    }
+
+    fn open_then(
+        dir: &Path,
+        engine: &Engine,
+        decide: impl FnOnce(Option<Identity>, &RecoveredLog) -> Result<Identity, OpenError>,
+        once_verified: fn(&mut dyn LogEngine) -> io::Result<()>,
     ) -> Result<Self, OpenError> {
         let disk = |error| OpenError::disk(dir, error);
         fs::create_dir_all(dir).map_err(disk)?;
@@ -137,15 +158,18 @@ impl DataDir {
             create_private_dir(&dir.join(part)).map_err(disk)?;
         }
         let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)).map_err(disk)?;
-        let engine = engine.open(&dir.join(LOG_DIR)).map_err(disk)?;
+        let read = |reader: &dyn TableReader| RecoveredLog::read(reader, CacheLimits::default());
+        let (mut engine, log) = engine
+            .open_verified(&dir.join(LOG_DIR), read)
+            .map_err(disk)?;
         let reader = engine.reader();
-        let log = RecoveredLog::read(&*reader, CacheLimits::default()).map_err(disk)?;
         check_snapshot(&snapshots, &log).map_err(disk)?;
         let is_new = saved.is_none();
         if is_new && !(log.is_empty() && snapshots.newest().is_none()) {
             return Err(OpenError::IdentityMissing(dir.to_owned()));
         }
         let identity = decide(saved, &log)?;
+        once_verified(&mut *engine).map_err(disk)?;
         let writer = Writer::start(engine).map_err(disk)?;
         Ok(Self {
             lock: Arc::new(lock),
@@ -159,7 +183,7 @@ impl DataDir {
     }
 }
 
-fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
+pub(super) fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
     let open = OpenOptions::new()
         .write(true)
         .create(true)

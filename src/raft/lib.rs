@@ -19,8 +19,10 @@
 //! network, server           Raft RPCs to and from other nodes
 //! address, peer_addresses   the addresses of the members
 //! election_hints            hints from vote requests that an election may be needed
+//! storage, upkeep           migration, repair and compaction; flushes and the scrub in the background
+//! set_aside                 moves damaged data out of the way
 //! backup                    writes and restores backups
-//! recovery                  disaster recovery after quorum is permanently lost
+//! recovery                  disaster recovery after the quorum or the only copy is lost
 //! divergence                stops a node whose committed entries the leader does not have
 //! divergence_guard          remembers that finding, also across restarts
 //! crash_loop, entry_info    finds the entry at which a node keeps crashing; describes entries for
@@ -46,22 +48,28 @@ mod progress;
 mod recovery;
 mod retention;
 mod server;
+mod set_aside;
 mod snapshot;
 mod start;
 mod state_machine;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod types;
+mod upkeep;
 
 pub use address::MemberAddress;
 pub use data_dir::OpenError;
 pub use election_hints::ElectionHints;
 pub use entry_info::EntryInfo;
+pub use hearth_store::engine::report_sled_panic;
+pub use hearth_store::segments::Damage;
 pub use identity::Identity;
 pub(crate) use node::RaftNode;
 pub use peer_addresses::PeerAddresses;
-pub use recovery::StoppedNode;
+pub use recovery::{Salvage, StoppedNode, salvage};
 pub use server::RaftService;
+pub use set_aside::{check_room_to_rejoin, set_aside};
 pub use start::{BOOTSTRAP_NODE_ID, StartMode, open};
 pub use types::{LogId, NodeId, Payload};
 pub use {peer_addresses::member_addresses, progress::ApplyProgress, start::raft_config};

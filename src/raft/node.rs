@@ -1,6 +1,7 @@
 //! A running Raft node: the handle through which the rest of the server uses it.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use hearth_actors::Replica;
@@ -9,15 +10,18 @@ use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::Workers;
 use hearth_state::Table;
 use hearth_store::engine::TableReader;
+use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::file_ownership::DataDirLock;
 use hearth_store::files::FileStore;
 use hearth_store::index::ArchiveIndex;
+use hearth_store::sweeper::UsedPayloads;
 use hearth_store::tables::{TableValues, Tables};
 use hearth_store::writer::Writer;
 use openraft::async_runtime::WatchReceiver;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 
+use super::compaction::LogGrowth;
 use super::crash_loop::ApplyTracker;
 use super::divergence_guard::DivergenceGuard;
 use super::election_hints::ElectionHints;
@@ -45,12 +49,16 @@ impl<R: Replica> Clone for RaftNode<R> {
 }
 
 pub(super) struct Inner<R: Replica> {
+    pub dir: PathBuf,
     pub raft: Raft<R>,
     pub replica: Arc<R>,
     pub tables: Tables,
     pub index: ArchiveIndex,
     pub files: FileStore,
     pub snapshots: Arc<SnapshotStore>,
+    pub growth: Arc<LogGrowth>,
+    pub expired: ExpiredRanges,
+    pub payloads: watch::Sender<UsedPayloads>,
     pub progress: ApplyProgress,
     pub election_hints: ElectionHints,
     pub peer_addresses: PeerAddresses,

@@ -144,6 +144,7 @@ pub(super) async fn open_with<R: Replica>(
     replica: Arc<R>,
     mode: StartMode,
 ) -> Result<RaftNode<R>, OpenError> {
+    check_not_diverged(dir)?;
     let (path, new_identity) = (dir.to_owned(), mode.new_identity());
     let opened =
         tokio::task::spawn_blocking(move || DataDir::open(&path, &engine, || new_identity)).await;
@@ -176,7 +177,7 @@ async fn start<R: Replica>(
         identity,
         is_new,
     } = data;
-    check_not_diverged(dir)?;
+
     if is_new {
         save_identity(dir, &writer, &identity).await.map_err(disk)?;
     }
@@ -228,7 +229,7 @@ async fn start<R: Replica>(
     .map_err(|e| OpenError::Raft(e.to_string()))?;
     let tasks = vec![
         tokio::spawn(take_snapshots(raft.clone(), Arc::clone(&growth))),
-        tokio::spawn(purge_log(raft.clone(), growth)),
+        tokio::spawn(purge_log(raft.clone(), Arc::clone(&growth))),
         tokio::spawn(follow_membership(raft.clone(), peer_addresses.clone())),
     ];
     let (metrics, me) = (raft.server_metrics(), identity.node_id);
@@ -236,6 +237,10 @@ async fn start<R: Replica>(
     start_table_workers(&workers, &deps);
     let running = Running { _lock: lock, tasks };
     let inner = Inner {
+        dir: dir.to_owned(),
+        growth,
+        expired: deps.expired,
+        payloads: deps.payloads,
         raft,
         replica: deps.replica,
         tables: deps.tables,
@@ -260,6 +265,7 @@ async fn start<R: Replica>(
         let _ = node.close().await;
         return Err(error);
     }
+    node.start_upkeep();
     log_restored(&node, snapshot, started);
     Ok(node)
 }

@@ -16,8 +16,9 @@ use hearth_base::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
 use hearth_state::{Table, TablePut};
 use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::index::ArchiveIndex;
+use hearth_store::segments::FlushScope;
 use hearth_store::sweeper::UsedPayloads;
-use hearth_store::tables::{StagedWrites, Tables};
+use hearth_store::tables::{StagedWrites, Tables, blocking};
 use hearth_store::writer::Writer;
 use openraft::storage::{
     EntryResponder, RaftLogReader, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine,
@@ -30,6 +31,7 @@ use super::crash_loop::ApplyTracker;
 use super::log_store::LogStore;
 use super::progress::ApplyProgress;
 use super::snapshot::{SnapshotFile, SnapshotStore, StoredSnapshot};
+use super::storage::needs_segments;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// Maximum number of entries applied before they are published to readers.
@@ -312,6 +314,11 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         snapshot: SnapshotFile,
     ) -> io::Result<()> {
         if let Some(received) = snapshot.tables() {
+            let file = snapshot.clone();
+            let first = blocking(move || file.records()?.next().transpose()).await?;
+            if first.is_some_and(|(_, record)| needs_segments(&record)) {
+                self.deps.tables.migrate_if_empty(&self.deps.writer).await?;
+            }
             self.deps.index.invalidate();
             self.deps
                 .tables
@@ -405,7 +412,10 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
         let (unpublished, payloads) = blocking(write).await?;
         // Once the snapshot is published, the log up to it may be purged, so the tables must first
         // be durable up to that point.
-        self.deps.writer.barrier().await?;
+        self.deps
+            .tables
+            .flush(&self.deps.writer, FlushScope::All)
+            .await?;
         let store = Arc::clone(&self.deps.snapshots);
         let stored = blocking(move || store.publish(unpublished)).await?;
         self.deps.payloads.send_replace(payloads);
@@ -416,14 +426,6 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
         SNAPSHOT_TIME.record_duration(started.elapsed());
         Ok(to_openraft(stored))
     }
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
-    tokio::task::spawn_blocking(work)
-        .await
-        .map_err(io::Error::other)?
 }
 
 fn log_fatal(error: FatalError) -> io::Error {

@@ -222,6 +222,8 @@ since! {
 
     /// Raising the format expires no position of a change feed that exists but is still empty.
     keeps_empty_feed_on_raise,
+    /// Each node moves its tables from sled to segment files, which older releases cannot read.
+    keeps_tables_in_segments,
 
     // Accounts and permissions
 

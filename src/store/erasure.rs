@@ -56,7 +56,7 @@ impl Task for Eraser {
             true => latest.erased.since(&self.done.erased),
             false => latest.erased.clone(),
         };
-        delete_all(&self.tables, &self.index, &self.writer, &new).await?;
+        delete_erased(&self.tables, &self.index, &self.writer, &new).await?;
         self.done = latest;
         Ok(Next::Idle)
     }
@@ -66,7 +66,11 @@ impl Task for Eraser {
     }
 }
 
-async fn delete_all(
+/// Deletes those of the messages that are still on disk.
+///
+/// # Errors
+/// The disk failed.
+pub async fn delete_erased(
     tables: &Tables,
     index: &ArchiveIndex,
     writer: &Writer,

@@ -12,7 +12,7 @@ use hearth_base::worker::{Next, RunResult, Task};
 use tokio::sync::watch;
 
 use super::deletion::RangeDeleter;
-use super::engine::{Keyspace, Order};
+use super::engine::{Keyspace, Op, Order};
 use super::tables::Tables;
 use super::writer::Writer;
 
@@ -69,9 +69,38 @@ impl Task for Expiry {
     }
 }
 
-/// Deletes some records before `first`. Returns whether there were any.
+/// Deletes all records before `first` now.
+///
+/// # Errors
+/// The disk failed.
+pub async fn delete_expired(
+    tables: &Tables,
+    writer: &Writer,
+    space: Keyspace,
+    first: u64,
+) -> io::Result<()> {
+    let mut expiry = Expiry::new(
+        tables.clone(),
+        space,
+        watch::channel(first..first).1,
+        writer.clone(),
+    );
+    while expiry.run().await.map_err(io::Error::other)? != Next::Idle {}
+    Ok(())
+}
+
+/// Deletes some records before `first`. Returns whether there may be more.
 async fn delete_some(deleter: &RangeDeleter, first: u64) -> io::Result<bool> {
     let (reader, space) = (Arc::clone(&deleter.reader), deleter.space);
+    if reader.disk().is_some_and(|disk| disk.is_segmented()) {
+        // Whole files are deleted, so the number of records does not matter.
+        let keys = 0..first;
+        deleter
+            .writer
+            .write_lazily(vec![Op::DeleteRange { space, keys }])
+            .await?;
+        return Ok(false);
+    }
     let oldest = move || reader.range(space, 0..first, Order::Ascending, 1);
     let oldest = tokio::task::spawn_blocking(oldest)
         .await

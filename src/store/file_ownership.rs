@@ -62,6 +62,17 @@ pub fn first_inaccessible(dir: &Path) -> Option<PathBuf> {
         .find(|path| access(path, Access::READ_OK | Access::WRITE_OK).is_err())
 }
 
+/// The total length of the files below `dir`, as far as they can be listed.
+pub fn dir_size(dir: &Path) -> u64 {
+    let files = contents(dir)
+        .into_iter()
+        .filter_map(|path| fs::symlink_metadata(path).ok());
+    files
+        .filter(fs::Metadata::is_file)
+        .map(|file| file.len())
+        .sum()
+}
+
 /// All files and directories below `dir`, as far as they can be listed. Links are not followed.
 fn contents(dir: &Path) -> Vec<PathBuf> {
     let (mut found, mut next) = (Vec::new(), vec![dir.to_owned()]);
@@ -74,4 +85,22 @@ fn contents(dir: &Path) -> Vec<PathBuf> {
         }
     }
     found
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_size_of_a_directory_is_that_of_all_its_files() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("a")).unwrap();
+        fs::write(dir.path().join("a/b"), [0; 100]).unwrap();
+        fs::write(dir.path().join("c"), [0; 11]).unwrap();
+        assert_eq!(
+            (dir_size(dir.path()), dir_size(&dir.path().join("none"))),
+            (111, 0)
+        );
+    }
 }

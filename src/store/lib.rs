@@ -5,7 +5,9 @@
 //! entries, archived messages, PubSub payloads and the change feed.
 //!
 //! ```text
-//! engine                   the ordered key-value store, on sled or in memory
+//! engine                   the ordered key-value store, on disk or in memory; sled under the log
+//! segments                 the files of the tables
+//! migration                moves the tables of an older store from sled to segments
 //! writer                   the single thread that writes to the engine, with group commit
 //! tables                   reads and writes of the tables
 //! append_map               the in-memory map for records on their way to the engine
@@ -29,6 +31,8 @@ pub mod file_ownership;
 pub mod files;
 pub mod index;
 pub mod index_keys;
+mod migration;
+pub mod segments;
 pub mod sweeper;
 pub mod tables;
 #[cfg(any(test, feature = "testing"))]

@@ -82,6 +82,20 @@ impl Task for PayloadSweeper {
     }
 }
 
+/// Deletes all payloads that the newest snapshot does not refer to, now.
+///
+/// # Errors
+/// The disk failed.
+pub async fn sweep_all(tables: &Tables, writer: &Writer, used: &UsedPayloads) -> io::Result<()> {
+    let mut sweeper = Sweeper {
+        tables: tables.clone(),
+        writer: writer.clone(),
+        next_old: 0,
+        first_new: 0,
+    };
+    sweeper.sweep_after_snapshot(used).await
+}
+
 struct Sweeper {
     tables: Tables,
     writer: Writer,

@@ -14,8 +14,9 @@ use hearth_state::{Table, TablePut};
 use tokio::sync::watch;
 
 use super::append_map::AppendMap;
-use super::engine::{Keyspace, Op, Order, TableReader, first_in_order, up_to_bytes};
+use super::engine::{Disk, Keyspace, Op, Order, TableReader, first_in_order, up_to_bytes};
 use super::index_keys;
+use super::segments::FlushScope;
 use super::throttle::Throttle;
 use super::writer::{Job, Writer};
 
@@ -65,13 +66,25 @@ pub struct StagedWrites {
     ops: Vec<Op>,
 }
 
-fn keyspace_of(table: Table) -> Keyspace {
+pub const fn keyspace_of(table: Table) -> Keyspace {
     match table {
         Table::Audit => Keyspace::Audit,
         Table::Archive => Keyspace::Archive,
         Table::Payloads => Keyspace::Payloads,
         Table::Changes => Keyspace::Changes,
     }
+}
+
+/// Runs work that blocks on the disk.
+///
+/// # Errors
+/// That of the work.
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(io::Error::other)?
 }
 
 /// Moves a small value into `buffer`, which grows if necessary. A large one keeps its allocation.
@@ -159,7 +172,39 @@ impl Tables {
                 written: Some(written),
                 done: None,
             })
-            .await
+            .await?;
+        self.wait_for_room(writer).await
+    }
+
+    /// Flushes if the memtables are full.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub async fn wait_for_room(&self, writer: &Writer) -> io::Result<()> {
+        match self.disk().is_some_and(|disk| disk.segments().is_full()) {
+            true => Box::pin(self.flush(writer, FlushScope::Due)).await,
+            false => Ok(()),
+        }
+    }
+
+    /// With [`FlushScope::All`], makes all table writes durable that have been handed to the writer.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub async fn flush(&self, writer: &Writer, scope: FlushScope) -> io::Result<()> {
+        if scope == FlushScope::All {
+            writer.barrier().await?;
+        }
+        let Some(disk) = self.disk() else {
+            return Ok(());
+        };
+        let mut exclusive = disk.segments().lock().await;
+        if !exclusive.freeze(scope) {
+            return Ok(());
+        }
+        // The tables must not get ahead of the commit index on disk.
+        writer.lazy_barrier().await?;
+        blocking(move || exclusive.flush()).await
     }
 
     /// Drops staged values that have reached the engine, unless they were staged again since.
@@ -190,7 +235,7 @@ impl Tables {
         records: impl Iterator<Item = io::Result<(Keyspace, u64, Bytes)>> + Send + 'static,
     ) -> io::Result<()> {
         let runtime = tokio::runtime::Handle::current();
-        let writer = writer.clone();
+        let (tables, writer) = (self.clone(), writer.clone());
         let import = move || {
             let mut ops = Vec::new();
             let mut size = 0;
@@ -202,14 +247,14 @@ impl Tables {
                 if size > IMPORT_BATCH_BYTES {
                     size = 0;
                     runtime.block_on(writer.write(std::mem::take(&mut ops)))?;
+                    runtime.block_on(tables.wait_for_room(&writer))?;
                     throttle.pause();
                 }
             }
-            runtime.block_on(writer.write(ops))
+            runtime.block_on(writer.write(ops))?;
+            runtime.block_on(tables.flush(&writer, FlushScope::All))
         };
-        tokio::task::spawn_blocking(import)
-            .await
-            .map_err(io::Error::other)?
+        blocking(import).await
     }
 }
 
@@ -258,6 +303,10 @@ impl TableReader for Tables {
         all.retain(|(key, _)| last.is_none_or(|last| *key <= last));
         all.truncate(limit);
         Ok(up_to_bytes(all, max_bytes))
+    }
+
+    fn disk(&self) -> Option<&Arc<Disk>> {
+        self.engine.disk()
     }
 }
 

@@ -10,10 +10,13 @@ use std::io;
 use std::iter::Peekable;
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use hearth_base::config::Store;
 use hearth_store::engine::{Engine, Keyspace, Op};
 use hearth_store::files::{FileRestorer, FileStore};
+use hearth_store::segments::FlushScope;
+use hearth_store::tables::Tables;
 use hearth_store::writer::{Job, Writer};
 use openraft::impls::BasicNode;
 use tokio::runtime::{Builder, Runtime};
@@ -24,6 +27,7 @@ use crate::BOOTSTRAP_NODE_ID;
 use crate::data_dir::{DataDir, OpenError};
 use crate::identity::{self, Identity};
 use crate::log_store::META_IDENTITY;
+use crate::storage::needs_segments;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 
 /// Holds the restored data until it is complete.
@@ -131,7 +135,10 @@ fn fill(
         dir: dir.to_owned(),
         error,
     };
-    let runtime = Builder::new_current_thread().build().map_err(disk)?;
+    let runtime = Builder::new_current_thread()
+        .enable_time()
+        .build()
+        .map_err(disk)?;
     let cache_bytes = Store::default().cache_bytes;
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
         Identity::bootstrap(BOOTSTRAP_NODE_ID)
@@ -165,6 +172,10 @@ fn write(
         last_membership: StoredMembership::new(Some(last), members),
     };
     let mut records = records.peekable();
+    let tables = Tables::new(Arc::clone(&data.reader));
+    if matches!(records.peek(), Some(Ok(Record::State { bytes, .. })) if needs_segments(bytes)) {
+        runtime.block_on(tables.migrate_if_empty(&data.writer))?;
+    }
     let state = std::iter::from_fn(|| {
         let next = records.next_if(|next| matches!(next, Ok(Record::State { .. })));
         match next?.ok()? {
@@ -173,7 +184,7 @@ fn write(
         }
     });
     let snapshot = data.snapshots.write(&meta, state)?;
-    write_tables(&data.writer, &mut records, runtime)?;
+    write_tables(&tables, &data.writer, &mut records, runtime)?;
     write_files(FileStore::open(dir)?, records)?;
     data.snapshots.publish(snapshot)?;
     let mut ops = data.log.force_membership(&voters, me, last)?;
@@ -185,8 +196,8 @@ fn write(
     Ok(runtime.block_on(data.writer.write(ops))?)
 }
 
-/// The last batch becomes durable with the next durable write.
 fn write_tables(
+    tables: &Tables,
     writer: &Writer,
     records: &mut Peekable<impl Iterator<Item = Result<Record, BackupError>>>,
     runtime: &Runtime,
@@ -197,7 +208,8 @@ fn write_tables(
             durable: false,
             written: None,
             done: None,
-        }))
+        }))?;
+        runtime.block_on(tables.wait_for_room(writer))
     };
     let (mut ops, mut size) = (Vec::new(), 0);
     while let Some(record) = records.next_if(|next| !matches!(next, Ok(Record::File { .. }))) {
@@ -212,7 +224,8 @@ fn write_tables(
             submit(std::mem::take(&mut ops))?;
         }
     }
-    Ok(submit(ops)?)
+    submit(ops)?;
+    Ok(runtime.block_on(tables.flush(writer, FlushScope::All))?)
 }
 
 fn write_files(

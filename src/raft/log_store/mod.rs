@@ -22,8 +22,10 @@ use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 pub(crate) use self::entry_cache::CacheLimits;
 use self::entry_cache::EntryCache;
 use self::purger::Purger;
-use self::recover::{META_COMMITTED, META_PURGED, META_VOTE};
-pub(crate) use self::recover::{META_IDENTITY, META_RECOVERED, META_SKIPPED, RecoveredLog};
+use self::recover::{META_COMMITTED, META_VOTE};
+pub(crate) use self::recover::{
+    META_IDENTITY, META_PURGED, META_RECOVERED, META_SKIPPED, RecoveredLog,
+};
 use super::codec;
 use super::types::{Entry, LogId, TypeConfig, Vote};
 

@@ -18,7 +18,7 @@ use crate::types::{Entry, LeaderId, LogId, Membership, NodeId, Vote};
 /// Keys of the small records in [`Keyspace::Meta`].
 pub(super) const META_VOTE: u64 = 1;
 pub(super) const META_COMMITTED: u64 = 2;
-pub(super) const META_PURGED: u64 = 3;
+pub(crate) const META_PURGED: u64 = 3;
 /// The node's identity, to be compared with its identity file.
 pub(crate) const META_IDENTITY: u64 = 4;
 /// The identity that the node had before `hearth recover`.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_state::messages::Erased;
-use hearth_store::engine::{Keyspace, PAGE_BYTES, TableReader};
+use hearth_store::engine::{Keyspace, PAGE_BYTES, TableReader, damaged};
 use hearth_store::throttle::Throttle;
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
@@ -71,6 +71,10 @@ pub(crate) async fn send(
             parts,
             throttle: Throttle::new(PAUSE_FACTOR),
         };
+        snapshot.snapshot.scrub();
+        if snapshot.snapshot.is_damaged() {
+            return Err(damaged("its file is being written again"));
+        }
         sender.send(head(vote, &snapshot.meta, snapshot.snapshot.size())?)?;
         send_file(&snapshot.snapshot, &mut sender)?;
         send_table(&*tables, Keyspace::Audit, ends.audit, &mut sender)?;

@@ -4,10 +4,11 @@
 //! Entries that only the lost nodes had are gone, so the operator should choose the survivor with
 //! the longest log.
 //!
-//! The submodules hold the other offline tools: listing log entries, and skipping one.
+//! The submodules hold the other offline tools: listing log entries, skipping one, and saving what is readable of a damaged store.
 
 mod entries;
 mod rewind;
+mod salvage;
 mod skip;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 use uuid::Uuid;
 
+pub use self::salvage::{Salvage, salvage};
 use super::codec;
 use super::data_dir::{DataDir, OpenError};
 use super::divergence_guard;

@@ -5,10 +5,13 @@
 //! index. Nodes that have skipped the same entry find each other again, and refuse all others.
 
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_state::{LogEntry, RequestId};
 use hearth_store::engine::{Keyspace, Op};
+use hearth_store::segments::FlushScope;
+use hearth_store::tables::Tables;
 use openraft::EntryPayload;
 use uuid::Uuid;
 
@@ -138,16 +141,21 @@ impl StoppedNode {
         Ok(identity.cluster_id)
     }
 
-    /// Changes the log, the tables and the identity stored in the log in one atomic batch.
+    /// Rewinds the tables, and then changes the log and the identity stored in it in one atomic batch. After a crash in
+    /// between, applying the log writes the same records again.
     async fn blank_entries(&self, plan: SkipPlan) -> io::Result<Identity> {
         if plan.is_done {
             return Ok(self.identity().clone());
         }
-        let mut ops = plan.table_deletions;
-        if !ops.is_empty() {
+        if !plan.table_deletions.is_empty() {
             // Later messages get other numbers. The node rebuilds the index from the archive.
             std::fs::remove_dir_all(self.dir.join(INDEX_DIR))?;
+            self.data.writer.write(plan.table_deletions).await?;
+            Tables::new(Arc::clone(&self.data.reader))
+                .flush(&self.data.writer, FlushScope::All)
+                .await?;
         }
+        let mut ops = Vec::new();
         for log_id in plan.blanked {
             let payload = EntryPayload::Blank;
             ops.push(Op::Put {

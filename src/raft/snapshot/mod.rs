@@ -17,9 +17,11 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hearth_store::engine::damaged;
+use rustix::fs::{Advice, fadvise};
 
 use self::format::{SnapshotReader, SnapshotWriter};
 pub(crate) use self::receiver::{ReceivedTables, SnapshotReceiver, table_space};
@@ -38,6 +40,7 @@ pub struct SnapshotFile {
     path: PathBuf,
     size: u64,
     tables: Option<ReceivedTables>,
+    is_damaged: Arc<AtomicBool>,
 }
 
 impl SnapshotFile {
@@ -49,6 +52,7 @@ impl SnapshotFile {
             path,
             size,
             tables: None,
+            is_damaged: Arc::default(),
         })
     }
 
@@ -74,6 +78,18 @@ impl SnapshotFile {
     /// The disk failed, or the header is corrupt.
     pub fn records(&self) -> io::Result<SnapshotReader<impl Read + Send + use<>>> {
         SnapshotReader::open(self.bytes())
+    }
+
+    /// Verifies the file on the disk, and remembers if it is damaged, gone, or unreadable twice in a row.
+    pub fn scrub(&self) {
+        let _ = fadvise(&*self.file, 0, None, Advice::DontNeed); // only advice
+        let verify = || fs::metadata(&self.path).and_then(|_| format::verify(self.bytes()));
+        self.is_damaged
+            .store(verify().or_else(|_| verify()).is_err(), Ordering::Relaxed);
+    }
+
+    pub fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Relaxed)
     }
 
     /// Reads the whole file and checks that it is intact and matches `meta`.

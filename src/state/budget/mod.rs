@@ -11,6 +11,7 @@
 
 mod accounts;
 mod estimate;
+mod growth;
 mod messages;
 mod pubsub;
 mod rooms;
@@ -21,6 +22,7 @@ mod tests;
 use std::iter::Sum;
 use std::ops::{Add, Mul};
 
+pub use growth::adds_data;
 pub use messages::{affordable_inbound, affordable_messages};
 
 const KIB: usize = 1 << 10;

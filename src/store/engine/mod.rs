@@ -3,6 +3,7 @@
 //! Raft needs atomic batches and a reliable sync. The [`LogEngine`] trait specifies exactly that,
 //! so the underlying engine can be replaced. One thread writes; any thread may read.
 
+mod disk;
 #[cfg(any(test, feature = "testing"))]
 mod memory;
 mod sled;
@@ -14,14 +15,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+pub use self::disk::Disk;
+use self::disk::DiskEngine;
 #[cfg(any(test, feature = "testing"))]
 pub use self::memory::MemoryDisk;
-pub use self::sled::SledEngine;
+pub use self::sled::{SledEngine, catch_sled_panic, report_sled_panic};
 
 /// The engine to open.
 #[derive(Clone, Debug)]
 pub enum Engine {
-    /// On disk, with a page cache of `cache_bytes`.
+    /// On disk, with a page cache of `cache_bytes` for sled.
     Sled { cache_bytes: u64 },
     #[cfg(any(test, feature = "testing"))]
     Memory(MemoryDisk),
@@ -37,20 +40,54 @@ impl Engine {
         }
     }
 
-    /// Opens the store in `dir` or creates one. Blocks.
+    /// Opens the store whose log is in `dir`, or creates one. An existing store is unchanged until
+    /// [`LogEngine::activate`]. Blocks.
     ///
     /// # Errors
     /// See [`SledEngine::open`].
     pub fn open(&self, dir: &Path) -> io::Result<Box<dyn LogEngine>> {
         Ok(match self {
-            Self::Sled { cache_bytes } => Box::new(SledEngine::open(dir, *cache_bytes)?),
+            Self::Sled { cache_bytes } => Box::new(DiskEngine::open(dir, *cache_bytes)?),
             #[cfg(any(test, feature = "testing"))]
             Self::Memory(disk) => Box::new(disk.open()?),
         })
     }
+
+    /// Like [`Engine::open`], and passes the store to `verify`. Damage is reported only if a second attempt finds it too,
+    /// because sled takes a read error for damage. Blocks.
+    ///
+    /// # Errors
+    /// Those of [`Engine::open`] and of `verify`.
+    pub fn open_verified<T: Send + 'static>(
+        &self,
+        dir: &Path,
+        verify: fn(&dyn TableReader) -> io::Result<T>,
+    ) -> io::Result<(Box<dyn LogEngine>, T)> {
+        let attempt = || {
+            let (engine, path) = (self.clone(), dir.to_owned());
+            let open = move || {
+                let engine = engine.open(&path)?;
+                let verified = verify(&*engine.reader())?;
+                Ok((engine, verified))
+            };
+            catch_sled_panic(open).inspect_err(|_| SledEngine::clean_up(dir))
+        };
+        match attempt() {
+            Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidData => attempt()?,
+            Ok(result) => result,
+            Err(panic) => match attempt()? {
+                Ok(_) => Err(io::Error::other(
+                    "a read of the log failed once; start again",
+                )),
+                // The stopped thread has the files open.
+                Err(error) if error.kind() == io::ErrorKind::ResourceBusy => Err(panic),
+                Err(error) => Err(error),
+            },
+        }
+    }
 }
 
-/// A keyspace. All keyspaces share the batches and the sync of one store.
+/// The log, its metadata, or a table.
 ///
 /// Except in [`Keyspace::Meta`], new keys usually follow the last one. An engine may therefore pack
 /// adjacent keys into one record.
@@ -80,6 +117,37 @@ impl Keyspace {
         Self::Payloads,
         Self::Changes,
     ];
+
+    /// The keyspaces that are derived from the log, in ascending order.
+    pub const TABLES: [Self; 4] = [Self::Audit, Self::Archive, Self::Payloads, Self::Changes];
+
+    pub const fn is_table(self) -> bool {
+        !matches!(self, Self::Log | Self::Meta)
+    }
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Log => "log",
+            Self::Meta => "meta",
+            Self::Audit => "audit",
+            Self::Archive => "archive",
+            Self::Payloads => "payloads",
+            Self::Changes => "changes",
+        }
+    }
+
+    /// Names some records for an operator.
+    pub fn describe(self, keys: &Range<u64>) -> String {
+        let what = match self {
+            Self::Log => "log entries",
+            Self::Meta => "metadata records",
+            Self::Audit => "audit entries",
+            Self::Archive => "archived messages",
+            Self::Payloads => "PubSub payloads",
+            Self::Changes => "change feed entries",
+        };
+        format!("{what} {} to {}", keys.start, keys.end.saturating_sub(1))
+    }
 }
 
 /// One change to the store.
@@ -101,6 +169,14 @@ pub enum Op {
 const OP_OVERHEAD: usize = 32;
 
 impl Op {
+    pub const fn space(&self) -> Keyspace {
+        match self {
+            Self::Put { space, .. }
+            | Self::Delete { space, .. }
+            | Self::DeleteRange { space, .. } => *space,
+        }
+    }
+
     /// The memory that it takes, in bytes.
     pub fn size(&self) -> usize {
         match self {
@@ -130,6 +206,14 @@ pub enum Order {
 /// After the first error the state of the disk is unknown, so the caller must stop using the
 /// engine. In particular, a second `fsync` after a failed one proves nothing.
 pub trait LogEngine: Send + 'static {
+    /// Makes what was recovered the durable content of the store. The first write does so too.
+    ///
+    /// # Errors
+    /// The disk failed.
+    fn activate(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Applies a batch atomically, even across a crash. Readers see it immediately, but it is
     /// durable only after [`LogEngine::sync`]. A large batch performs syncs of its own.
     ///
@@ -156,6 +240,10 @@ pub trait LogEngine: Send + 'static {
 }
 
 impl LogEngine for Box<dyn LogEngine> {
+    fn activate(&mut self) -> io::Result<()> {
+        (**self).activate()
+    }
+
     fn write(&mut self, batch: Batch) -> io::Result<()> {
         (**self).write(batch)
     }
@@ -214,6 +302,11 @@ pub trait TableReader: Send + Sync {
             max_bytes,
         ))
     }
+
+    /// The store on disk behind this reader, if there is one.
+    fn disk(&self) -> Option<&Arc<Disk>> {
+        None
+    }
 }
 
 /// The size of a page for a reader that goes through a whole table.
@@ -247,6 +340,6 @@ pub(crate) fn first_in_order<T>(
     }
 }
 
-fn closed() -> io::Error {
+pub(crate) fn closed() -> io::Error {
     io::Error::new(io::ErrorKind::NotConnected, "the store is closed")
 }

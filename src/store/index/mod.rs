@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockWriteGuard};
 use std::time::Duration;
 
@@ -36,6 +37,9 @@ const UNINDEXED_MAX: u64 = 8192;
 
 /// How long a reader waits for an index that lags further.
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The store counts as damaged after this many read errors without a complete scrub between them.
+const READ_ERRORS_MAX: u64 = 3;
 
 /// Finds archived messages by index key.
 pub trait FindByIndexKey: Send + Sync {
@@ -79,6 +83,9 @@ struct Inner {
     /// The messages that the state refers to.
     archived: watch::Sender<Range<u64>>,
     indexed: watch::Sender<IndexProgress>,
+    read_errors: AtomicU64,
+    /// How often a damaged store has been deleted.
+    repairs: AtomicU64,
 }
 
 /// How far readers can use the store.
@@ -121,6 +128,8 @@ impl ArchiveIndex {
             store: RwLock::new(Slot::NotOpen),
             archived: watch::Sender::new(0..0),
             indexed: watch::Sender::default(),
+            read_errors: AtomicU64::new(0),
+            repairs: AtomicU64::new(0),
         };
         Self {
             inner: Arc::new(inner),
@@ -218,13 +227,55 @@ impl ArchiveIndex {
         drop(slot);
         match &done {
             Ok(_) => {}
-            Err(error) if store::is_transient(error) => self.reopen(),
+            Err(error) if store::is_transient(error) && !self.keeps_failing(error) => self.reopen(),
             Err(error) => {
+                self.inner.read_errors.store(0, Ordering::Relaxed);
+                self.inner.repairs.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!(%error, "the archive index is damaged and is being rebuilt");
                 self.rebuild()?;
             }
         }
         done
+    }
+
+    fn keeps_failing(&self, error: &io::Error) -> bool {
+        store::is_read_error(error)
+            && self.inner.read_errors.fetch_add(1, Ordering::Relaxed) + 1 >= READ_ERRORS_MAX
+    }
+
+    /// How often the index has been found damaged, and rebuilt.
+    pub fn repairs(&self) -> u64 {
+        self.inner.repairs.load(Ordering::Relaxed)
+    }
+
+    /// Verifies a part of the index, and returns where to continue. A damaged index is rebuilt. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed, or the index was damaged.
+    pub fn scrub(&self, from: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        if self.indexed().next == 0 && from.is_empty() {
+            return Ok(None);
+        }
+        let next = self
+            .with_store(|store| store.verify(from))
+            .inspect_err(|_| self.wake_indexer())?;
+        if next.is_none() {
+            self.inner.read_errors.store(0, Ordering::Relaxed);
+        }
+        Ok(next)
+    }
+
+    /// Frees the space of expired and erased messages. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn compact(&self) -> io::Result<()> {
+        if !IndexStore::exists(&self.inner.dir) {
+            return Ok(());
+        }
+        let first = self.inner.archived.borrow().start;
+        self.with_store(|store| store.compact(first))
+            .inspect_err(|_| self.wake_indexer())
     }
 
     /// Reads the index of the messages before `end`. Fails if the store has just been reopened or

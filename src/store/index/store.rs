@@ -45,6 +45,7 @@ const WORKERS: usize = 1;
 const BUFFER_ENTRIES: usize = if cfg!(test) { 4_000 } else { 200_000 };
 /// It is also flushed by the first write after this time, so that a restart has little to index.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
 /// Ingestion has no backpressure. With this many uncompacted tables, writes go through the journal,
 /// where fjall makes them wait.
 const LEVEL_0_TABLES_MAX: usize = 30;
@@ -52,6 +53,9 @@ const LEVEL_0_TABLES_MAX: usize = 30;
 /// The store is deleted after this many unfinished attempts to open it, because fjall may panic on
 /// a corrupt one.
 const OPEN_ATTEMPTS_MAX: u64 = 3;
+
+/// How many entries one step of the scrub reads.
+const VERIFIED_ENTRIES: usize = 100_000;
 
 /// The key of the [`IndexPosition`]. All other keys are an index key followed by a message number.
 const POSITION_KEY: [u8; 1] = [0xFF];
@@ -130,8 +134,15 @@ impl IndexStore {
             }
             opened => opened,
         };
-        fs::remove_file(&attempts)?;
+        // A read error that repeats counts like a panic.
+        if !opened.as_ref().is_err_and(is_read_error) {
+            fs::remove_file(&attempts)?;
+        }
         opened
+    }
+
+    pub(crate) fn exists(dir: &Path) -> bool {
+        dir.join(STORE_DIR).exists()
     }
 
     /// Deletes the index in `dir`, which must not be open.
@@ -306,6 +317,45 @@ impl IndexStore {
         Ok(found.into_iter().take(limit).collect())
     }
 
+    /// Reads some entries from `from` on, which verifies the checksums of their blocks. Returns the next key.
+    pub(crate) fn verify(&self, from: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        let mut entries = self
+            .entries_by_key
+            .range(from..)
+            .map(|found| found.key().map_err(to_io_error));
+        entries
+            .by_ref()
+            .take(VERIFIED_ENTRIES)
+            .try_for_each(|key| key.map(drop))?;
+        Ok(entries.next().transpose()?.map(|key| key.to_vec()))
+    }
+
+    /// Rewrites the store without the entries of removed messages and of those before `first`.
+    pub(crate) fn compact(&self, first: u64) -> io::Result<()> {
+        self.purge_before(first);
+        self.flush_memtable()?;
+        self.entries_by_key.major_compact().map_err(to_io_error)?;
+        // fjall deletes the old files when it next seals a memtable.
+        self.flush_memtable()
+    }
+
+    /// fjall's own method would wait for ever if the disk failed.
+    fn flush_memtable(&self) -> io::Result<()> {
+        self.flush()?;
+        self.entries_by_key.rotate_memtable().map_err(to_io_error)?;
+        let started = Instant::now();
+        while self.entries_by_key.tree.sealed_memtable_count() > 0 {
+            if started.elapsed() > FLUSH_TIMEOUT {
+                return Err(io::Error::new(
+                    io::ErrorKind::Interrupted,
+                    "the archive index is not being flushed",
+                ));
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        Ok(())
+    }
+
     /// Lets compaction drop the entries of all messages before `first`.
     pub(crate) fn purge_before(&self, first: u64) {
         self.first.store(first, Ordering::Relaxed);
@@ -392,7 +442,13 @@ pub(super) fn is_transient(error: &io::Error) -> bool {
             | io::ErrorKind::Interrupted
     );
     let code = error.raw_os_error();
-    has_transient_kind || code.is_some_and(|code| too_many_files.contains(&code))
+    has_transient_kind
+        || is_read_error(error)
+        || code.is_some_and(|code| too_many_files.contains(&code))
+}
+
+pub(super) fn is_read_error(error: &io::Error) -> bool {
+    Errno::from_io_error(error) == Some(Errno::IO)
 }
 
 /// A compaction filter that drops the entries of purged messages.

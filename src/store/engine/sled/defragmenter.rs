@@ -4,8 +4,8 @@
 //! so under regular purges the file grows without bound. sled's background thread would move more,
 //! but it writes without the syncs that [`SyncedDb`](super::synced_db::SyncedDb) needs.
 //!
-//! Instead, a thread measures the live records whenever the file has grown by a third. If most of
-//! the file is unused, it copies them to a new file while the writer continues. The writer then
+//! Instead, a thread measures the live records whenever the file has grown by a third, or much
+//! has been deleted. If most of the file is unused, it copies them to a new file while the writer continues. The writer then
 //! adds its latest changes to that [`Replacement`] and switches to it.
 //!
 //! Measuring reads most of the store, so it is skipped while the bytes written and deleted show that
@@ -19,11 +19,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 use sled::{Db, IVec};
+use tokio::sync::oneshot;
 
 use super::opening::free_bytes;
 use super::replacement::{self, Replacement};
 use super::synced_db::stored_size;
 use super::to_io_error;
+use crate::engine::Keyspace;
 
 /// A smaller file is never defragmented.
 const MIN_LENGTH: u64 = 16 << 20;
@@ -48,6 +50,25 @@ const MAX_CATCH_UPS: usize = 16;
 /// The thread gives up if it falls this many records behind the writer.
 const MAX_CHANGED: usize = 250_000;
 
+/// The records are measured again when this fraction of the file has been deleted.
+const DELETED_DIVISOR: u64 = 8;
+
+type Request = oneshot::Sender<io::Result<()>>;
+
+/// Who waits for a copy that begins after their request, however little it frees. Clones share the list.
+#[derive(Clone, Default)]
+pub(crate) struct DefragmentationRequests(Arc<Mutex<Vec<Request>>>);
+
+impl DefragmentationRequests {
+    pub(crate) fn add(&self, request: Request) {
+        self.lock().push(request);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Request>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 /// Starts the background copy and hands its result to the writer.
 pub(super) struct Defragmenter {
     dir: PathBuf,
@@ -56,6 +77,13 @@ pub(super) struct Defragmenter {
     pub due_at: u64,
     /// A lower bound on the size of all records.
     min_used: u64,
+    /// The size of the records deleted since the last decision to measure.
+    deleted: u64,
+    /// The end of the keys that are copied.
+    end: Bound<IVec>,
+    pub requests: DefragmentationRequests,
+    /// The requests that the running copy is for.
+    waiting: Vec<Request>,
     running: Option<Running>,
 }
 
@@ -73,7 +101,29 @@ impl Defragmenter {
             cache_bytes,
             due_at: MIN_LENGTH,
             min_used: 0,
+            deleted: 0,
+            end: Bound::Unbounded,
+            requests: DefragmentationRequests::default(),
+            waiting: Vec::new(),
             running: None,
+        }
+    }
+
+    /// Leaves the tables out of all further copies.
+    pub(crate) fn forget_tables(&mut self) {
+        self.stop();
+        self.end = Bound::Excluded(IVec::from(&[Keyspace::TABLES[0] as u8]));
+        (self.min_used, self.due_at) = (0, MIN_LENGTH);
+    }
+
+    /// Tells those who have requested the last copy how it has ended.
+    pub(crate) fn answer(&mut self, result: &io::Result<()>) {
+        for request in self.waiting.drain(..) {
+            let result = result.as_ref().copied();
+            drop(
+                request
+                    .send(result.map_err(|error| io::Error::new(error.kind(), error.to_string()))),
+            );
         }
     }
 
@@ -96,6 +146,7 @@ impl Defragmenter {
     /// Counts the sizes of the records that a batch has written, and of those it has replaced or deleted.
     pub(crate) fn count(&mut self, added: u64, removed: u64) {
         self.min_used = self.min_used.saturating_sub(removed) + added;
+        self.deleted += removed;
         if let Some(running) = &mut self.running {
             running.removed += removed;
         }
@@ -110,15 +161,22 @@ impl Defragmenter {
             tracing::warn!(%error, "cannot defragment the store; its file keeps growing");
             self.due_at = length + length / 8;
             self.delete_copy();
+            self.answer(&Err(error));
             None
         })
     }
 
     fn advance(&mut self, db: &Arc<Db>, length: u64) -> io::Result<Option<Replacement>> {
-        if self.running.is_none() && length >= self.due_at {
-            self.due_at = due_after(length);
-            if self.min_used <= length / MAX_AMPLIFICATION {
-                self.start(db, length)?;
+        if self.running.is_none() {
+            self.waiting = std::mem::take(&mut self.requests.lock());
+            let has_shrunk = length >= MIN_LENGTH && self.deleted >= length / DELETED_DIVISOR;
+            if !self.waiting.is_empty() {
+                self.start(db, u64::MAX)?;
+            } else if length >= self.due_at || has_shrunk && self.due_at != u64::MAX {
+                (self.due_at, self.deleted) = (due_after(length), 0);
+                if self.min_used <= length / MAX_AMPLIFICATION {
+                    self.start(db, length / MAX_AMPLIFICATION)?;
+                }
             }
         }
         let Some(ended) = self.running.take_if(|running| running.thread.is_finished()) else {
@@ -137,16 +195,18 @@ impl Defragmenter {
         Ok(Some(copy))
     }
 
-    fn start(&mut self, db: &Arc<Db>, length: u64) -> io::Result<()> {
+    /// Starts a copy that is made only if the records are no larger than `limit`.
+    fn start(&mut self, db: &Arc<Db>, limit: u64) -> io::Result<()> {
         let task = Arc::new(CopyTask {
             db: Arc::clone(db),
             dir: self.dir.clone(),
+            end: self.end.clone(),
             changed: Mutex::new(Some(BTreeSet::new())),
         });
         let (shared, cache_bytes) = (Arc::clone(&task), self.cache_bytes);
         let thread = thread::Builder::new()
             .name("defragmenter".into())
-            .spawn(move || shared.run(length, cache_bytes))?;
+            .spawn(move || shared.run(limit, cache_bytes))?;
         self.running = Some(Running {
             task,
             thread,
@@ -161,6 +221,7 @@ impl Defragmenter {
             *running.task.changed() = None;
             drop(running.thread.join());
             self.delete_copy();
+            self.waiting.clear();
         }
     }
 
@@ -179,15 +240,14 @@ fn due_after(length: u64) -> u64 {
 struct CopyTask {
     db: Arc<Db>,
     dir: PathBuf,
+    end: Bound<IVec>,
     /// The keys of records that may differ in the copy. `None` stops the thread.
     changed: Mutex<Option<BTreeSet<Vec<u8>>>>,
 }
 
 impl CopyTask {
-    /// Copies the records if a file of this length exceeds [`MAX_AMPLIFICATION`]. Also returns the
-    /// size that it has measured.
-    fn run(&self, length: u64, cache_bytes: u64) -> io::Result<(u64, Option<Replacement>)> {
-        let limit = length / MAX_AMPLIFICATION;
+    /// Copies the records unless their size exceeds `limit`. Also returns the size that it has measured.
+    fn run(&self, limit: u64, cache_bytes: u64) -> io::Result<(u64, Option<Replacement>)> {
         let used = self.measure(limit)?;
         if used > limit {
             return Ok((used, None));
@@ -215,7 +275,7 @@ impl CopyTask {
     /// The total size of all records. Stops counting once it exceeds `limit`.
     fn measure(&self, limit: u64) -> io::Result<u64> {
         let mut used = 0;
-        for record in self.db.iter().values() {
+        for record in self.db.range((Bound::Unbounded, self.end.clone())).values() {
             used += stored_size(&record.map_err(to_io_error)?);
             if used > limit {
                 break;
@@ -229,7 +289,7 @@ impl CopyTask {
     /// Copies the next records and returns the last key. Each step uses a new iterator, because an
     /// iterator keeps the version of a page that it first saw.
     fn copy_step(&self, copy: &Replacement, from: Bound<IVec>) -> io::Result<Option<IVec>> {
-        let next = self.db.range((from, Bound::Unbounded)).take(COPY_BATCH);
+        let next = self.db.range((from, self.end.clone())).take(COPY_BATCH);
         let records: Vec<_> = next.collect::<Result<_, _>>().map_err(to_io_error)?;
         copy.append(&records)?;
         Ok(records.last().map(|(key, _)| key.clone()))

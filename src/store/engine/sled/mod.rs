@@ -10,8 +10,8 @@
 //! - *Corruption detection.* sled silently truncates a tail that it cannot read.
 //!   [`DurableWatermark`] counts the synced batches in a separate file. A store that has fewer
 //!   batches is rejected.
-//! - *Safe startup.* sled cannot open what a start on a full disk leaves behind. [`mod@opening`]
-//!   handles that.
+//! - *Safe startup.* sled's recovery can destroy what it cannot read. [`mod@opening`] gives it a copy,
+//!   and [`panics`] reports its panics as damage.
 //! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
 //!   it.
 //!
@@ -24,6 +24,7 @@
 mod commit_record;
 mod defragmenter;
 mod opening;
+mod panics;
 mod reader;
 mod record;
 mod replacement;
@@ -39,7 +40,10 @@ use std::sync::{Arc, PoisonError, RwLock};
 use arc_swap::ArcSwapOption;
 
 use self::commit_record::CommitRecord;
+pub(super) use self::defragmenter::DefragmentationRequests;
 use self::defragmenter::Defragmenter;
+use self::opening::StoreCopy;
+pub use self::panics::{catch_sled_panic, report_sled_panic};
 use self::reader::SledReader;
 use self::synced_db::SyncedDb;
 use self::watermark::DurableWatermark;
@@ -59,6 +63,10 @@ pub struct SledEngine {
     /// Readers hold it shared. The writer holds it exclusively while a batch moves values between
     /// records.
     layout: Arc<RwLock<()>>,
+    /// The copy that sled has open, until it replaces the original.
+    copy: Option<StoreCopy>,
+    /// Whether the files may have been changed.
+    is_active: bool,
 }
 
 impl SledEngine {
@@ -74,17 +82,25 @@ impl SledEngine {
     /// ([`io::ErrorKind::InvalidData`]), or the disk is full ([`io::ErrorKind::StorageFull`]) or
     /// failed.
     pub fn open(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
+        let mut engine = Self::recover(dir, cache_bytes)?;
+        engine.activate()?;
+        Ok(engine)
+    }
+
+    /// Like [`SledEngine::open`], but an existing store is unchanged until [`LogEngine::activate`].
+    pub(super) fn recover(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
         let is_new = !Self::exists(dir);
         std::fs::create_dir_all(dir)?;
         let watermark = DurableWatermark::open(dir)?;
         if is_new && watermark.is_some() {
             return Err(damaged("the log is gone, but its watermark file exists"));
         }
-        opening::prepare(dir, !is_new)?;
-        let db = open_sled(dir, cache_bytes)?;
-        let file = sync_files(dir, &db, is_new)?;
+        let copy = opening::prepare(dir, !is_new)?;
+        let opened = copy.as_ref().map_or(dir, |copy| &copy.dir);
+        let db = open_sled(opened, cache_bytes)?;
+        let file = sync_files(opened, &db, is_new)?;
         let commit = CommitRecord::read(&db)?;
-        let mut watermark = match watermark {
+        let watermark = match watermark {
             Some(watermark) => watermark,
             None if db.is_empty() => DurableWatermark::create(dir)?,
             None => {
@@ -100,7 +116,6 @@ impl SledEngine {
                 watermark.batches()
             )));
         }
-        watermark.set(commit.batch)?;
         let mut db = SyncedDb::new(db, file);
         delete_uncommitted(&mut db, &commit)?;
         Ok(Self {
@@ -109,7 +124,43 @@ impl SledEngine {
             commit,
             defragmenter: Defragmenter::new(dir, cache_bytes),
             layout: Arc::default(),
+            copy,
+            is_active: false,
         })
+    }
+
+    /// Lets `read` see whatever sled recovers from a damaged store, which stays unchanged. Blocks.
+    ///
+    /// # Errors
+    /// sled cannot open it, the disk has no room for a copy, or `read` fails.
+    pub fn salvage<T>(
+        dir: &Path,
+        cache_bytes: u64,
+        read: impl FnOnce(&dyn TableReader) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let no_room = || {
+            io::Error::new(
+                io::ErrorKind::StorageFull,
+                "the disk has no room for a copy of the log",
+            )
+        };
+        let copy = opening::prepare(dir, true)?.ok_or_else(no_room)?;
+        let db = ArcSwapOption::from_pointee(open_sled(&copy.dir, cache_bytes)?);
+        read(&SledReader::new(Arc::new(db), Arc::default()))
+    }
+
+    /// Deletes what a recovery that has panicked has left behind.
+    pub fn clean_up(dir: &Path) {
+        let _ = opening::delete_copy(dir); // otherwise the next start deletes it
+    }
+
+    /// Lets the next defragmentation drop everything but the log and its metadata.
+    pub(super) fn forget_tables(&mut self) {
+        self.defragmenter.forget_tables();
+    }
+
+    pub(super) fn defragmentation_requests(&self) -> DefragmentationRequests {
+        self.defragmenter.requests.clone()
     }
 
     /// Calls `hook` after each sync, with the length of everything sled has written so far. Also
@@ -152,13 +203,26 @@ impl SledEngine {
         if let Some(replacement) = ready {
             let (db, file) = replacement.install()?;
             self.db.replace(db, file);
+            self.defragmenter.answer(&Ok(()));
         }
         Ok(())
     }
 }
 
 impl LogEngine for SledEngine {
+    fn activate(&mut self) -> io::Result<()> {
+        if std::mem::replace(&mut self.is_active, true) {
+            return Ok(());
+        }
+        if let Some(copy) = self.copy.take() {
+            self.db.sync()?;
+            copy.install()?;
+        }
+        self.watermark.set(self.commit.batch)
+    }
+
     fn write(&mut self, batch: Batch) -> io::Result<()> {
+        self.activate()?;
         self.defragment()?;
         let db = self.db.db()?;
         let CommitRecord { meta, ends, .. } = &mut self.commit;
@@ -194,6 +258,7 @@ impl LogEngine for SledEngine {
     }
 
     fn sync(&mut self) -> io::Result<()> {
+        self.activate()?;
         self.db.sync()?;
         self.watermark.set(self.commit.batch)
     }
@@ -218,6 +283,7 @@ impl LogEngine for SledEngine {
         if let Err(error) = self.db.close() {
             tracing::warn!(%error, "cannot tell whether the log engine has released its files");
         }
+        self.copy = None;
     }
 }
 
@@ -236,12 +302,14 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> io::Result<::sled::Db> {
         .use_compression(false)
         .open();
     opened.map_err(|error| match error {
-        ::sled::Error::Io(e) if e.to_string().contains("could not acquire lock") => io::Error::new(
-            io::ErrorKind::ResourceBusy,
-            format!("{} is in use by another process", dir.display()),
-        ),
+        ::sled::Error::Io(e) if e.to_string().contains("could not acquire lock") => in_use(dir),
         other => to_io_error(other),
     })
+}
+
+fn in_use(dir: &Path) -> io::Error {
+    let text = format!("{} is in use by another process", dir.display());
+    io::Error::new(io::ErrorKind::ResourceBusy, text)
 }
 
 /// Syncs whatever a crash left in the page cache, because new batches build on it. Returns sled's

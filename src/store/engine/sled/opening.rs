@@ -1,13 +1,21 @@
-//! Prepares sled's directory for opening, whatever a crash or a full disk has left behind.
+//! Prepares sled's directory for opening, whatever a crash, a failed write or a full disk has left behind.
 //!
-//! Opening writes: sled clears the end of its file and stores a snapshot of its page table. It
-//! needs disk space for that, and must find no file that it cannot read.
+//! sled's recovery writes before it has verified anything, and takes a read error for the end of its file. It therefore
+//! gets a copy, which replaces the original once it has been verified. Copying also writes again what a failed write has
+//! left only in the page cache.
 
-use std::fs::{self, File};
+use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
-use std::path::Path;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
 
-use super::replacement;
+use super::{in_use, replacement};
+
+/// The subdirectory for the copy.
+const COPY_DIR: &str = "recovered";
+const COPY_CHUNK: usize = 512 << 10;
+/// Copying a file of this size is logged.
+const LARGE_FILE: u64 = 1 << 30;
 
 /// What opening may write besides the page table: the rest of one segment, a new segment, and the
 /// node's first entries.
@@ -19,35 +27,128 @@ const PAGE_TABLE_RATIO: u64 = 64;
 /// The suffix of a page table snapshot that sled is still writing.
 const UNFINISHED_SUFFIX: &str = ".generating";
 
-/// Call before sled opens `dir`. `has_store` says whether it has files there.
+/// A copy of a store. It is deleted on drop.
+pub(super) struct StoreCopy {
+    original: PathBuf,
+    pub dir: PathBuf,
+}
+
+impl StoreCopy {
+    fn create(original: &Path) -> io::Result<Self> {
+        let copy = Self {
+            original: original.to_owned(),
+            dir: original.join(COPY_DIR),
+        };
+        fs::create_dir(&copy.dir)?;
+        let mut files = replacement::page_tables(original)?;
+        files.extend(["conf", "db"].map(|name| original.join(name)));
+        for path in files {
+            if let Some(name) = path.file_name()
+                && path.try_exists()?
+            {
+                copy_contents(&path, &File::create(copy.dir.join(name))?)?;
+            }
+        }
+        Ok(copy)
+    }
+
+    /// Replaces the original with the copy, whose file must be synced.
+    pub(super) fn install(self) -> io::Result<()> {
+        replacement::install(&self.original, &self.dir)?;
+        for path in replacement::page_tables(&self.dir)? {
+            if let Some(name) = path.file_name() {
+                File::open(&path)?.sync_all()?;
+                fs::rename(&path, self.original.join(name))?;
+            }
+        }
+        File::open(&self.original)?.sync_all()
+    }
+}
+
+impl Drop for StoreCopy {
+    fn drop(&mut self) {
+        let _ = delete_copy(&self.original); // otherwise the next start deletes it
+    }
+}
+
+pub(super) fn delete_copy(dir: &Path) -> io::Result<()> {
+    replacement::delete_dir(&dir.join(COPY_DIR))
+}
+
+/// Writes the contents of a file to `target`, which may be that file itself, and syncs it.
+fn copy_contents(path: &Path, target: &File) -> io::Result<()> {
+    let failed = |verb, error: io::Error| {
+        io::Error::new(
+            error.kind(),
+            format!("cannot {verb} {}: {error}", path.display()),
+        )
+    };
+    let source = File::open(path)?;
+    let (length, mut buffer) = (source.metadata()?.len(), vec![0; COPY_CHUNK]);
+    for offset in (0..length).step_by(COPY_CHUNK) {
+        let rest = usize::try_from(length - offset).unwrap_or(COPY_CHUNK);
+        let chunk = &mut buffer[..rest.min(COPY_CHUNK)];
+        source
+            .read_exact_at(chunk, offset)
+            .map_err(|error| failed("read", error))?;
+        // A hole stays one.
+        if chunk.iter().any(|byte| *byte != 0) {
+            target
+                .write_all_at(chunk, offset)
+                .map_err(|error| failed("copy", error))?;
+        }
+    }
+    target.set_len(length)?;
+    target.sync_all()
+}
+
+/// Call before sled opens the store in `dir`. `has_store` says whether it has files there. Returns the copy that sled
+/// must open instead, unless there is no room for one.
 ///
 /// # Errors
-/// The disk has too little space ([`io::ErrorKind::StorageFull`]) or failed. The store is
+/// The store is in use, or the disk has too little space ([`io::ErrorKind::StorageFull`]) or failed. The store is
 /// unchanged.
-pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
-    let mut length = 0;
-    if has_store {
-        delete_unfinished(dir)?;
-        replacement::complete_or_roll_back(dir)?;
-        // A killed process may have left data only in the page cache. sled's page table snapshot is
-        // synced immediately, and must not refer to pages that a power failure can still lose.
-        let file = File::open(dir.join("db"))?;
-        file.sync_all()?;
-        length = file.metadata()?.len();
+pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCopy>> {
+    if !has_store {
+        return require_space(dir, 0).map(|_| None);
     }
-    let needed = STARTUP_SPACE + length / PAGE_TABLE_RATIO;
-    let free = free_bytes(dir)?;
-    if free < needed {
-        return Err(io::Error::new(
-            io::ErrorKind::StorageFull,
-            format!(
-                "its disk has {} KiB free, but startup needs {} KiB; nothing was changed: free up disk space and start again",
-                free / 1024,
-                needed.div_ceil(1024)
-            ),
-        ));
+    let path = dir.join("db");
+    match File::open(&path)?.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::WouldBlock) => return Err(in_use(dir)),
+        Err(TryLockError::Error(error)) => return Err(error),
     }
-    Ok(())
+    delete_unfinished(dir)?;
+    delete_copy(dir)?;
+    replacement::complete_or_roll_back(dir)?;
+    let length = fs::metadata(&path)?.len();
+    if require_space(dir, length)? >= length {
+        if length >= LARGE_FILE {
+            tracing::info!(
+                mebibytes = length >> 20,
+                "copying the log, so that its recovery cannot damage it"
+            );
+        }
+        return StoreCopy::create(dir).map(Some);
+    }
+    tracing::warn!(
+        mebibytes = length >> 20,
+        "the disk has no room for a copy of the log, so it is recovered in place"
+    );
+    copy_contents(&path, &OpenOptions::new().write(true).open(&path)?).map(|()| None)
+}
+
+/// Checks that sled can open a file of this length, and returns the space that is free besides.
+fn require_space(dir: &Path, length: u64) -> io::Result<u64> {
+    let (needed, free) = (STARTUP_SPACE + length / PAGE_TABLE_RATIO, free_bytes(dir)?);
+    free.checked_sub(needed).ok_or_else(|| {
+        let text = format!(
+            "its disk has {} KiB free, but startup needs {} KiB; nothing was changed: free up disk space and start again",
+            free / 1024,
+            needed.div_ceil(1024)
+        );
+        io::Error::new(io::ErrorKind::StorageFull, text)
+    })
 }
 
 /// The free space on the file system of `dir`.

@@ -81,13 +81,17 @@ impl Replacement {
     /// Moves the file, which must be synced, over the old one. It stays open: sled would need its
     /// path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
     pub(crate) fn install(self) -> io::Result<(Db, File)> {
-        let dir = &self.dir;
-        fs::rename(dir.join(COPY_DIR).join("db"), dir.join(NEW_FILE))?;
-        File::open(dir)?.sync_all()?;
-        page_tables(dir)?.iter().try_for_each(fs::remove_file)?;
-        complete_or_roll_back(dir)?;
+        install(&self.dir, &self.dir.join(COPY_DIR))?;
         Ok((self.db, self.file))
     }
+}
+
+/// Moves the file of the store in `copy` over that of the store in `dir`.
+pub(super) fn install(dir: &Path, copy: &Path) -> io::Result<()> {
+    fs::rename(copy.join("db"), dir.join(NEW_FILE))?;
+    File::open(dir)?.sync_all()?;
+    page_tables(dir)?.iter().try_for_each(fs::remove_file)?;
+    complete_or_roll_back(dir)
 }
 
 /// Completes or rolls back an interrupted replacement in `dir`. See the table in the module
@@ -108,13 +112,17 @@ pub(super) fn complete_or_roll_back(dir: &Path) -> io::Result<()> {
 }
 
 pub(super) fn delete_unfinished(dir: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(dir.join(COPY_DIR)) {
+    delete_dir(&dir.join(COPY_DIR))
+}
+
+pub(super) fn delete_dir(dir: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result,
     }
 }
 
-fn page_tables(dir: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn page_tables(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for file in fs::read_dir(dir)? {
         let file = file?;

@@ -1,0 +1,276 @@
+//! Saves what is readable of a damaged data directory that no peer can repair.
+//!
+//! The new log has the entries after the snapshot, up to the first that cannot be read. The damaged log is set aside.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use hearth_base::config::Store;
+use hearth_store::engine::{
+    Batch, Disk, Keyspace, LogEngine, Op, PAGE_BYTES, SledEngine, TableReader, catch_sled_panic,
+};
+use hearth_store::segments::{Damage, FlushScope, Segments, TABLES_DIR};
+use openraft::impls::BasicNode;
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+
+use super::{READ_BATCH, StoppedNode, put_identity};
+use crate::data_dir::{INDEX_DIR, LOG_DIR, OpenError, SNAPSHOTS_DIR, lock};
+use crate::entry_info::EntryInfo;
+use crate::identity::Identity;
+use crate::log_store::{CacheLimits, META_IDENTITY, META_PURGED, META_RECOVERED, RecoveredLog};
+use crate::snapshot::SnapshotStore;
+use crate::types::{Entry, LogId};
+use crate::{BOOTSTRAP_NODE_ID, codec, crash_loop, divergence_guard, set_aside};
+
+/// What a salvage saves, and what it does not.
+#[derive(Debug, Default)]
+pub struct Salvage {
+    /// The index of the last entry that is saved.
+    pub last_index: u64,
+    /// That entry, unless only the snapshot has it.
+    pub last_entry: Option<EntryInfo>,
+    /// The records of tables that cannot be read.
+    pub damage: Vec<Damage>,
+    /// The tables whose list of files was damaged. Records of missing files are lost, and cannot be named.
+    pub unlisted: Vec<Keyspace>,
+    /// Where the damaged log is, unless this was a dry run.
+    pub set_aside: Option<PathBuf>,
+}
+
+/// The new log.
+struct NewLog {
+    engine: SledEngine,
+    last: Option<Entry>,
+    /// What the old log says about the layout of the tables, if its metadata is readable.
+    is_segmented: Option<bool>,
+}
+
+impl StoppedNode {
+    /// Reads all tables, and returns the records that are damaged. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn find_damage(&self) -> Result<Vec<Damage>, OpenError> {
+        let found = self
+            .data
+            .reader
+            .disk()
+            .map_or(Ok(Vec::new()), |disk| find_damage(disk.segments()));
+        found.map_err(|error| OpenError::disk(&self.dir, error))
+    }
+
+    /// Deletes damaged records, so that the others can be read without errors, and closes the directory.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub async fn discard(self, damage: &[Damage]) -> Result<(), OpenError> {
+        if let Some(disk) = self.data.reader.disk() {
+            let discarded = discard(&self.dir, disk.segments(), damage).await;
+            discarded.map_err(|error| OpenError::disk(&self.dir, error))?;
+        }
+        self.close().await
+    }
+}
+
+fn find_damage(segments: &Segments) -> io::Result<Vec<Damage>> {
+    for space in Keyspace::TABLES {
+        let mut next = 0;
+        while let Some((end, _)) = segments.scrub(space, next)? {
+            next = end;
+        }
+    }
+    segments.confirm_damage()
+}
+
+async fn discard(dir: &Path, segments: &Arc<Segments>, damage: &[Damage]) -> io::Result<()> {
+    // The node rebuilds it.
+    if dir.join(INDEX_DIR).try_exists()? {
+        fs::remove_dir_all(dir.join(INDEX_DIR))?;
+    }
+    let mut exclusive = segments.lock().await;
+    exclusive.write_manifests()?;
+    for Damage { space, keys } in damage {
+        exclusive.repair(*space, keys, Vec::new())?;
+    }
+    exclusive.freeze(FlushScope::All);
+    exclusive.flush()
+}
+
+/// Makes the node the only member of a new cluster, with what is readable of its data. Blocks.
+///
+/// # Errors
+/// Nothing can be saved, or the disk failed.
+pub async fn salvage(dir: &Path, is_dry_run: bool) -> Result<Salvage, OpenError> {
+    let _lock = lock(dir)?;
+    let aside = set_aside::create_dir(dir).map_err(|error| OpenError::disk(dir, error))?;
+    let mut is_replaced = false;
+    let salvage = run(dir, &aside, is_dry_run, &mut is_replaced).await;
+    if !is_replaced {
+        let _ = fs::remove_dir_all(&aside); // it has only the new log
+    }
+    salvage.map_err(|error| match error.kind() {
+        io::ErrorKind::Unsupported => OpenError::NothingToRecover(error.to_string()),
+        _ => OpenError::disk(dir, error),
+    })
+}
+
+async fn run(
+    dir: &Path,
+    aside: &Path,
+    is_dry_run: bool,
+    is_replaced: &mut bool,
+) -> io::Result<Salvage> {
+    let hopeless = |why| {
+        io::Error::new(
+            io::ErrorKind::Unsupported,
+            format!("nothing can be saved, because {why}; restore a backup"),
+        )
+    };
+    let snapshots = unless_damaged(SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)))?;
+    let snapshot = snapshots
+        .as_ref()
+        .and_then(|store| store.newest()?.meta.last_log_id);
+    let new_log = copy_log(&dir.join(LOG_DIR), &aside.join(LOG_DIR), snapshot)?;
+    let log = || new_log.lock().unwrap_or_else(PoisonError::into_inner);
+    let last = log().last.as_ref().map(|entry| entry.log_id).or(snapshot);
+    let last = last
+        .ok_or_else(|| hopeless("neither a snapshot nor the beginning of the log is readable"))?;
+    if !log()
+        .is_segmented
+        .unwrap_or_else(|| dir.join(TABLES_DIR).exists())
+    {
+        return Err(hopeless(
+            "the tables are in the damaged file, as before store format 4",
+        ));
+    }
+    let (segments, unlisted) = Segments::salvage(&dir.join(TABLES_DIR))?;
+    let salvage = Salvage {
+        last_index: last.index,
+        last_entry: log().last.as_ref().map(EntryInfo::of),
+        damage: find_damage(&segments)?,
+        unlisted,
+        set_aside: (!is_dry_run).then(|| aside.to_owned()),
+    };
+    if is_dry_run {
+        return Ok(salvage);
+    }
+    let identity = finish_log(
+        &mut log().engine,
+        unless_damaged(Identity::read(dir))?.flatten(),
+        last,
+    )?;
+
+    discard(dir, &segments, &salvage.damage).await?;
+    *is_replaced = true;
+    if snapshots.is_none() {
+        fs::rename(dir.join(SNAPSHOTS_DIR), aside.join(SNAPSHOTS_DIR))?;
+    }
+    fs::create_dir_all(dir.join(LOG_DIR))?;
+    renameat_with(
+        CWD,
+        aside.join(LOG_DIR),
+        CWD,
+        dir.join(LOG_DIR),
+        RenameFlags::EXCHANGE,
+    )?;
+    File::open(dir)?.sync_all()?;
+    crash_loop::Crash::clear(dir)?;
+    divergence_guard::clear(dir)?;
+    identity.write(dir).map(|()| salvage)
+}
+
+fn unless_damaged<T>(read: io::Result<T>) -> io::Result<Option<T>> {
+    match read {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+/// Copies the entries after the snapshot, up to the first that is missing or damaged.
+fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<Mutex<NewLog>>> {
+    let cache_bytes = Store::default().cache_bytes;
+    let mut engine = SledEngine::open(new, cache_bytes)?;
+    if let Some(snapshot) = snapshot {
+        let (space, key, value) = (Keyspace::Meta, META_PURGED, codec::encode_log_id(snapshot)?);
+        engine.write(Batch {
+            ops: vec![Op::Put { space, key, value }],
+        })?;
+    }
+    let (last, is_segmented) = (None, None);
+    let log = Arc::new(Mutex::new(NewLog {
+        engine,
+        last,
+        is_segmented,
+    }));
+    if SledEngine::exists(old) {
+        let (path, shared, first) = (
+            old.to_owned(),
+            Arc::clone(&log),
+            snapshot.map_or(0, |id| id.index + 1),
+        );
+        let copy = move || {
+            SledEngine::salvage(&path, cache_bytes, |reader| {
+                copy_entries(reader, first, &shared)
+            })
+        };
+        let copied = catch_sled_panic(copy).inspect_err(|_| SledEngine::clean_up(old));
+        unless_damaged(copied.and_then(|copied| copied))?;
+    }
+    Ok(log)
+}
+
+/// The lock is never held during a read, in which sled may panic.
+fn copy_entries(reader: &dyn TableReader, mut next: u64, log: &Mutex<NewLog>) -> io::Result<()> {
+    let lock = || log.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Ok(Some(_)) = reader.get(Keyspace::Meta, META_IDENTITY) {
+        let is_segmented = Disk::has_segments(reader)?;
+        lock().is_segmented = Some(is_segmented);
+    }
+    loop {
+        // A page fails as a whole, so its first entry is tried alone.
+        let page = |limit| reader.page(Keyspace::Log, next..u64::MAX, limit, PAGE_BYTES);
+        let (records, mut ops, mut last) =
+            (page(READ_BATCH).or_else(|_| page(1))?, Vec::new(), None);
+        for ((key, value), _) in records
+            .into_iter()
+            .zip(next..)
+            .take_while(|((key, _), expected)| key == expected)
+        {
+            last = Some(codec::decode_entry(key, &value)?);
+            ops.push(Op::Put {
+                space: Keyspace::Log,
+                key,
+                value,
+            });
+        }
+        let Some(last) = last else {
+            return Ok(());
+        };
+        next = last.log_id.index + 1;
+        let mut log = lock();
+        log.engine.write(Batch { ops })?;
+        log.last = Some(last);
+    }
+}
+
+/// Makes the node the only voter of a new cluster, closes the log, and returns the new identity.
+fn finish_log(engine: &mut SledEngine, old: Option<Identity>, last: LogId) -> io::Result<Identity> {
+    let identity = old.as_ref().map_or_else(
+        || Identity::bootstrap(BOOTSTRAP_NODE_ID),
+        Identity::in_new_cluster,
+    )?;
+    let voters = [(identity.node_id, BasicNode::new(""))].into();
+    let log = RecoveredLog::read(&*engine.reader(), CacheLimits::default())?;
+    let mut ops = log.force_membership(&voters, identity.node_id, last)?;
+    ops.extend([
+        Disk::segmented_marker(),
+        put_identity(META_IDENTITY, &identity),
+    ]);
+    ops.extend(old.map(|old| put_identity(META_RECOVERED, &old)));
+    engine.write(Batch { ops })?;
+    engine.sync()?;
+    engine.close();
+    Ok(identity)
+}

@@ -1,0 +1,37 @@
+//! Which commands a cluster with full disks refuses.
+
+use crate::{
+    Command, files, groups, messages, private, properties, pubsub, rooms, rosters, users, vcards,
+};
+
+/// A property of up to this many bytes can always be set, because settings are how an operator frees space.
+const SETTING_BYTES: usize = 128;
+
+/// Whether the command is meant to store more data. Logins, deletions, revocations and a node's own upkeep are not.
+///
+/// Messages from clients, components and other servers are left out. They are refused one by one before they are batched,
+/// because a batch can no longer be returned to its senders.
+pub fn adds_data(command: &Command) -> bool {
+    match command {
+        Command::Properties(
+            properties::Command::Set { value, .. } | properties::Command::Update { value, .. },
+        ) => value.len() > SETTING_BYTES,
+        Command::Files(files::Command::Add(_))
+        | Command::Groups(groups::Command::Create { .. })
+        | Command::Messages(messages::Command::Post(_) | messages::Command::Restore(_))
+        | Command::Private(private::Command::Set { .. } | private::Command::Split(_))
+        | Command::PubSub(
+            pubsub::Command::Create(_) | pubsub::Command::Publish(_) | pubsub::Command::Restore(_),
+        )
+        | Command::Rooms(
+            rooms::Command::Define(_)
+            | rooms::Command::DefineEach(_)
+            | rooms::Command::Invite { .. }
+            | rooms::Command::SetVcard(_),
+        )
+        | Command::Rosters(rosters::Command::Add { .. } | rosters::Command::Replace(_))
+        | Command::Users(users::Command::Create(_) | users::Command::Put(_))
+        | Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Split(_)) => true,
+        _ => false,
+    }
+}

@@ -1,0 +1,140 @@
+//! Finds damaged records, and replaces them.
+//!
+//! A failed read only makes its keys suspected. They are damaged if they fail again when they are read from the disk itself.
+
+use std::io;
+use std::ops::Range;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rustix::fs::{Advice, fadvise};
+use rustix::io::Errno;
+
+use super::key_ranges::{KeyRanges, intersection};
+use super::segment::{Records, Segment};
+use super::table::{Table, Version};
+use crate::engine::Keyspace;
+
+/// A block counts as damaged after this many read errors in a row, with this pause between them.
+const READ_ATTEMPTS: u32 = 3;
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Records of a table that cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Damage {
+    pub space: Keyspace,
+    pub keys: Range<u64>,
+}
+
+impl std::fmt::Display for Damage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.space.describe(&self.keys))
+    }
+}
+
+/// The result of reading from the disk.
+#[derive(Default)]
+struct Failures {
+    keys: KeyRanges,
+    has_read_errors: bool,
+}
+
+impl Failures {
+    /// Errors that say nothing about the data, such as a lack of file descriptors, are returned.
+    fn record<T>(&mut self, keys: &Range<u64>, read: io::Result<T>) -> io::Result<Option<T>> {
+        match read {
+            Ok(read) => return Ok(Some(read)),
+            Err(error) if Errno::from_io_error(&error) == Some(Errno::IO) => {
+                self.has_read_errors = true
+            }
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {}
+            Err(error) => return Err(error),
+        }
+        self.keys.insert(keys.clone());
+        Ok(None)
+    }
+
+    /// Reads the blocks of a segment that have any of `keys`, bypassing all caches.
+    fn verify(&mut self, segment: &Segment, keys: &KeyRanges) -> io::Result<()> {
+        let opened = segment.open().and_then(|file| {
+            let _ = fadvise(&file, 0, None, Advice::DontNeed); // only advice
+            Ok((segment.read_index(&file)?, file))
+        });
+        if let Some((index, file)) = self.record(&segment.info.keys, opened)? {
+            for block in index.iter().filter(|block| keys.overlaps(&block.keys)) {
+                self.record(&block.keys, block.read(&file))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn of(version: &Version, keys: &KeyRanges) -> io::Result<Self> {
+        let mut failures = Self::default();
+        let mut segments = version
+            .manifest
+            .segments
+            .iter()
+            .filter(|one| keys.overlaps(&one.info.keys));
+        segments.try_for_each(|segment| failures.verify(segment, keys))?;
+        Ok(failures)
+    }
+}
+
+impl Table {
+    /// Verifies the first segment that has keys from `from` on. Returns the key after it and its size.
+    pub(super) fn scrub(&self, from: u64) -> io::Result<Option<(u64, u64)>> {
+        let version = self.version();
+        let Some(segment) = version
+            .manifest
+            .segments
+            .iter()
+            .find(|one| one.info.keys.end > from)
+        else {
+            return Ok(None);
+        };
+        let failures = Failures::of(
+            &version,
+            &std::iter::once(segment.info.keys.clone()).collect(),
+        )?;
+        failures
+            .keys
+            .iter()
+            .for_each(|keys| self.suspected().insert(keys));
+        Ok(Some((segment.info.keys.end, segment.info.bytes)))
+    }
+
+    /// Which of the suspected keys are damaged. They remain suspected.
+    pub(super) fn confirm_damage(&self) -> io::Result<Vec<Damage>> {
+        let suspected = self.suspected().clone();
+        let version = self.version();
+        let mut failures = Failures::of(&version, &suspected)?;
+        for _ in 1..READ_ATTEMPTS {
+            if failures.has_read_errors {
+                thread::sleep(RETRY_PAUSE);
+                failures = Failures::of(&version, &failures.keys)?;
+            }
+        }
+        let unreadable = failures.keys.iter().chain(version.manifest.lost.iter());
+        let damaged: KeyRanges = unreadable
+            .flat_map(|keys| version.memtable.deleted.gaps(keys))
+            .collect();
+        let mut current = self.suspected();
+        suspected.iter().for_each(|keys| current.remove(&keys));
+        damaged.iter().for_each(|keys| current.insert(keys));
+        let space = self.space;
+        Ok(damaged.iter().map(|keys| Damage { space, keys }).collect())
+    }
+
+    /// Replaces what the segments have for `keys`. Changes in the memtable are newer, and stay.
+    pub(super) fn repair(&self, keys: &Range<u64>, records: Records) {
+        let memtable = &mut self.state_mut().current.memtable;
+        for (key, value) in records {
+            let record = key..key.saturating_add(1);
+            if !intersection(keys, &record).is_empty() && !memtable.changes(&record) {
+                memtable.put(key, value);
+            }
+        }
+        memtable.hide(keys.clone());
+        memtable.hides_since.get_or_insert_with(Instant::now);
+    }
+}

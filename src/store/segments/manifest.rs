@@ -1,0 +1,134 @@
+//! The list of a table's segments. Replacing its file is the only step that changes a table on disk.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::key_ranges::{KeyRanges, intersection};
+use super::segment::{self, Segment, SegmentInfo};
+use crate::engine::{Keyspace, damaged};
+
+const FILE: &str = "manifest";
+const TEMP_FILE: &str = "manifest.tmp";
+const MAGIC: &[u8] = b"hearthT1";
+/// The extension of a damaged segment that is kept, because a part of it is in no other.
+pub(super) const QUARANTINE_EXTENSION: &str = "damaged";
+
+/// A table as it is on disk.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Manifest {
+    /// In ascending order of their keys, which do not overlap.
+    pub segments: Vec<Arc<Segment>>,
+    /// The keys of damaged blocks that were left out when their segment was rewritten.
+    pub lost: KeyRanges,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Encoded {
+    space: u8,
+    segments: Vec<SegmentInfo>,
+    lost: Vec<Range<u64>>,
+}
+
+impl Manifest {
+    pub(super) fn read(dir: &Path, space: Keyspace) -> io::Result<Self> {
+        let path = dir.join(FILE);
+        let wrong = |what| damaged(format_args!("{} {what}", path.display()));
+        let bytes = match fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Err(wrong("is missing"));
+            }
+            bytes => bytes?,
+        };
+        let encoded = bytes
+            .split_last_chunk()
+            .filter(|(body, sum)| crc32fast::hash(body) == u32::from_be_bytes(**sum))
+            .and_then(|(body, _)| postcard::from_bytes::<Encoded>(body.strip_prefix(MAGIC)?).ok())
+            .filter(|encoded| encoded.space == space as u8)
+            .ok_or_else(|| wrong("does not match its checksum"))?;
+        let segment = |info| Arc::new(Segment::new(dir, space, info));
+        Ok(Self {
+            segments: encoded.segments.into_iter().map(segment).collect(),
+            lost: encoded.lost.into_iter().collect(),
+        })
+    }
+
+    /// Lists the readable segment files, for a table whose manifest is damaged. Of two that overlap, the newer counts.
+    pub(super) fn reconstruct(dir: &Path, space: Keyspace) -> io::Result<Self> {
+        let mut segments: Vec<Arc<Segment>> = Vec::new();
+        for path in files(dir, segment::EXTENSION)?.into_iter().rev() {
+            let Some(id) = path
+                .file_stem()
+                .and_then(|stem| stem.to_str()?.parse().ok())
+            else {
+                continue;
+            };
+            let (keys, bytes) = (0..0, fs::metadata(&path)?.len());
+            let mut segment = Segment::new(dir, space, SegmentInfo { id, keys, bytes });
+            let index = match segment.open().and_then(|file| segment.read_index(&file)) {
+                Err(error) if error.kind() == io::ErrorKind::InvalidData => continue,
+                index => index?,
+            };
+            if let (Some(first), Some(last)) = (index.first(), index.last()) {
+                segment.info.keys = first.keys.start..last.keys.end;
+                let is_apart = |other: &Arc<Segment>| {
+                    intersection(&other.info.keys, &segment.info.keys).is_empty()
+                };
+                if segments.iter().all(is_apart) {
+                    segments.push(Arc::new(segment));
+                }
+            }
+        }
+        segments.sort_by_key(|segment| segment.info.keys.start);
+        let lost = KeyRanges::default();
+        Ok(Self { segments, lost })
+    }
+
+    /// Replaces the file durably. Whatever the result, it may list these segments afterwards, so they are kept.
+    pub(super) fn write(&self, dir: &Path, space: Keyspace) -> io::Result<()> {
+        let encoded = Encoded {
+            space: space as u8,
+            segments: self.segments.iter().map(|one| one.info.clone()).collect(),
+            lost: self.lost.iter().collect(),
+        };
+        let mut bytes = postcard::to_extend(&encoded, MAGIC.to_vec()).map_err(io::Error::other)?;
+        bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
+        let (mut file, dir_file) = (File::create(dir.join(TEMP_FILE))?, File::open(dir)?);
+        file.write_all(&bytes)?;
+        file.sync_all()?;
+        // The names of new segments must be durable first.
+        dir_file.sync_all()?;
+        self.segments.iter().for_each(|one| one.set_obsolete(false));
+        fs::rename(dir.join(TEMP_FILE), dir.join(FILE))?;
+        dir_file.sync_all()
+    }
+
+    /// Deletes the segment files that an earlier process has left behind.
+    pub(super) fn delete_unlisted(&self, dir: &Path) -> io::Result<()> {
+        // That process may have ended before its last manifest was durable.
+        File::open(dir)?.sync_all()?;
+        let mut listed = Vec::from_iter(self.segments.iter().map(|one| &one.path));
+        listed.sort();
+        let mut unlisted = files(dir, segment::EXTENSION)?;
+        unlisted.retain(|path| listed.binary_search(&path).is_err());
+        unlisted.into_iter().try_for_each(fs::remove_file)
+    }
+}
+
+/// The files with an extension, sorted by name.
+pub(super) fn files(dir: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let mut paths = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<io::Result<Vec<_>>>()?;
+    paths.retain(|path| path.extension().is_some_and(|found| found == extension));
+    paths.sort();
+    Ok(paths)
+}

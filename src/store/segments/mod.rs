@@ -1,0 +1,339 @@
+//! The four tables as segment files, with one directory for each.
+//!
+//! ```text
+//! writes ──▶ memtable ── flush ──▶ segments, listed in the manifest
+//! ```
+//!
+//! The tables are derived from the Raft log, so they have no log of their own. They must be flushed before a snapshot lets
+//! that log be purged. No file is ever appended to, so a crash leaves nothing to recover, and a start reads only the manifests.
+
+mod damage;
+mod flush;
+mod key_ranges;
+mod manifest;
+mod memtable;
+mod segment;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::fs::{self, DirBuilder, File};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::OwnedMutexGuard;
+
+pub use self::damage::Damage;
+use self::manifest::{Manifest, QUARANTINE_EXTENSION};
+use self::memtable::Memtable;
+use self::table::{Caches, State, Table, Version};
+use crate::engine::{Keyspace, Op, Order, TableReader, closed};
+
+/// The name of the tables' directory in the data directory.
+pub const TABLES_DIR: &str = "tables";
+
+/// A memtable is due to be flushed at this size.
+const FLUSH_BYTES: usize = 4 << 20;
+/// It is also due when deleted or replaced records have stayed on disk for this long.
+const REMOVAL_DELAY: Duration = Duration::from_secs(5);
+/// When all memtables together are larger, writers wait for a flush.
+const MAX_MEMTABLE_BYTES: usize = 32 << 20;
+
+/// Which tables to flush.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FlushScope {
+    Due,
+    All,
+}
+
+pub struct Segments {
+    dir: PathBuf,
+    tables: Vec<Table>,
+    /// Held from the beginning of a flush or a repair to its end.
+    flushes: Arc<tokio::sync::Mutex<()>>,
+    /// Locked while files are written.
+    is_closed: Mutex<bool>,
+}
+
+impl Segments {
+    fn with_manifests(
+        dir: &Path,
+        read: impl Fn(&Path, Keyspace) -> io::Result<Option<Manifest>>,
+    ) -> io::Result<Arc<Self>> {
+        let caches = Arc::new(Caches::default());
+        let table = |space: Keyspace| {
+            let dir = dir.join(space.name());
+            let manifest = read(&dir, space)?;
+            Ok(Table::new(dir, space, manifest, Arc::clone(&caches)))
+        };
+        Ok(Arc::new(Self {
+            dir: dir.to_owned(),
+            tables: Keyspace::TABLES
+                .into_iter()
+                .map(table)
+                .collect::<io::Result<_>>()?,
+            flushes: Arc::default(),
+            is_closed: Mutex::new(false),
+        }))
+    }
+
+    /// Opens the tables in `dir` without changing anything, or else returns empty ones that are not on disk yet.
+    pub(crate) fn open(dir: &Path, exists: bool) -> io::Result<Arc<Self>> {
+        Self::with_manifests(dir, |dir, space| {
+            exists.then(|| Manifest::read(dir, space)).transpose()
+        })
+    }
+
+    /// Opens tables whose manifests may be damaged, without changing anything. Also returns the tables that lacked one.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn salvage(dir: &Path) -> io::Result<(Arc<Self>, Vec<Keyspace>)> {
+        let reconstructed = std::cell::RefCell::new(Vec::new());
+        let segments = Self::with_manifests(dir, |dir, space| match Manifest::read(dir, space) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                reconstructed.borrow_mut().push(space);
+                Manifest::reconstruct(dir, space).map(Some)
+            }
+            manifest => manifest.map(Some),
+        })?;
+        Ok((segments, reconstructed.into_inner()))
+    }
+
+    fn table(&self, space: Keyspace) -> io::Result<&Table> {
+        let table = self.tables.iter().find(|table| table.space == space);
+        table.ok_or_else(|| {
+            io::Error::new(io::ErrorKind::InvalidInput, "the keyspace is not a table")
+        })
+    }
+
+    /// Fails once the store is closed. Otherwise it stays open for as long as the guard lives.
+    fn keep_open(&self) -> io::Result<MutexGuard<'_, bool>> {
+        let is_closed = self
+            .is_closed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if *is_closed {
+            Err(closed())
+        } else {
+            Ok(is_closed)
+        }
+    }
+
+    /// Waits for a running flush, and prevents further ones.
+    pub(crate) fn close(&self) {
+        *self
+            .is_closed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = true;
+    }
+
+    pub(crate) fn apply(&self, op: &Op) -> io::Result<()> {
+        self.table(op.space()).map(|table| table.apply(op))
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        let bytes = self
+            .tables
+            .iter()
+            .map(|table| table.state().current.memtable.bytes);
+        bytes.sum::<usize>() > MAX_MEMTABLE_BYTES
+    }
+
+    /// Whether a table is due to be flushed.
+    pub fn is_due(&self) -> bool {
+        self.tables
+            .iter()
+            .any(|table| is_due(&table.state().current.memtable))
+    }
+
+    /// Waits until no flush or repair is running.
+    pub async fn lock(self: &Arc<Self>) -> Exclusive {
+        Exclusive {
+            _flushes: Arc::clone(&self.flushes).lock_owned().await,
+            segments: Arc::clone(self),
+            frozen: Vec::new(),
+        }
+    }
+
+    /// Verifies the first segment of a table that has keys from `from` on. Returns the key after it and its size. Blocks.
+    ///
+    /// # Errors
+    /// A file cannot be opened.
+    pub fn scrub(&self, space: Keyspace, from: u64) -> io::Result<Option<(u64, u64)>> {
+        self.table(space)?.scrub(from)
+    }
+
+    /// Whether a read or the scrub has failed for keys that have not been found intact since.
+    pub fn suspects_damage(&self) -> bool {
+        self.tables
+            .iter()
+            .any(|table| !table.suspected().is_empty())
+    }
+
+    /// Reads the suspected records again, and returns those that are damaged. Blocks, for seconds after a read error.
+    ///
+    /// # Errors
+    /// A file cannot be opened.
+    pub fn confirm_damage(&self) -> io::Result<Vec<Damage>> {
+        let found = self.tables.iter().map(Table::confirm_damage);
+        Ok(found.collect::<io::Result<Vec<_>>>()?.concat())
+    }
+
+    /// The damaged segment files that are kept until their records have been replaced. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn quarantined(&self) -> io::Result<Vec<PathBuf>> {
+        let found = self
+            .tables
+            .iter()
+            .map(|table| manifest::files(&table.dir, QUARANTINE_EXTENSION));
+        Ok(found.collect::<io::Result<Vec<_>>>()?.concat())
+    }
+}
+
+fn is_due(memtable: &Memtable) -> bool {
+    memtable.bytes >= FLUSH_BYTES
+        || memtable
+            .hides_since
+            .is_some_and(|since| since.elapsed() >= REMOVAL_DELAY)
+}
+
+impl TableReader for Segments {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
+        self.table(space)?.get(key)
+    }
+
+    fn range(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        self.table(space)?.scan(keys, order, limit, usize::MAX)
+    }
+
+    fn page(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        limit: usize,
+        max_bytes: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        self.table(space)?
+            .scan(keys, Order::Ascending, limit, max_bytes)
+    }
+}
+
+/// The right to change the files. Reads and writes continue meanwhile.
+pub struct Exclusive {
+    segments: Arc<Segments>,
+    /// What is to be flushed, with the number of its table.
+    frozen: Vec<(usize, Version)>,
+    _flushes: OwnedMutexGuard<()>,
+}
+
+impl Exclusive {
+    /// Chooses the changes that [`Exclusive::flush`] writes. Returns whether there is anything to do.
+    pub fn freeze(&mut self, scope: FlushScope) -> bool {
+        for (number, table) in self.segments.tables.iter().enumerate() {
+            let mut state = table.state_mut();
+            let is_chosen = match scope {
+                FlushScope::Due => is_due(&state.current.memtable),
+                FlushScope::All => {
+                    !state.current.memtable.is_empty()
+                        || table.has_leftovers.load(Ordering::Relaxed)
+                }
+            };
+            if is_chosen {
+                state.after_flush = Some(Memtable::default());
+                self.frozen.push((number, state.current.clone()));
+            }
+        }
+        !self.frozen.is_empty()
+    }
+
+    /// Makes the frozen changes durable. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed. The changes stay in memory, and a later flush writes new files for them.
+    pub fn flush(mut self) -> io::Result<()> {
+        let segments = Arc::clone(&self.segments);
+        let _open = segments.keep_open()?;
+        // Deletions come first, because they make room for the other tables.
+        self.frozen
+            .sort_by_key(|(_, version)| !version.memtable.deleted.is_empty());
+        while let Some((number, version)) = self.frozen.pop() {
+            let table = &segments.tables[number];
+            flush::flush(table, version).map_err(|error| {
+                io::Error::new(
+                    error.kind(),
+                    format!("cannot write {}: {error}", table.dir.display()),
+                )
+            })?;
+            let mut state = table.state_mut();
+            state.current.memtable = state.after_flush.take().unwrap_or_default();
+        }
+        Ok(())
+    }
+
+    /// Replaces the stored records of `keys`. `records` must be at least as new as the last flush.
+    ///
+    /// # Errors
+    /// The keyspace is not a table.
+    pub fn repair(
+        &self,
+        space: Keyspace,
+        keys: &Range<u64>,
+        records: Vec<(u64, Bytes)>,
+    ) -> io::Result<()> {
+        self.segments
+            .table(space)
+            .map(|table| table.repair(keys, records))
+    }
+
+    /// Writes the manifests, which creates tables that are not on disk yet. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn write_manifests(&self) -> io::Result<()> {
+        let _open = self.segments.keep_open()?;
+        for table in &self.segments.tables {
+            DirBuilder::new()
+                .recursive(true)
+                .mode(0o700)
+                .create(&table.dir)?;
+            table.version().manifest.write(&table.dir, table.space)?;
+        }
+        let mut parents = self.segments.dir.ancestors().take(2);
+        parents.try_for_each(|dir| File::open(dir)?.sync_all())
+    }
+
+    /// Deletes all tables. Blocks.
+    pub(crate) fn clear(&self) -> io::Result<()> {
+        let _open = self.segments.keep_open()?;
+        for table in &self.segments.tables {
+            *table.state_mut() = State::default();
+        }
+        match fs::remove_dir_all(&self.segments.dir) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Drop for Exclusive {
+    fn drop(&mut self) {
+        for table in &self.segments.tables {
+            table.state_mut().after_flush = None;
+        }
+    }
+}

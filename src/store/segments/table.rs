@@ -1,0 +1,268 @@
+//! One table: reads of its memtable over its segments, and writes to the memtable.
+
+use std::io;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::time::Instant;
+
+use bytes::Bytes;
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
+
+use super::key_ranges::{KeyRanges, intersection, locate};
+use super::manifest::Manifest;
+use super::memtable::Memtable;
+use super::segment::{BlockInfo, Records, Segment};
+use crate::engine::{Keyspace, Op, Order, damaged};
+
+/// The memory for the indexes of segments, and for decompressed blocks, in bytes.
+const INDEX_CACHE_BYTES: u64 = 24 << 20;
+const BLOCK_CACHE_BYTES: u64 = 8 << 20;
+/// About how many items each cache holds.
+const CACHED_ITEMS: usize = 1024;
+
+/// The caches of all tables, by the id of the segment and the number of the block.
+pub(super) struct Caches {
+    indexes: Cache<(Keyspace, u64), Arc<Vec<BlockInfo>>, Size>,
+    blocks: Cache<(Keyspace, u64, usize), Arc<Records>, Size>,
+}
+
+#[derive(Clone)]
+struct Size;
+
+impl<K> Weighter<K, Arc<Vec<BlockInfo>>> for Size {
+    fn weight(&self, _: &K, index: &Arc<Vec<BlockInfo>>) -> u64 {
+        ((index.len() + 1) * size_of::<BlockInfo>()) as u64
+    }
+}
+
+impl<K> Weighter<K, Arc<Records>> for Size {
+    fn weight(&self, _: &K, records: &Arc<Records>) -> u64 {
+        let size = |record: &(u64, Bytes)| size_of_val(record) + record.1.len();
+        records.iter().map(size).sum::<usize>() as u64
+    }
+}
+
+impl Default for Caches {
+    fn default() -> Self {
+        Self {
+            indexes: Cache::with_weighter(CACHED_ITEMS, INDEX_CACHE_BYTES, Size),
+            blocks: Cache::with_weighter(CACHED_ITEMS, BLOCK_CACHE_BYTES, Size),
+        }
+    }
+}
+
+pub(super) struct Table {
+    pub space: Keyspace,
+    pub dir: PathBuf,
+    caches: Arc<Caches>,
+    state: RwLock<State>,
+    next_id: AtomicU64,
+    /// Whether an earlier process may have left files behind.
+    pub has_leftovers: AtomicBool,
+    /// The keys that could not be read.
+    suspected: Mutex<KeyRanges>,
+}
+
+#[derive(Default)]
+pub(super) struct State {
+    pub current: Version,
+    /// During a flush: the changes since it began.
+    pub after_flush: Option<Memtable>,
+}
+
+/// The content of a table at one moment. Clones are cheap.
+#[derive(Clone, Default)]
+pub(super) struct Version {
+    pub manifest: Arc<Manifest>,
+    pub memtable: Memtable,
+}
+
+impl Table {
+    pub(super) fn new(
+        dir: PathBuf,
+        space: Keyspace,
+        manifest: Option<Manifest>,
+        caches: Arc<Caches>,
+    ) -> Self {
+        let has_leftovers = AtomicBool::new(manifest.is_some());
+        let manifest = Arc::new(manifest.unwrap_or_default());
+        let last_id = manifest.segments.iter().map(|one| one.info.id).max();
+        let memtable = Memtable::default();
+        Self {
+            space,
+            dir,
+            caches,
+            next_id: AtomicU64::new(last_id.unwrap_or(0) + 1),
+            has_leftovers,
+            suspected: Mutex::new(manifest.lost.clone()),
+            state: RwLock::new(State {
+                current: Version { manifest, memtable },
+                after_flush: None,
+            }),
+        }
+    }
+
+    pub(super) fn state(&self) -> RwLockReadGuard<'_, State> {
+        self.state.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn state_mut(&self) -> RwLockWriteGuard<'_, State> {
+        self.state.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn version(&self) -> Version {
+        self.state().current.clone()
+    }
+
+    pub(super) fn suspected(&self) -> MutexGuard<'_, KeyRanges> {
+        self.suspected
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn new_id(&self) -> u64 {
+        self.next_id.fetch_add(1, Ordering::Relaxed)
+    }
+
+    pub(super) fn apply(&self, op: &Op) {
+        let (keys, value) = match op {
+            Op::Put { key, value, .. } => (*key..key.saturating_add(1), Some(value)),
+            Op::Delete { key, .. } => (*key..key.saturating_add(1), None),
+            Op::DeleteRange { keys, .. } => (keys.clone(), None),
+        };
+        let State {
+            current,
+            after_flush,
+        } = &mut *self.state_mut();
+        let last = current.manifest.segments.last();
+        let is_append = value.is_some()
+            && last.is_none_or(|last| last.info.keys.end <= keys.start)
+            && !current.memtable.has_values(&keys);
+        for memtable in std::iter::once(&mut current.memtable).chain(after_flush) {
+            match value {
+                Some(value) => memtable.put(keys.start, value.clone()),
+                None => memtable.delete(keys.clone()),
+            }
+            if !is_append {
+                memtable.hides_since.get_or_insert_with(Instant::now);
+            }
+        }
+    }
+
+    pub(super) fn get(&self, key: u64) -> io::Result<Option<Bytes>> {
+        let version = self.version();
+        if let Some(value) = version.memtable.values.get(&key) {
+            return Ok(Some(value.clone()));
+        }
+        let (_, Some(block)) = self.stored_around(&version, key)? else {
+            return Ok(None);
+        };
+        let found = block.iter().find(|(found, _)| *found == key);
+        // The caller may keep it for long, and a slice would keep the whole block.
+        Ok(found.map(|(_, value)| Bytes::copy_from_slice(value)))
+    }
+
+    /// The first records of `keys` in the given order, up to `limit` and up to the one that reaches `max_bytes`.
+    pub(super) fn scan(
+        &self,
+        mut keys: Range<u64>,
+        order: Order,
+        limit: usize,
+        max_bytes: usize,
+    ) -> io::Result<Records> {
+        let (version, mut found, mut bytes) = (self.version(), Vec::new(), 0);
+        while !keys.is_empty() && found.len() < limit {
+            let edge = match order {
+                Order::Ascending => keys.start,
+                Order::Descending => keys.end - 1,
+            };
+            let (around, block) = match self.stored_around(&version, edge) {
+                Err(_) if version.memtable.values.contains_key(&edge) => (edge..edge + 1, None),
+                around => around?,
+            };
+            let part = intersection(&around, &keys);
+            let mut records: Box<dyn DoubleEndedIterator<Item = _>> = match block {
+                Some(block) => Box::new(
+                    version
+                        .memtable
+                        .applied_to(&block, part.clone())
+                        .into_iter(),
+                ),
+                None => Box::new(version.memtable.values_in(part.clone())),
+            };
+            match order {
+                Order::Ascending => keys.start = part.end,
+                Order::Descending => (records, keys.end) = (Box::new(records.rev()), part.start),
+            }
+            for record in records.take(limit - found.len()) {
+                bytes += record.1.len();
+                found.push(record);
+                if bytes >= max_bytes {
+                    return Ok(found);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// A range with `key` in which all stored records that still count are in one block, and that block.
+    fn stored_around(
+        &self,
+        version: &Version,
+        key: u64,
+    ) -> io::Result<(Range<u64>, Option<Arc<Records>>)> {
+        let kept = match version.memtable.deleted.locate(key) {
+            Ok(deleted) => return Ok((deleted, None)),
+            Err(kept) => kept,
+        };
+        let around = match version.manifest.lost.locate(key) {
+            Ok(lost) => return Err(self.failed(&lost, damaged("its block was damaged"))),
+            Err(intact) => intersection(&kept, &intact),
+        };
+        let segment = match locate(&version.manifest.segments, key, |one| &one.info.keys) {
+            Ok((_, segment)) => segment,
+            Err(gap) => return Ok((intersection(&around, &gap), None)),
+        };
+        let around = intersection(&around, &segment.info.keys);
+        let index = self
+            .index(segment)
+            .map_err(|error| self.failed(&segment.info.keys, error))?;
+        let (number, block) = match locate(&index, key, |block| &block.keys) {
+            Ok(found) => found,
+            Err(gap) => return Ok((intersection(&around, &gap), None)),
+        };
+        let records = self
+            .block(segment, number, block)
+            .map_err(|error| self.failed(&block.keys, error))?;
+        Ok((intersection(&around, &block.keys), Some(records)))
+    }
+
+    fn index(&self, segment: &Segment) -> io::Result<Arc<Vec<BlockInfo>>> {
+        let read = || segment.read_index(&segment.open()?).map(Arc::new);
+        self.caches
+            .indexes
+            .get_or_insert_with(&(self.space, segment.info.id), read)
+    }
+
+    fn block(
+        &self,
+        segment: &Segment,
+        number: usize,
+        block: &BlockInfo,
+    ) -> io::Result<Arc<Records>> {
+        let read = || block.decode(&block.read(&segment.open()?)?).map(Arc::new);
+        self.caches
+            .blocks
+            .get_or_insert_with(&(self.space, segment.info.id, number), read)
+    }
+
+    /// Has the keys checked for damage, and names them in the error.
+    fn failed(&self, keys: &Range<u64>, error: io::Error) -> io::Error {
+        self.suspected().insert(keys.clone());
+        let text = format!("cannot read {}: {error}", self.space.describe(keys));
+        io::Error::new(error.kind(), text)
+    }
+}
