@@ -225,6 +225,12 @@ pub struct StatusResponse {
     /// The keys of its configuration that take precedence over the cluster certificate.
     #[prost(string, repeated, tag = "23")]
     pub certificate_overrides: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The free space that it keeps for deletions and its own upkeep, in bytes. 0 before format 4.
+    #[prost(uint64, tag = "24")]
+    pub disk_reserve: u64,
+    /// Its part in the migration of the tables: 0 for none, 1 while it waits for its turn, 2 while it migrates.
+    #[prost(uint32, tag = "25")]
+    pub migration: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HealthFinding {
@@ -381,6 +387,63 @@ pub struct DiagnosticsResponse {
         ::prost::alloc::string::String,
         ::prost::alloc::string::String,
     >,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReadTableRequest {
+    #[prost(uint32, tag = "1")]
+    pub space: u32,
+    #[prost(uint64, tag = "2")]
+    pub start: u64,
+    #[prost(uint64, tag = "3")]
+    pub end: u64,
+    /// The receiver first applies the log up to this index.
+    #[prost(uint64, tag = "4")]
+    pub index: u64,
+}
+/// The first records of the range. Only an empty response means that there are no more.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ReadTableResponse {
+    #[prost(message, repeated, tag = "1")]
+    pub records: ::prost::alloc::vec::Vec<TableRecord>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TableRecord {
+    #[prost(uint64, tag = "1")]
+    pub key: u64,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub value: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CompactRequest {
+    /// The receiver first applies the log up to this index.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CompactResponse {
+    /// The paths of data that repairs have set aside.
+    #[prost(string, repeated, tag = "1")]
+    pub set_aside: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CheckRejoinRequest {
+    /// The caller's advertised address.
+    #[prost(string, tag = "1")]
+    pub address: ::prost::alloc::string::String,
+    /// Its cluster and its id there, unless they are unreadable.
+    #[prost(bytes = "bytes", optional, tag = "2")]
+    pub cluster: ::core::option::Option<::prost::bytes::Bytes>,
+    #[prost(uint64, tag = "3")]
+    pub node: u64,
+    /// The newest store format it reads.
+    #[prost(uint32, tag = "4")]
+    pub format: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CheckRejoinResponse {
+    /// Why not now; absent if it may.
+    #[prost(string, optional, tag = "1")]
+    pub refused: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// Generated client implementations.
 pub mod cluster_client {
@@ -803,6 +866,81 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Diagnostics"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns records of a table, for a node whose own are damaged. Releases before format 4 do not implement this or the next two.
+        pub async fn read_table(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReadTableRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReadTableResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/ReadTable",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "ReadTable"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Removes deleted data from the receiver's disk.
+        pub async fn compact(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CompactRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CompactResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Compact",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Compact"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Whether the cluster can do without the caller's data, so that the caller may set it aside and join as a new member.
+        pub async fn check_rejoin(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CheckRejoinRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckRejoinResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/CheckRejoin",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "CheckRejoin"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -908,6 +1046,27 @@ pub mod cluster_server {
             request: tonic::Request<super::DiagnosticsRequest>,
         ) -> std::result::Result<
             tonic::Response<super::DiagnosticsResponse>,
+            tonic::Status,
+        >;
+        /// Returns records of a table, for a node whose own are damaged. Releases before format 4 do not implement this or the next two.
+        async fn read_table(
+            &self,
+            request: tonic::Request<super::ReadTableRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ReadTableResponse>,
+            tonic::Status,
+        >;
+        /// Removes deleted data from the receiver's disk.
+        async fn compact(
+            &self,
+            request: tonic::Request<super::CompactRequest>,
+        ) -> std::result::Result<tonic::Response<super::CompactResponse>, tonic::Status>;
+        /// Whether the cluster can do without the caller's data, so that the caller may set it aside and join as a new member.
+        async fn check_rejoin(
+            &self,
+            request: tonic::Request<super::CheckRejoinRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CheckRejoinResponse>,
             tonic::Status,
         >;
     }
@@ -1577,6 +1736,137 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = DiagnosticsSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/ReadTable" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReadTableSvc<T: Cluster>(pub Arc<T>);
+                    impl<T: Cluster> tonic::server::UnaryService<super::ReadTableRequest>
+                    for ReadTableSvc<T> {
+                        type Response = super::ReadTableResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReadTableRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::read_table(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReadTableSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/Compact" => {
+                    #[allow(non_camel_case_types)]
+                    struct CompactSvc<T: Cluster>(pub Arc<T>);
+                    impl<T: Cluster> tonic::server::UnaryService<super::CompactRequest>
+                    for CompactSvc<T> {
+                        type Response = super::CompactResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CompactRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::compact(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CompactSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/CheckRejoin" => {
+                    #[allow(non_camel_case_types)]
+                    struct CheckRejoinSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::CheckRejoinRequest>
+                    for CheckRejoinSvc<T> {
+                        type Response = super::CheckRejoinResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CheckRejoinRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::check_rejoin(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CheckRejoinSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -47,6 +47,7 @@ use super::raft_group::{RaftCallError, RaftClient, RaftMember};
 use super::rate_limit::{Quota, RateLimiter};
 use super::relay::{Delivery, Relay, RelayError};
 use super::rpc::batching::CoalescedQuery;
+use super::storage::Storage;
 
 /// How long clients wait for this node's startup to be recorded in the log.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -71,6 +72,7 @@ pub struct Cluster {
     file_gauges: Arc<FileGauges>,
     pub(super) suspicion: Suspicion,
     pub(super) rate_limiter: RateLimiter,
+    pub(super) storage: Arc<Storage>,
     incarnation: watch::Sender<Option<u64>>,
     stopped: watch::Sender<Option<String>>,
     tasks: Arc<Mutex<Vec<JoinHandle<()>>>>,
@@ -125,6 +127,7 @@ impl Cluster {
             admin,
             own,
             file_gauges: Arc::default(),
+            storage: Arc::default(),
             suspicion: Suspicion::default(),
             incarnation,
             stopped,
@@ -186,6 +189,7 @@ impl Cluster {
             views: self.views.clone(),
             suspicion: self.suspicion.clone(),
         };
+        self.start_seed_check(config.seeds.clone());
         let mut tasks = self.tasks.lock().await;
         tasks.push(tokio::spawn(heartbeats.run(timeouts.fence)));
         tasks.push(tokio::spawn(announcer.run()));

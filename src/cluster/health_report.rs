@@ -90,6 +90,15 @@ impl Verdict {
             });
             verdict.problems.extend(problems);
         }
+        if overview.is_out_of_space() {
+            let message =
+                "too few voters have disk space left, so writes that add data are refused";
+            verdict.problems.push(Problem::of_cluster(
+                Check::DiskSpace,
+                Severity::Critical,
+                message,
+            ));
+        }
         if versions.len() > 1 {
             let versions = Vec::from_iter(versions).join(", ");
             let message = format!("the nodes run different versions: {versions}");

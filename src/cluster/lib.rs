@@ -12,6 +12,7 @@
 //! relay            best-effort messages between nodes, outside the log
 //! calls            requests to the XMPP server of another node
 //! files            receipt and replication of uploaded files, which are not in the log either
+//! storage          migration, repair and compaction of the nodes' stores, and their disk space
 //! rate_limit       cluster-wide rate limits
 //! raft_group       traits for what the cluster logic needs from Raft, peers and time
 //! openraft_group   implements them with openraft and gRPC; the simulation in `tests` has its own
@@ -52,6 +53,7 @@ mod rpc;
 pub mod scheduling;
 mod server;
 mod status;
+mod storage;
 #[cfg(test)]
 mod tests;
 

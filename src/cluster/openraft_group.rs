@@ -48,6 +48,11 @@ pub struct OpenraftGroup {
 }
 
 impl OpenraftGroup {
+    /// The runtime that runs Raft.
+    pub(crate) const fn runtime(&self) -> &Handle {
+        &self.runtime
+    }
+
     /// Creates the group for a standalone node.
     pub fn standalone(node: Node) -> Self {
         Self {

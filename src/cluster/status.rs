@@ -1,6 +1,7 @@
 //! Collects each member's status report for `hearth cluster status`.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -71,6 +72,10 @@ pub struct NodeReport {
     pub memory: u64,
     /// The free space and the size of the disk with its data, in bytes.
     pub disk: [u64; 2],
+    /// The free space that it keeps for deletions and its own upkeep, in bytes; 0 for older releases.
+    pub disk_reserve: u64,
+    /// Its part in the migration of the tables, as in a status response.
+    pub migration: u32,
     /// How far its clock is ahead of cluster time, in milliseconds.
     pub clock_ahead: i64,
     /// When its TLS certificate for XMPP clients expires, if it has one.
@@ -194,6 +199,8 @@ impl Cluster {
             memory: process::memory().unwrap_or(0),
             disk_free,
             disk_size,
+            disk_reserve: self.disk_reserve(disk_size),
+            migration: self.storage.migration.load(Ordering::Relaxed),
             warnings: Vec::new(),
             clock_ahead: clock::ahead(),
             known_format: formats::NEWEST.into(),
@@ -396,6 +403,8 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         draining: own.draining,
         memory: own.memory,
         disk: [own.disk_free, own.disk_size],
+        disk_reserve: own.disk_reserve,
+        migration: own.migration,
         clock_ahead: own.clock_ahead,
         certificate_expiry: own.certificate_end.map(Timestamp),
         certificate_overrides: own.certificate_overrides,

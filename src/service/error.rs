@@ -28,6 +28,9 @@ pub enum ServiceError {
     /// A queue of this node is full.
     #[error("too many requests are waiting")]
     Overloaded,
+    /// Too few voters have disk space for a write that adds data.
+    #[error("the cluster's disks are full; delete data or add space")]
+    DiskFull,
     /// Something is wrong with this node.
     #[error("internal error: {0}")]
     Internal(String),

@@ -196,6 +196,7 @@ impl Service {
             backend.cluster.turn_off_history();
         }
         backend.cluster.start_state_comparison();
+        backend.cluster.start_storage_tasks();
         self.api_keys.start_key_usage();
         start_upkeep(&self.certificates);
         retention::schedule(

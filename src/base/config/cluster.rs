@@ -27,6 +27,10 @@ pub struct Cluster {
     /// precedence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_file: Option<PathBuf>,
+    /// A file with another secret that other nodes may use, while the secret is rotated. The environment variable
+    /// `HEARTH_CLUSTER_ACCEPTED_SECRET` takes precedence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accepted_secret_file: Option<PathBuf>,
     /// Milliseconds without a heartbeat after which a node is declared down and its sessions end.
     pub down_after_ms: u64,
     /// Milliseconds without a quorum after which a node stops serving. It must be less than
@@ -51,6 +55,7 @@ impl Default for Cluster {
             seeds: Vec::new(),
             bootstrap_expect: 1,
             secret_file: None,
+            accepted_secret_file: None,
             down_after_ms: 5000,
             fence_after_ms: 3000,
             transfer_after_ms: 10_000,

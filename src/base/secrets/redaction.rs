@@ -21,6 +21,7 @@ const MIN_SECRET_BYTES: usize = 8;
 
 /// The configuration keys whose text is shown. Numbers, flags and socket addresses always are.
 const PUBLIC_KEYS: &[&str] = &[
+    "cluster.accepted_secret_file",
     "cluster.advertise",
     "cluster.secret_file",
     "cluster.seeds",

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use hearth_base::jid::BareJid;
 use hearth_base::memory::{self, Reservation};
+use hearth_base::telemetry::metrics::Bound;
 use hearth_state::{Authority, Command, Proposal, messages, quotas};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use hearth_base::telemetry::metrics::Bound;
 
 /// A proposal that replicates and stores up to this much needs no share of the memory budget.
 const UNCOUNTED_BYTES: usize = 64 << 10;

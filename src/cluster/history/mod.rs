@@ -56,6 +56,8 @@ impl Event {
     pub const QUORUM: &str = "quorum";
     pub const RESTART: &str = "restart";
     pub const UPGRADE: &str = "upgrade";
+    /// The node has replaced damaged data.
+    pub const REPAIR: &str = "repair";
     /// A part of the history was lost.
     pub const DAMAGE: &str = "damage";
 }
@@ -91,6 +93,16 @@ pub struct NodeHistory {
     pub host: Option<String>,
     /// The error continues a sentence that begins with the node's name.
     pub recording: Result<Recording, String>,
+}
+
+/// Adds an event to the history of a node that is not running. Blocks.
+///
+/// # Errors
+/// The disk failed.
+pub fn record_while_stopped(data_dir: &Path, kind: &str, text: String) -> io::Result<()> {
+    let history = History::open(data_dir, Timestamp::now());
+    history.store().add_event(Timestamp::now(), kind, text);
+    history.write(&mut history.file.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 /// This node's history. Readers never wait for the disk.

@@ -1,4 +1,5 @@
-//! Holds back membership changes that would leave uploaded files on too few nodes.
+//! Holds back membership changes that would leave uploaded files on too few nodes, or remove the
+//! good copy of what is damaged on another node.
 //!
 //! Raft keeps every committed entry on a majority of the voters across a membership change. File
 //! contents are not in the log, so this module enforces the same invariant for them.
@@ -12,6 +13,7 @@ use hearth_raft::NodeId;
 use super::admin::AdminError;
 use crate::files::Inventory;
 use crate::raft_group::{GroupMember, RaftMember};
+use crate::storage::damaged_members;
 use crate::{OpenraftGroup, Reads};
 
 /// A membership change: a learner that becomes a voter, a member that leaves, or both.
@@ -100,10 +102,22 @@ impl FileGuard {
     pub(crate) async fn check(&self, change: Change) -> Result<(), AdminError> {
         let state = self.reads.linearizable().await;
         let state = state.map_err(|error| AdminError::Temporary(error.to_string()))?;
+        let members = self.group.members();
+        if let Some(node) = change
+            .removed
+            .filter(|node| may_hold_files(&members, *node))
+            && let Some(other) = damaged_members(&self.group)
+                .await
+                .into_iter()
+                .find(|other| *other != node)
+        {
+            return Err(AdminError::Temporary(format!(
+                "cannot remove node {node} yet: it may have the only good copy of data that is damaged on node {other}"
+            )));
+        }
         if state.files.is_empty() {
             return Ok(());
         }
-        let members = self.group.members();
         let inventory = Inventory::collect(&self.group, &state.files).await;
         if roles(&self.group.members()) != roles(&members) {
             return Err(membership_changed());

@@ -7,3 +7,4 @@ pub(crate) mod file_guard;
 pub(crate) mod heartbeats;
 pub mod plan;
 pub(crate) mod reconciler;
+mod seeds;

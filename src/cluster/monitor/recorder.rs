@@ -73,6 +73,12 @@ impl Cluster {
         self.workers().spawn(worker, recorder);
     }
 
+    /// Logs something that has happened to this node, and adds it to its history.
+    pub(crate) fn record_event(&self, kind: &str, text: String) {
+        tracing::warn!(event = kind, "{text}");
+        self.history.store().add_event(Timestamp::now(), kind, text);
+    }
+
     /// Records only this start and its shutdown, so that a later process knows how this one ended.
     pub fn turn_off_history(&self) {
         tracing::info!("the metrics history is turned off");

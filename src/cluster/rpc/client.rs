@@ -9,10 +9,11 @@ use hearth_base::clock::{self, Timestamp};
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
-    DrainRequest, DrainResponse, HeartbeatRequest, HistoryRequest, HistoryResponse, JoinRequest,
-    JoinResponse, PingRequest, ProbeRequest, ProbeResponse, ReadIndexRequest, RemoveRequest,
-    RemoveResponse, ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest,
-    TransferRequest, TransferResponse,
+    CompactRequest, CompactResponse, DrainRequest, DrainResponse, HeartbeatRequest, HistoryRequest,
+    HistoryResponse, JoinRequest, JoinResponse, PingRequest, ProbeRequest, ProbeResponse,
+    ReadIndexRequest, ReadTableRequest, ReadTableResponse, RemoveRequest, RemoveResponse,
+    ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
+    TransferResponse,
 };
 use hearth_transport::{Dialer, NodeName, PeerName};
 use tokio::runtime::Handle;
@@ -227,6 +228,27 @@ impl PeerClient {
     ) -> Result<HistoryResponse, Status> {
         let mut client = self.connection(node, address).client.clone();
         within(limit, client.history(request)).await
+    }
+
+    pub(crate) async fn read_table(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+        request: ReadTableRequest,
+    ) -> Result<ReadTableResponse, Status> {
+        let mut client = self.connection(node, address).client.clone();
+        within(RPC_TIMEOUT, client.read_table(request)).await
+    }
+
+    /// Waits for the response without a timeout.
+    pub(crate) async fn compact(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+        request: CompactRequest,
+    ) -> Result<CompactResponse, Status> {
+        let mut client = self.connection(node, address).client.clone();
+        client.compact(request).await.map(Response::into_inner)
     }
 
     /// Asks the leader to add a node, or to record its new address.

@@ -20,7 +20,10 @@ use hearth_transport::cluster::{
     ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
     TransferRequest, TransferResponse, join_response,
 };
-use hearth_transport::cluster::{DiagnosticsRequest, DiagnosticsResponse};
+use hearth_transport::cluster::{
+    CheckRejoinRequest, CheckRejoinResponse, CompactRequest, CompactResponse, DiagnosticsRequest,
+    DiagnosticsResponse, ReadTableRequest, ReadTableResponse, TableRecord,
+};
 use hearth_transport::{NodeName, Peer};
 pub use relay::RelayService;
 use tokio::sync::mpsc;
@@ -245,6 +248,50 @@ impl Calls for ClusterService {
     ) -> RpcResult<DiagnosticsResponse> {
         let (cluster, _) = self.for_member(&request)?;
         cluster.diagnostics.respond().await.map(Response::new)
+    }
+
+    async fn read_table(&self, request: Request<ReadTableRequest>) -> RpcResult<ReadTableResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        let ReadTableRequest {
+            space,
+            start,
+            end,
+            index,
+        } = request.into_inner();
+        let space = u8::try_from(space).map_err(unavailable)?;
+        let page = cluster
+            .group
+            .node()
+            .read_for_repair(space, start..end, index)
+            .await;
+        let records = page
+            .map_err(unavailable)?
+            .into_iter()
+            .map(|(key, value)| TableRecord { key, value });
+        Ok(Response::new(ReadTableResponse {
+            records: records.collect(),
+        }))
+    }
+
+    async fn compact(&self, request: Request<CompactRequest>) -> RpcResult<CompactResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        let set_aside = cluster
+            .compact(request.get_ref().index)
+            .await
+            .map_err(Status::unavailable)?;
+        Ok(Response::new(CompactResponse { set_aside }))
+    }
+
+    /// The caller may have lost its identity, so the cluster's secret is enough.
+    async fn check_rejoin(
+        &self,
+        request: Request<CheckRejoinRequest>,
+    ) -> RpcResult<CheckRejoinResponse> {
+        let refused = joined(&self.cluster)?
+            .check_rejoin(request.into_inner())
+            .await
+            .err();
+        Ok(Response::new(CheckRejoinResponse { refused }))
     }
 
     async fn share(&self, request: Request<ShareRequest>) -> RpcResult<ShareResponse> {

@@ -64,6 +64,10 @@ impl From<ServiceError> for PageError {
                 StatusCode::SERVICE_UNAVAILABLE,
                 format!("Temporarily unavailable: {reason}. Try again."),
             ),
+            ServiceError::DiskFull => Self::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "The cluster's disks are full. Delete data or add space.",
+            ),
             ServiceError::OverBudget(over) => {
                 Self::invalid(format!("Nothing was changed: {over}."))
             }

@@ -78,6 +78,8 @@ enum Command {
     /// Writes that only the other nodes had are lost. The others then rejoin with empty data
     /// directories.
     ///
+    /// If the store is damaged, the command saves what is readable and lists what is not.
+    ///
     /// With --skip-entry, one log entry is discarded and the membership is kept. Use this when the
     /// nodes crash at the same entry on every start.
     Recover(commands::recover::Recover),

@@ -56,6 +56,11 @@ pub(crate) enum StartError {
     Actors(#[from] FatalError),
     #[error(transparent)]
     Open(#[from] OpenError),
+    /// Not a failure: the node has to start again, as a new one.
+    #[error(
+        "the damaged data was set aside in {0}; start the node again, so that it joins as a new member"
+    )]
+    SetAside(std::path::PathBuf),
     #[error("the data directory belongs to the domain {stored}, not to {configured}")]
     Domain { stored: String, configured: String },
     #[error("{0}")]

@@ -167,3 +167,20 @@ pub(crate) struct LeadershipTransfer {
     /// The id of the new leader.
     pub leader: u64,
 }
+
+/// The result of a compaction.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Compaction {
+    /// What repairs have set aside. It may still hold deleted data.
+    pub set_aside: Vec<SetAside>,
+}
+
+/// A directory or a file with damaged data.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SetAside {
+    /// The id of the node.
+    pub node: u64,
+    /// The path on that node.
+    pub path: String,
+}

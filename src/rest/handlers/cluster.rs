@@ -9,8 +9,8 @@ use hearth_service::cluster::health_report::{Problem, Verdict};
 use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
 
 use crate::bodies::cluster::{
-    ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, FormatUpgrade, HealthFinding,
-    LeadershipTransfer, StateChecksum, UpgradeBlocker, Worker,
+    ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, Compaction, FormatUpgrade,
+    HealthFinding, LeadershipTransfer, SetAside, StateChecksum, UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -43,6 +43,16 @@ pub(crate) async fn transfer(call: Call) -> Result<Response> {
         StatusCode::OK,
         &LeadershipTransfer { leader },
     ))
+}
+
+/// `POST /hearth/v1/cluster/compact`
+pub(crate) async fn compact(call: Call) -> Result<Response> {
+    let set_aside = call.service.cluster.compact(&call.caller).await?;
+    let set_aside = set_aside
+        .into_iter()
+        .map(|(node, path)| SetAside { node, path })
+        .collect();
+    Ok(Response::json(StatusCode::OK, &Compaction { set_aside }))
 }
 
 /// `POST /hearth/v1/cluster/drain`

@@ -170,6 +170,7 @@ impl From<ServiceError> for ApiError {
                 unavailable("The cluster cannot answer now")
             }
             ServiceError::Temporary(reason) => unavailable(reason),
+            ServiceError::DiskFull => unavailable(ServiceError::DiskFull.to_string()),
             ServiceError::Overloaded => unavailable("Too many requests are waiting already"),
             ServiceError::Internal(reason) => {
                 tracing::error!(reason, "responded with 500");

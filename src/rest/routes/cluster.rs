@@ -118,6 +118,17 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         )])],
     },
     Route {
+        path: "/cluster/compact",
+        endpoints: &[post(
+            CLUSTERING,
+            "Remove deleted data from the disks of all nodes",
+            handler!(cluster::compact),
+        )
+        .without_dry_run()
+        .success(200)
+        .gives_json::<bodies::cluster::Compaction>()],
+    },
+    Route {
         path: "/cluster/drain",
         endpoints: &[
             post(
@@ -149,7 +160,7 @@ pub(crate) static REMOVAL_ROUTES: &[Route] = &[Route {
     )
     .query(&[boolean(
         "force",
-        "Remove it even if uploaded files are left on too few nodes",
+        "Remove it even if uploaded files are left on too few nodes, or another node has damaged data",
     )])
     .without_dry_run()],
 }];

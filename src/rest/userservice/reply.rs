@@ -124,6 +124,7 @@ impl From<ServiceError> for Reply {
             | ServiceError::OverBudget(_) => Code::Illegal.into(),
             ServiceError::Unavailable(_)
             | ServiceError::Temporary(_)
+            | ServiceError::DiskFull
             | ServiceError::Overloaded => {
                 if let Some(suppressed) = LIMIT.due() {
                     tracing::warn!(%error, suppressed, "answered 503");

@@ -148,6 +148,14 @@ impl Backend {
         }
     }
 
+    /// Checks that the cluster has room for a write that adds data.
+    pub(crate) fn check_disk_space(&self) -> Result<(), ServiceError> {
+        match self.cluster.is_out_of_space() {
+            true => Err(ServiceError::DiskFull),
+            false => Ok(()),
+        }
+    }
+
     /// The background tasks of this node.
     pub(crate) fn workers(&self) -> &Workers {
         self.cluster.workers()

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids::random_bytes;
 use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
+use hearth_state::budget::adds_data;
 use hearth_state::quotas::QuotaLimits;
 use hearth_state::{Authority, Command, Precondition, Proposal, Reply, RequestId};
 use uuid::Uuid;
@@ -131,6 +132,9 @@ impl Backend {
             | Origin::Privileged(caller) => Some(caller),
             Origin::Node => None,
         };
+        if adds_data(&request.command) {
+            self.check_disk_space()?;
+        }
         let waits_for_quorum = request.waits_for_quorum;
         let proposal = self.proposal(request)?;
         // Boxed, so that the futures of all callers stay small and shallow.

@@ -98,8 +98,15 @@ fn redactor(config: &Config, state: &State) -> Redactor {
         }
     }
     // Reading a pipe for a second time could block.
-    let file = config.cluster.secret_file.as_ref();
-    if let Some(Ok(secret)) = file.filter(|file| file.is_file()).map(fs::read_to_string) {
+    let files = config
+        .cluster
+        .secret_file
+        .iter()
+        .chain(&config.cluster.accepted_secret_file);
+    for secret in files
+        .filter(|file| file.is_file())
+        .flat_map(fs::read_to_string)
+    {
         redactor.add_secret(&secret);
     }
     redactor

@@ -1,12 +1,12 @@
 //! Prometheus metrics for the Raft log, the cluster and the state.
 
-use std::fs;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::metrics::{self, Page, catalog};
 use hearth_state::State;
+use hearth_store::file_ownership::dir_size;
 
 use super::ClusterManager;
 use crate::federation::{LinkReport, link_reports};
@@ -21,7 +21,7 @@ impl ClusterManager {
         self.write_health_metrics(page);
         self.write_state_metrics(page, &self.backend.local());
         Self::write_federation(page, &self.backend.local());
-        for part in ["log", "snapshots", "files"] {
+        for part in ["log", "tables", "index", "snapshots", "files"] {
             page.count(
                 catalog::DISK_BYTES,
                 [part],
@@ -150,35 +150,4 @@ impl ClusterManager {
 fn free(dir: &Path) -> Option<u64> {
     let found = rustix::fs::statvfs(dir).ok()?;
     found.f_bavail.checked_mul(found.f_frsize)
-}
-
-/// The size of all files in a directory, in bytes. A file that is deleted meanwhile counts as
-/// empty.
-fn dir_size(dir: &Path) -> u64 {
-    let Ok(entries) = fs::read_dir(dir) else {
-        return 0;
-    };
-    let of_entry = |entry: fs::DirEntry| match entry.metadata() {
-        Ok(found) if found.is_dir() => dir_size(&entry.path()),
-        found => found.map_or(0, |found| found.len()),
-    };
-    entries.flatten().map(of_entry).sum()
-}
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_size_of_a_directory_is_that_of_all_its_files() {
-        let dir = tempfile::tempdir().unwrap();
-        fs::create_dir(dir.path().join("a")).unwrap();
-        fs::write(dir.path().join("a/b"), [0; 100]).unwrap();
-        fs::write(dir.path().join("c"), [0; 11]).unwrap();
-        assert_eq!(
-            (dir_size(dir.path()), dir_size(&dir.path().join("none"))),
-            (111, 0)
-        );
-    }
 }

@@ -152,6 +152,17 @@ impl ClusterManager {
         Ok(())
     }
 
+    /// Removes deleted, erased and replaced data from the disks of all nodes. Returns the paths of data that repairs have
+    /// set aside, with their nodes.
+    ///
+    /// # Errors
+    /// [`ServiceError::Temporary`] names the nodes that have not finished.
+    pub async fn compact(&self, caller: &Caller) -> Result<Vec<(NodeId, String)>, ServiceError> {
+        self.write_audit_entry(caller, "began to compact the stores of all nodes")
+            .await?;
+        Ok(self.backend.cluster.compact_all().await?)
+    }
+
     /// Writes an audit entry without changing anything else.
     pub(super) async fn write_audit_entry(
         &self,

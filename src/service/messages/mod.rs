@@ -85,22 +85,22 @@ impl MessageManager {
             .await
     }
 
-    /// Checks that a client's message fits into a log entry.
+    /// Checks that a client's message fits into a log entry, and onto the disks.
     ///
     /// # Errors
-    /// [`ServiceError::OverBudget`]
+    /// [`ServiceError::OverBudget`] or [`ServiceError::DiskFull`].
     pub fn check_message(&self, from: &Jid, message: &NewMessage) -> Result<(), ServiceError> {
         affordable_messages(from, std::slice::from_ref(message), &self.backend.local())?;
-        Ok(())
+        self.backend.check_disk_space()
     }
 
     /// The same for a message from a component or another server.
     ///
     /// # Errors
-    /// [`ServiceError::OverBudget`]
+    /// [`ServiceError::OverBudget`] or [`ServiceError::DiskFull`].
     pub fn check_inbound(&self, message: &(Jid, NewMessage)) -> Result<(), ServiceError> {
         affordable_inbound(std::slice::from_ref(message), &self.backend.local())?;
-        Ok(())
+        self.backend.check_disk_space()
     }
 
     /// Writes a session's messages to the log, in order and in as many entries as the budget

@@ -18,6 +18,9 @@ impl From<ServiceError> for StanzaError {
             ServiceError::OverBudget(over) => {
                 return Self::new(StanzaCondition::PolicyViolation).with_text(over.to_string());
             }
+            ServiceError::DiskFull => {
+                return Self::new(StanzaCondition::ResourceConstraint).with_text(error.to_string());
+            }
             ServiceError::TooLarge => StanzaCondition::PolicyViolation,
             ServiceError::Unavailable(_)
             | ServiceError::Temporary(_)

@@ -126,8 +126,9 @@ metrics! {
     APPLY_ENTRIES: Histogram(Counts) = "hearth_apply_entries";
     /// Time to write one snapshot.
     SNAPSHOT_SECONDS: Histogram(Durations) = "hearth_snapshot_seconds";
-    /// Disk usage of the Raft log together with the audit log (`log`), snapshots (`snapshots`) and
-    /// uploaded files (`files`).
+    /// Disk usage of the Raft log (`log`), the archive and the other tables (`tables`), the archive's
+    /// index (`index`), snapshots (`snapshots`) and uploaded files (`files`). Before store format 4,
+    /// the tables are part of `log`.
     DISK_BYTES: Gauge = "hearth_disk_bytes" [part];
     /// Clock skew: how far this machine's clock is ahead of cluster time, which is the median of
     /// all clocks.

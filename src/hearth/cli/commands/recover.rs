@@ -1,10 +1,10 @@
 //! `hearth recover`: repairs a stopped node. It forms a new cluster from it when the quorum is
-//! lost, or skips a log entry that crashes it.
+//! lost, saves what is readable of a damaged store, or skips a log entry that crashes it.
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use hearth_raft::{LogId, NodeId, OpenError, StoppedNode};
+use hearth_raft::{Damage, LogId, NodeId, OpenError, StoppedNode};
 
 use crate::cli::{Failure, print_stdout};
 
@@ -24,7 +24,16 @@ pub(crate) struct Recover {
 
 impl Recover {
     pub(crate) fn run(self) -> Result<(), Failure> {
-        let node = open(&self.data_dir)?;
+        check_is_data_dir(&self.data_dir)?;
+        let node = match StoppedNode::open(&self.data_dir) {
+            Err(OpenError::Damaged { reason, .. }) if self.skip_entry.is_none() => {
+                return self.salvage(&reason);
+            }
+            Err(OpenError::LogMissing { .. }) if self.skip_entry.is_none() => {
+                return self.salvage("the log is gone");
+            }
+            node => node?,
+        };
         describe(&node)?;
         match self.skip_entry {
             Some(index) => self.skip(node, index),
@@ -32,7 +41,51 @@ impl Recover {
         }
     }
 
+    fn salvage(&self, reason: &str) -> Result<(), Failure> {
+        print_stdout(&format!("damage    {reason}\n"))?;
+        let salvage = block_on(hearth_raft::salvage(&self.data_dir, !self.yes))?;
+        let last = salvage.last_entry.map_or_else(
+            || format!("entry {}, the end of the snapshot", salvage.last_index),
+            |entry| entry.to_string(),
+        );
+        print_stdout(&format!(
+            "saved     all writes up to log {last}\nlost      any later writes\n"
+        ))?;
+        list_lost(&salvage.damage)?;
+        for table in salvage.unlisted {
+            print_stdout(&format!(
+                "lost      the records of any files that are missing in tables/{}\n",
+                table.name()
+            ))?;
+        }
+        print_stdout(&match salvage.set_aside {
+            Some(aside) => format!(
+                "this node is now the only member of a new cluster. Start it as usual. The damaged log is in {}\n",
+                aside.display()
+            ),
+            None => "dry run, nothing was changed; with --yes this node would become the only member of a new cluster, with what is saved\n".to_owned(),
+        })
+    }
+
+    fn discard(&self, node: StoppedNode, damage: &[Damage]) -> Result<(), Failure> {
+        list_lost(damage)?;
+        if !self.yes {
+            close(node)?;
+            return print_stdout(
+                "dry run, nothing was changed; with --yes these records would be deleted, and all others kept\n",
+            );
+        }
+        block_on(node.discard(damage))?;
+        print_stdout("the damaged records are deleted. Start the node as usual\n")
+    }
+
     fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
+        if node.voters() == [node.identity().node_id] {
+            let damage = node.find_damage()?;
+            if !damage.is_empty() {
+                return self.discard(node, &damage);
+            }
+        }
         if !self.yes {
             close(node)?;
             return print_stdout(
@@ -87,11 +140,22 @@ impl Recover {
     }
 }
 
+fn list_lost(damage: &[Damage]) -> Result<(), Failure> {
+    damage
+        .iter()
+        .try_for_each(|one| print_stdout(&format!("lost      {one}\n")))
+}
+
+fn check_is_data_dir(dir: &Path) -> Result<(), Failure> {
+    match dir.join("node.json").exists() {
+        true => Ok(()),
+        false => Err(format!("{} is not a data directory", dir.display()).into()),
+    }
+}
+
 /// Opens the data directory of a stopped node without applying its log.
 pub(crate) fn open(dir: &Path) -> Result<StoppedNode, Failure> {
-    if !dir.join("node.json").exists() {
-        return Err(format!("{} is not a data directory", dir.display()).into());
-    }
+    check_is_data_dir(dir)?;
     Ok(StoppedNode::open(dir)?)
 }
 

@@ -1,6 +1,8 @@
 //! `hearth serve`: runs a node until SIGTERM or SIGINT.
 
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
+use std::process::Command;
 
 use clap::Args;
 use hearth_base::config::Cluster;
@@ -13,7 +15,7 @@ use crate::cli::process::open_files;
 use crate::cli::process::scheduling;
 use crate::cli::process::systemd::{self, ServiceManager};
 use crate::cli::{Failure, Settings};
-use crate::node::{Node, StartOptions};
+use crate::node::{Node, StartError, StartOptions};
 
 #[derive(Args, Debug)]
 pub(crate) struct Serve {
@@ -83,6 +85,7 @@ impl Serve {
             admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
             api_secret: secret("HEARTH_API_SECRET")?,
             cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
+            accepted_secret: secret("HEARTH_CLUSTER_ACCEPTED_SECRET")?,
             restore_access,
         };
         #[cfg(target_os = "linux")]
@@ -95,7 +98,7 @@ impl Serve {
             let mut terminate = signal(SignalKind::terminate())?;
             let mut interrupt = signal(SignalKind::interrupt())?;
             let node = tokio::select! {
-                node = Node::start(config, options) => node?,
+                node = Node::start(config, options) => node.inspect_err(restart_if_new)?,
                 _ = terminate.recv() => return Ok(()),
                 _ = interrupt.recv() => return Ok(()),
             };
@@ -116,6 +119,16 @@ impl Serve {
                 None => Ok(stopped?),
             }
         })
+    }
+}
+
+/// Replaces the process with a new run of the same command, which finds an empty data directory.
+fn restart_if_new(error: &StartError) {
+    if let (StartError::SetAside(_), Ok(program)) = (error, std::env::current_exe()) {
+        let error = Command::new(program)
+            .args(std::env::args_os().skip(1))
+            .exec();
+        tracing::warn!(%error, "cannot restart this process");
     }
 }
 

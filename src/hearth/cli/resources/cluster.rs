@@ -74,6 +74,7 @@ static VERBS: &[Verb] = &[
         "Return a drained node to service without a restart",
         delete("/cluster/drain").own(),
     ),
+    verb("compact", "Remove deleted and erased data from the disks of all nodes now", post("/cluster/compact").own()).run(compact),
     verb(
         "remove",
         "Remove a node from the cluster permanently; move its data directory away afterwards",
@@ -105,4 +106,20 @@ fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result
     let response: Value = response.json()?;
     let message = format!("node {} is the leader", text("", &response["leader"]));
     shell.output.copy(message.as_bytes())
+}
+
+fn compact(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let response = request::fetch(shell, verb, matches)?;
+    if !shell.output.is_human_readable() {
+        return shell.output.record(response.reader());
+    }
+    let response: Value = response.json()?;
+    let mut lines = vec!["all nodes are compacted".to_owned()];
+    for one in response["setAside"].as_array().into_iter().flatten() {
+        let (node, path) = (text("", &one["node"]), text("", &one["path"]));
+        lines.push(format!(
+            "node {node} has set aside {path}, which may still hold deleted data"
+        ));
+    }
+    shell.output.copy(lines.join("\n").as_bytes())
 }

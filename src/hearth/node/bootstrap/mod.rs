@@ -34,6 +34,8 @@ pub(crate) struct StartOptions {
     pub api_secret: Option<Secret>,
     /// Required on every start of a clustered node.
     pub cluster_secret: Option<Secret>,
+    /// Another cluster secret that peers may use, while it is rotated.
+    pub accepted_secret: Option<Secret>,
     /// See [`super::restore_access`].
     pub restore_access: bool,
 }

@@ -1,7 +1,10 @@
 //! Starts a clustered node: listens for other nodes, joins or creates the cluster, and opens the
 //! data directory.
 
+mod rejoin;
+
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -15,7 +18,7 @@ use hearth_cluster::{
     Cluster, ClusterService, FileService, LocalNode, OpenraftGroup, PeerClient, RelayService,
 };
 use hearth_http::tls::NodeCertificates;
-use hearth_raft::{Identity, StartMode};
+use hearth_raft::{Identity, OpenError, StartMode};
 use hearth_transport::{Credentials, Dialer, Incoming, NodeName};
 use tokio::net::TcpListener;
 use tonic::transport::Server as Grpc;
@@ -57,20 +60,24 @@ pub(crate) async fn open(
     listen: SocketAddr,
     actors: Arc<Actors>,
 ) -> Result<OpenedNode, StartError> {
-    let known =
-        Identity::read(&config.data_dir).map_err(|error| StartError::Join(error.to_string()))?;
+    let dir = &config.data_dir;
+    let read = Identity::read(dir).map_err(|error| OpenError::disk(dir, error));
+    let known = read.as_ref().ok().cloned().flatten();
     let uuid = known
         .as_ref()
         .map_or_else(random_uuid, |known| Ok(known.uuid))
         .map_err(|error| StartError::Join(error.to_string()))?;
-    let credentials = credentials(secret(config, options)?).await?;
+    let credentials = credentials(config, options).await?;
     let advertise = config.cluster.advertised().unwrap_or_default();
     let dialer = Dialer::new(
         &credentials,
         Some(listen.ip()).filter(|ip| !ip.is_unspecified()),
     )?;
-    let rpc_server = start_rpc_server(config, listen, &credentials, uuid, known.clone()).await?;
     let joining_node = joining_node(config, uuid, &advertise);
+    if let Err(error) = read {
+        return Err(rejoin::after(error, dir, &joining_node, &dialer).await);
+    }
+    let rpc_server = start_rpc_server(config, listen, &credentials, uuid, known.clone()).await?;
     let (joined, awaited) = match &known {
         Some(known) => {
             joining_node
@@ -94,7 +101,10 @@ pub(crate) async fn open(
         advertise: advertise.clone(),
         joined,
     };
-    let node = hearth_raft::open(&config.data_dir, &config.store, actors, mode).await?;
+    let node = match hearth_raft::open(dir, &config.store, actors, mode).await {
+        Ok(node) => node,
+        Err(error) => return Err(rejoin::after(error, dir, &joining_node, &dialer).await),
+    };
     if known.is_some_and(|known| known != *node.identity()) {
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(
@@ -130,25 +140,35 @@ pub(crate) async fn open(
     })
 }
 
-fn secret(config: &Config, options: &StartOptions) -> Result<Secret, StartError> {
-    if let Some(secret) = &options.cluster_secret {
-        return Ok(Secret::new(secret.expose().trim().to_owned()));
-    }
-    let missing = || {
-        StartError::Secret(
-            "the cluster secret is missing: set HEARTH_CLUSTER_SECRET or --cluster-secret-file"
-                .to_owned(),
-        )
+/// The secret from the environment, or else from its file.
+fn secret(given: Option<&Secret>, file: Option<&Path>) -> Result<Option<Secret>, StartError> {
+    let text = match (given, file) {
+        (Some(secret), _) => secret.expose().to_owned(),
+        (None, Some(file)) => std::fs::read_to_string(file)
+            .map_err(|error| StartError::Secret(format!("{}: {error}", file.display())))?,
+        (None, None) => return Ok(None),
     };
-    let file = config.cluster.secret_file.as_ref().ok_or_else(missing)?;
-    let text = std::fs::read_to_string(file)
-        .map_err(|error| StartError::Secret(format!("{}: {error}", file.display())))?;
-    Ok(Secret::new(text.trim().to_owned()))
+    Ok(Some(Secret::new(text.trim().to_owned())))
 }
 
 /// Derives the cluster's TLS credentials on a blocking thread, since that is CPU-intensive.
-async fn credentials(secret: Secret) -> Result<Arc<Credentials>, StartError> {
-    let derived = tokio::task::spawn_blocking(move || Credentials::derive(&secret)).await;
+async fn credentials(
+    config: &Config,
+    options: &StartOptions,
+) -> Result<Arc<Credentials>, StartError> {
+    let missing =
+        "the cluster secret is missing: set HEARTH_CLUSTER_SECRET or --cluster-secret-file";
+    let own = secret(
+        options.cluster_secret.as_ref(),
+        config.cluster.secret_file.as_deref(),
+    )?;
+    let own = own.ok_or_else(|| StartError::Secret(missing.to_owned()))?;
+    let accepted = secret(
+        options.accepted_secret.as_ref(),
+        config.cluster.accepted_secret_file.as_deref(),
+    )?;
+    let derive = move || Credentials::derive_accepting(&own, accepted.as_ref());
+    let derived = tokio::task::spawn_blocking(derive).await;
     derived
         .map_err(|error| StartError::Secret(error.to_string()))?
         .map_err(|error| StartError::Secret(error.to_string()))
