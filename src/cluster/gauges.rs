@@ -56,7 +56,7 @@ impl Gauges {
             leader: metrics.current_leader,
             is_leader: metrics.current_leader == Some(metrics.id),
             voters: members.voter_ids().count(),
-            learners: members.learner_ids().count(),
+            learners: members.non_write_voter_ids().count(),
             last_log,
             committed: index(&metrics.cluster_committed).max(index(&metrics.local_committed)),
             applied: index(&metrics.last_applied),

@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 
 use hearth_raft::NodeId;
+use openraft::impls::BasicNode;
 use openraft::storage::RaftStateMachine;
 use openraft::vote::{RaftLeaderId, RaftVote};
-use openraft::{LinearizerOption, Raft, RaftState, RaftTypeConfig};
+use openraft::{LinearizerOption, Membership, Raft, RaftState, RaftTypeConfig};
 
 use crate::raft_group::{RaftClient, confirmed_read_index};
 
@@ -34,7 +35,7 @@ pub(crate) async fn index_for_follower<C, S>(
     term: Option<u64>,
 ) -> Option<u64>
 where
-    C: RaftTypeConfig<NodeId = NodeId, Term = u64>,
+    C: RaftTypeConfig<NodeId = NodeId, Term = u64, Membership = Membership<NodeId, BasicNode>>,
     S: RaftStateMachine<C>,
 {
     let me = group.me();

@@ -91,7 +91,12 @@ impl<R: Replica> Raft for RaftService<R> {
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let request = convert::from_vote_request(request.into_inner())?;
+        let own = node
+            .raft()
+            .with_raft_state(|state| *state.vote_ref())
+            .await
+            .map_err(stopped)?;
+        let request = convert::from_vote_request(request.into_inner(), Some(own))?;
         let (term, last) = (request.vote.leader_id.term, request.last_log_id);
         let response = node.raft().vote(request).await.map_err(stopped)?;
         if !response.vote_granted && response.last_log_id > last {
@@ -107,7 +112,7 @@ impl<R: Replica> Raft for RaftService<R> {
         let (node, _) = self.authorize(&request)?;
         let response = node
             .raft()
-            .pre_vote(convert::from_vote_request(request.into_inner())?)
+            .pre_vote(convert::from_vote_request(request.into_inner(), None)?)
             .await
             .map_err(stopped)?;
         Ok(Response::new(convert::vote_response(&response)))

@@ -20,9 +20,7 @@ use hearth_store::segments::FlushScope;
 use hearth_store::sweeper::UsedPayloads;
 use hearth_store::tables::{StagedWrites, Tables, blocking};
 use hearth_store::writer::Writer;
-use openraft::storage::{
-    EntryResponder, RaftLogReader, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine,
-};
+use openraft::storage::{EntryResponder, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, Snapshot};
 use tokio::sync::watch;
 
@@ -88,6 +86,8 @@ pub struct StateMachine<R> {
     /// The last applied entry and the membership as of then.
     applied: SnapshotMeta,
     tracker: Arc<ApplyTracker>,
+    /// The log that it has recovered from.
+    log: Option<LogStore>,
 }
 
 type OpenraftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
@@ -110,6 +110,7 @@ impl<R: Replica> StateMachine<R> {
             deps,
             applied: SnapshotMeta::default(),
             tracker: Arc::default(),
+            log: None,
         }
     }
 
@@ -130,9 +131,28 @@ impl<R: Replica> StateMachine<R> {
         }
         let next = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
         let indexes = next(self.applied.last_log_id)..next(log.read_committed().await?);
-        let entries = log.entries_stream(indexes).await;
-        self.apply(Box::pin(entries.map_ok(|entry| (entry, None))))
+        self.log = Some(log.clone());
+        self.apply_all(log.entries(indexes).map_ok(|entry| (entry, None)))
             .await
+    }
+
+    async fn apply_all(
+        &mut self,
+        mut entries: impl Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin,
+    ) -> io::Result<()> {
+        while let Some(first) = entries.try_next().await? {
+            let mut batch = EntryBatch::default();
+            self.add(&mut batch, first);
+            while self.can_grow(&batch) {
+                // Take only entries that are ready: a response must not wait for the next entry.
+                let Some(Some(next)) = entries.try_next().now_or_never().transpose()? else {
+                    break;
+                };
+                self.add(&mut batch, next);
+            }
+            self.apply_batch(batch).await?;
+        }
+        Ok(())
     }
 
     fn add(&mut self, batch: &mut EntryBatch, (entry, responder): (Entry, Option<Responder>)) {
@@ -279,23 +299,14 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         Ok((last_log_id, last_membership))
     }
 
-    async fn apply<S>(&mut self, mut entries: S) -> io::Result<()>
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
         S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + Send,
     {
-        while let Some(first) = entries.try_next().await? {
-            let mut batch = EntryBatch::default();
-            self.add(&mut batch, first);
-            while self.can_grow(&batch) {
-                // Take only entries that are ready: a response must not wait for the next entry.
-                let Some(Some(next)) = entries.try_next().now_or_never().transpose()? else {
-                    break;
-                };
-                self.add(&mut batch, next);
-            }
-            self.apply_batch(batch).await?;
+        match self.log.clone() {
+            Some(log) => self.apply_all(log.with_payloads(entries)).await,
+            None => self.apply_all(entries).await,
         }
-        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<R> {

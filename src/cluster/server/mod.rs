@@ -25,6 +25,7 @@ use hearth_transport::cluster::{
     DiagnosticsResponse, ReadTableRequest, ReadTableResponse, TableRecord,
 };
 use hearth_transport::{NodeName, Peer};
+use openraft::raft::WriteOption;
 pub use relay::RelayService;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -390,7 +391,12 @@ async fn serve_proposals(
             .into_iter()
             .map(|proposal| Ticket::split(proposal, received))
             .unzip();
-        let Ok(written) = group.node().raft().client_write_many(payloads).await else {
+        let Ok(written) = group
+            .node()
+            .raft()
+            .client_write_many(payloads, WriteOption::default())
+            .await
+        else {
             return;
         };
         let written = futures_util::stream::iter(tickets)

@@ -5,20 +5,26 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
+use futures_util::stream::BoxStream;
 use futures_util::{Stream, TryStreamExt, stream};
 use hearth_store::engine::{Keyspace, TableReader, damaged};
+use openraft::EntryPayload;
 use openraft::storage::RaftLogReader;
 
 use super::LogStore;
 use super::entry_cache::entry_size;
 use crate::codec;
-use crate::types::{Entry, TypeConfig, Vote};
+use crate::types::{Entry, Payload, TypeConfig, Vote};
 
 /// How many entries are read from the engine at a time.
 const READ_BATCH: usize = 256;
 
 /// The size of one chunk of a long read, in bytes.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
+
+/// How many entries openraft reads ahead of the state machine, and how much of their payloads it gets on average.
+const PREFETCHED_ENTRIES: u64 = 1024;
+const PREFETCHED_BYTES_PER_ENTRY: u64 = 8 << 10;
 
 /// A read whose cached part has been fetched.
 struct CacheLookup {
@@ -159,7 +165,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
         self.read(start..end, CHUNK_BYTES).await
     }
 
-    /// Reads in chunks, so a long log is never in memory as a whole.
+    /// openraft collects the entries to apply in memory, and limits only their number. Payloads beyond a share of bytes
+    /// are therefore left empty, and [`LogStore::with_payloads`] reads them when their turn has come.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -167,20 +174,69 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + Send,
     {
-        let chunks = stream::try_unfold(
-            (self.clone(), indexes(&range)),
-            |(store, range)| async move {
-                let entries = store.read(range.clone(), CHUNK_BYTES).await?;
-                let Some(last) = entries.last() else {
-                    return Ok::<_, io::Error>(None);
-                };
-                let rest = last.log_id.index.saturating_add(1)..range.end;
-                Ok(Some((
-                    stream::iter(entries.into_iter().map(Ok)),
-                    (store, rest),
-                )))
-            },
-        );
+        let range = indexes(&range);
+        let mut left = range
+            .end
+            .saturating_sub(range.start)
+            .min(PREFETCHED_ENTRIES)
+            * PREFETCHED_BYTES_PER_ENTRY;
+        self.entries(range).map_ok(move |mut entry| {
+            if let EntryPayload::Normal(payload) = &mut entry.payload {
+                match left.checked_sub(payload.0.len() as u64) {
+                    Some(rest) => left = rest,
+                    None => *payload = Payload::default(),
+                }
+            }
+            entry
+        })
+    }
+}
+
+impl LogStore {
+    /// Reads in chunks, so a long log is never in memory as a whole.
+    pub(crate) fn entries(&self, range: Range<u64>) -> BoxStream<'static, io::Result<Entry>> {
+        let chunks = stream::try_unfold((self.clone(), range), |(store, range)| async move {
+            let entries = store.read(range.clone(), CHUNK_BYTES).await?;
+            let Some(last) = entries.last() else {
+                return Ok::<_, io::Error>(None);
+            };
+            let rest = last.log_id.index.saturating_add(1)..range.end;
+            Ok(Some((
+                stream::iter(entries.into_iter().map(Ok)),
+                (store, rest),
+            )))
+        });
         Box::pin(chunks.try_flatten())
+    }
+
+    /// Restores the payloads that were left out of committed entries.
+    pub(crate) fn with_payloads<'s, T: Send + 's>(
+        &self,
+        entries: impl Stream<Item = io::Result<(Entry, T)>> + Send + Unpin + 's,
+    ) -> BoxStream<'s, io::Result<(Entry, T)>> {
+        let state = (self.clone(), entries, Vec::new().into_iter());
+        Box::pin(stream::try_unfold(
+            state,
+            |(store, mut entries, mut read)| async move {
+                let Some((mut entry, other)) = entries.try_next().await? else {
+                    return Ok(None);
+                };
+                let id = entry.log_id;
+                if matches!(&entry.payload, EntryPayload::Normal(payload) if payload.0.is_empty()) {
+                    let mut found = read.find(|one: &Entry| one.log_id == id);
+                    if found.is_none() {
+                        read = store
+                            .read(id.index..u64::MAX, CHUNK_BYTES)
+                            .await?
+                            .into_iter();
+                        found = read.next().filter(|one| one.log_id == id);
+                    }
+                    entry = found.ok_or_else(|| {
+                        damaged(format_args!("log entry {} is missing", id.index))
+                    })?;
+                }
+                Ok(Some(((entry, other), (store, entries, read))))
+            },
+        ))
     }
 }

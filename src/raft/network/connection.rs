@@ -12,8 +12,8 @@ use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -31,7 +31,7 @@ const OPEN_STREAM_TIMEOUT: Duration = Duration::from_secs(2);
 
 type Client = RaftClient<Channel>;
 type Error = RPCError<TypeConfig>;
-type Appended<'s> = BoxStream<'s, Result<StreamAppendResult<TypeConfig>, Error>>;
+type Appended<'s> = BoxStream<'s, Result<AppendResult<TypeConfig>, Error>>;
 
 /// Implements [`RaftNetworkV2`] over gRPC.
 pub(crate) struct RaftConnection {
@@ -68,7 +68,7 @@ impl RaftConnection {
         &mut self,
         request: &AppendEntriesRequest<TypeConfig>,
         limit: Duration,
-    ) -> Result<StreamAppendResult<TypeConfig>, Error> {
+    ) -> Result<AppendResult<TypeConfig>, Error> {
         let request = convert::append_request(request)
             .map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
         let (previous, target) = (self.heartbeats.take(), self.target()?);
@@ -143,15 +143,12 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, Error> {
+    ) -> Result<AppendResult<TypeConfig>, Error> {
         let mut responses = self
             .stream_append(Box::pin(stream::iter([rpc])), option)
             .await?;
-        let response = responses
-            .next()
-            .await
-            .unwrap_or_else(|| Err(RPCError::Network(NetworkError::from_string("no response"))))?;
-        Ok(response.into())
+        let response = responses.next().await;
+        response.unwrap_or_else(|| Err(RPCError::Network(NetworkError::from_string("no response"))))
     }
 
     /// Pipelines requests. Responses arrive in request order.
@@ -272,7 +269,7 @@ fn encode(
 /// Ends the response stream with the encoding error, if there is one.
 fn error_at_end(
     error: EncodeError,
-) -> impl Stream<Item = Result<StreamAppendResult<TypeConfig>, Error>> + Send {
+) -> impl Stream<Item = Result<AppendResult<TypeConfig>, Error>> + Send {
     stream::once(error).filter_map(|error| {
         future::ready(
             error

@@ -4,8 +4,8 @@ use std::io;
 
 use hearth_transport::raft as wire;
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tonic::Status;
 
@@ -88,14 +88,14 @@ pub(crate) fn from_append_request(
     })
 }
 
-pub(crate) fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::AppendResponse {
+pub(crate) fn append_response(result: AppendResult<TypeConfig>) -> wire::AppendResponse {
     use wire::append_response::Result as WireResult;
     let outcome = match result {
         Ok(last) => WireResult::Matched(wire::Matched {
             last: last.map(log_id),
         }),
-        Err(StreamAppendError::Conflict(at)) => WireResult::Conflict(log_id(at)),
-        Err(StreamAppendError::HigherVote(other)) => WireResult::Higher(vote(&other)),
+        Err(AppendError::Conflict { log_id: at, .. }) => WireResult::Conflict(log_id(at)),
+        Err(AppendError::HigherVote(other)) => WireResult::Higher(vote(&other)),
     };
     wire::AppendResponse {
         result: Some(outcome),
@@ -104,15 +104,16 @@ pub(crate) fn append_response(result: StreamAppendResult<TypeConfig>) -> wire::A
 
 pub(crate) fn from_append_response(
     response: wire::AppendResponse,
-) -> Result<StreamAppendResult<TypeConfig>, Status> {
+) -> Result<AppendResult<TypeConfig>, Status> {
     use wire::append_response::Result as WireResult;
     Ok(
         match response.result.ok_or_else(|| missing("the result"))? {
             WireResult::Matched(matched) => Ok(matched.last.map(from_log_id)),
-            WireResult::Conflict(at) => Err(StreamAppendError::Conflict(from_log_id(at))),
-            WireResult::Higher(other) => {
-                Err(StreamAppendError::HigherVote(from_vote(Some(other))?))
-            }
+            WireResult::Conflict(at) => Err(AppendError::Conflict {
+                log_id: from_log_id(at),
+                hint: None,
+            }),
+            WireResult::Higher(other) => Err(AppendError::HigherVote(from_vote(Some(other))?)),
         },
     )
 }
@@ -122,15 +123,18 @@ pub(crate) fn vote_request(request: &VoteRequest<TypeConfig>) -> wire::VoteReque
     wire::VoteRequest {
         vote: Some(vote(&request.vote)),
         last,
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
+/// openraft overrides a leader's lease only for a transfer that names the receiver's `own` vote, to protect reads under that
+/// lease. Hearth makes no such reads, and its fast failover has to override the lease without the leader.
 pub(crate) fn from_vote_request(
     request: wire::VoteRequest,
+    own: Option<Vote>,
 ) -> Result<VoteRequest<TypeConfig>, Status> {
     let mut read = VoteRequest::new(from_vote(request.vote)?, request.last.map(from_log_id));
-    read.leadership_transfer = request.leadership_transfer;
+    read.leadership_transfer_from = own.filter(|_| request.leadership_transfer);
     Ok(read)
 }
 

@@ -13,11 +13,11 @@ use hearth_state::{
     users,
 };
 use openraft::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 
 use super::checker::Checker;
 use super::net::Net;
 use super::rng::Rng;
+use super::runtime::SimRuntime;
 use super::server::Server;
 use super::types::now;
 use crate::Unavailable;

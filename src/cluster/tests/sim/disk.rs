@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
-use openraft_rt_sim::SimRuntime;
 use tokio::sync::{Notify, oneshot};
 
 use super::flag::Flag;
 use super::machine::StoredSnapshot;
 use super::rng::Rng;
+use super::runtime::SimRuntime;
 use super::types::{Entry, LogId, Types, Vote};
 
 /// How long a sync takes, in milliseconds.

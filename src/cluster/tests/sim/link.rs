@@ -9,7 +9,7 @@ use openraft::errors::{RPCError, RaftError, ReplicationClosed, StreamingError, U
 use openraft::impls::BasicNode;
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
@@ -93,7 +93,7 @@ impl RaftNetworkV2<Types> for Link {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, Error> {
+    ) -> Result<AppendResult<Types>, Error> {
         let append = move |server: Arc<Server>| {
             let rpc = rpc.clone();
             async move { server.process.raft().append_entries(rpc).await }
@@ -107,8 +107,15 @@ impl RaftNetworkV2<Types> for Link {
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, Error> {
         let vote = move |server: Arc<Server>| {
-            let rpc = rpc.clone();
+            let mut rpc = rpc.clone();
             async move {
+                // As the real server does.
+                let own = server
+                    .process
+                    .raft()
+                    .with_raft_state(|state| *state.vote_ref())
+                    .await?;
+                rpc.leadership_transfer_from = rpc.leadership_transfer_from.and(Some(own));
                 let (term, last) = (rpc.vote.leader_id.term, rpc.last_log_id);
                 let response = server.process.raft().vote(rpc).await?;
                 if !response.vote_granted && response.last_log_id > last {

@@ -11,6 +11,7 @@
 //! process      implements the traits of          machine    Raft's state machine
 //!              `raft_group`                      disk       storage that loses unsynced writes
 //! net, link    calls that get lost or come late  rng, flag  helpers
+//! runtime      the executor, with virtual time
 //! ```
 //!
 //! Everything runs on one thread in virtual time, so nothing here may use threads, or tokio's
@@ -29,6 +30,7 @@ mod operator;
 mod process;
 mod rng;
 mod run;
+mod runtime;
 mod server;
 mod simulation;
 mod types;

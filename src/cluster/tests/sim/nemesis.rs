@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 
 use super::net::Faults;
+use super::runtime::SimRuntime;
 use super::types::now;
 use super::world::World;
 use crate::raft_group::RaftClient;

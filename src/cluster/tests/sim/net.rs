@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use hearth_raft::NodeId;
 use openraft::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
 use super::rng::Rng;
+use super::runtime::SimRuntime;
 use super::server::Server;
 
 /// The latency of a message, in milliseconds.

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use hearth_raft::NodeId;
 use openraft::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 
+use super::runtime::SimRuntime;
 use super::server::Server;
 use super::world::World;
 use crate::membership::admin::AdminError;

@@ -16,13 +16,13 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
 use openraft::{AsyncRuntime, ChangeMembers, ReadPolicy};
-use openraft_rt_sim::SimRuntime;
 use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::checker::Checker;
 use super::flag::Flag;
 use super::net::Net;
+use super::runtime::SimRuntime;
 use super::server::Server;
 use super::types::{Raft, now};
 use crate::liveness::failover::{Suspicion, handle_ping, handle_suspects};

@@ -7,11 +7,11 @@ use std::time::Duration;
 use hearth_base::formats;
 use hearth_state::{Command, properties};
 use openraft::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 
 use super::checker::Checker;
 use super::clients::Client;
 use super::rng::Rng;
+use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
@@ -109,7 +109,7 @@ pub(crate) struct SimulationResult {
 pub(crate) fn simulate(seed: u64, traced: bool) -> SimulationResult {
     let rng = Rng::new(seed);
     let checker = Checker::new(traced);
-    let mut runtime = SimRuntime::with_seed(rng.draw());
+    let mut runtime = SimRuntime(rng.draw());
     runtime.block_on(run(rng, checker.clone()));
     let (violations, trace, counts) = checker.verdict();
     SimulationResult {

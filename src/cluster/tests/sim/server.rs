@@ -6,12 +6,12 @@ use std::time::Duration;
 use hearth_raft::{BOOTSTRAP_NODE_ID, NodeId};
 use hearth_transport::cluster::{JoinRequest, JoinResponse};
 use openraft::{AsyncRuntime, Config, SnapshotPolicy};
-use openraft_rt_sim::SimRuntime;
 
 use super::disk::Disk;
 use super::link::Links;
 use super::machine::{Machine, MachineDeps};
 use super::process::{CLUSTER, Process};
+use super::runtime::SimRuntime;
 use super::types::Raft;
 use crate::liveness::announcement::Announcer;
 use crate::liveness::failover::FastFailover;

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use hearth_raft::Payload;
 use openraft::async_runtime::Instant;
-use openraft_rt_sim::{SimInstant, SimRuntime};
 
 use super::machine::Machine;
+use super::runtime::{SimInstant, SimRuntime};
 
 openraft::declare_raft_types!(
     /// See [`crate::raft::TypeConfig`].
-    pub Types:
+    pub(crate) Types:
         D = Payload,
         R = (),
         AsyncRuntime = SimRuntime,
@@ -25,5 +25,5 @@ pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<Types>;
 
 /// The time since the simulation began.
 pub(crate) fn now() -> Duration {
-    SimInstant::now().elapsed_since_start()
+    SimInstant::now().since_start()
 }

@@ -7,7 +7,6 @@ use hearth_base::formats;
 use hearth_raft::{BOOTSTRAP_NODE_ID, MemberAddress, NodeId};
 use hearth_transport::cluster::{JoinRequest, join_response};
 use openraft::AsyncRuntime;
-use openraft_rt_sim::SimRuntime;
 use uuid::Uuid;
 
 use super::checker::Checker;
@@ -15,6 +14,7 @@ use super::disk::Disk;
 use super::net::Net;
 use super::process::Process;
 use super::rng::Rng;
+use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use crate::local_node::LocalNode;
 
