@@ -17,6 +17,8 @@ use super::node::RaftNode;
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 /// The log holds deleted text until a snapshot covers it, and is all that a standalone node has of recent writes.
 const SNAPSHOT_INTERVAL: Duration = Duration::from_secs(3600);
+/// How long the purge after that snapshot may take.
+const PURGE_TIME: Duration = Duration::from_secs(60);
 const INDEX_INTERVAL: Duration = Duration::from_secs(60);
 /// The index is compacted when this many of its messages have expired, and they are the majority.
 const MIN_EXPIRED_MESSAGES: u64 = 1000;
@@ -72,6 +74,11 @@ impl<R: Replica> RaftNode<R> {
     async fn snapshot_if_changed(self) -> RunResult {
         if *self.inner.growth.covered_index().borrow() < self.progress().applied() {
             self.take_snapshot().await?;
+            // Purged entries stay in sled's file until it is copied. With the tables in it, that would cost too much.
+            if self.segments().is_some() {
+                tokio::time::sleep(PURGE_TIME).await;
+                let _ = self.defragment().await; // a failure is logged
+            }
         }
         Ok(Next::Idle)
     }
@@ -118,6 +125,8 @@ impl Position {
                 if let Some(newest) = node.snapshots().newest() {
                     newest.file.scrub();
                 }
+                node.segments()
+                    .map_or(Ok(()), |segments| segments.scrub_manifests())?;
                 Some((Self::Table(0, 0), Duration::ZERO))
             }
             Self::Table(number, from) => {

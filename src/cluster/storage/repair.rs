@@ -64,6 +64,17 @@ impl Task for Repair {
                 "Replaced the damaged snapshot with one from memory".to_owned(),
             );
         }
+        if let Some(segments) = node
+            .segments()
+            .filter(|segments| segments.has_damaged_manifest())
+        {
+            let exclusive = segments.lock().await;
+            blocking(move || exclusive.write_manifests()).await?;
+            cluster.record_event(
+                Event::REPAIR,
+                "Replaced a table's damaged manifest with one from memory".to_owned(),
+            );
+        }
         let mut damage = match node
             .segments()
             .filter(|segments| segments.suspects_damage())

@@ -4,6 +4,7 @@
 
 use std::io;
 use std::ops::Range;
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -11,6 +12,7 @@ use rustix::fs::{Advice, fadvise};
 use rustix::io::Errno;
 
 use super::key_ranges::{KeyRanges, intersection};
+use super::manifest::Manifest;
 use super::segment::{Records, Segment};
 use super::table::{Table, Version};
 use crate::engine::Keyspace;
@@ -101,6 +103,15 @@ impl Table {
             .iter()
             .for_each(|keys| self.suspected().insert(keys));
         Ok(Some((segment.info.keys.end, segment.info.bytes)))
+    }
+
+    pub(super) fn scrub_manifest(&self) -> io::Result<()> {
+        let mut failures = Failures::default();
+        let mut read = || failures.record(&(0..0), Manifest::read(&self.dir, self.space));
+        let is_damaged = read()?.is_none() && read()?.is_none();
+        self.has_damaged_manifest
+            .store(is_damaged, Ordering::Relaxed);
+        Ok(())
     }
 
     /// Which of the suspected keys are damaged. They remain suspected.

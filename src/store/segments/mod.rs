@@ -170,6 +170,21 @@ impl Segments {
         self.table(space)?.scrub(from)
     }
 
+    /// Verifies the manifests. Blocks.
+    ///
+    /// # Errors
+    /// A file cannot be opened.
+    pub fn scrub_manifests(&self) -> io::Result<()> {
+        self.tables.iter().try_for_each(Table::scrub_manifest)
+    }
+
+    /// [`Exclusive::write_manifests`] repairs it.
+    pub fn has_damaged_manifest(&self) -> bool {
+        self.tables
+            .iter()
+            .any(|table| table.has_damaged_manifest.load(Ordering::Relaxed))
+    }
+
     /// Whether a read or the scrub has failed for keys that have not been found intact since.
     pub fn suspects_damage(&self) -> bool {
         self.tables
@@ -312,6 +327,7 @@ impl Exclusive {
                 .mode(0o700)
                 .create(&table.dir)?;
             table.version().manifest.write(&table.dir, table.space)?;
+            table.has_damaged_manifest.store(false, Ordering::Relaxed);
         }
         let mut parents = self.segments.dir.ancestors().take(2);
         parents.try_for_each(|dir| File::open(dir)?.sync_all())

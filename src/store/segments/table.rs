@@ -62,6 +62,7 @@ pub(super) struct Table {
     next_id: AtomicU64,
     /// Whether an earlier process may have left files behind.
     pub has_leftovers: AtomicBool,
+    pub has_damaged_manifest: AtomicBool,
     /// The keys that could not be read.
     suspected: Mutex<KeyRanges>,
 }
@@ -97,6 +98,7 @@ impl Table {
             caches,
             next_id: AtomicU64::new(last_id.unwrap_or(0) + 1),
             has_leftovers,
+            has_damaged_manifest: AtomicBool::new(false),
             suspected: Mutex::new(manifest.lost.clone()),
             state: RwLock::new(State {
                 current: Version { manifest, memtable },
