@@ -7,7 +7,7 @@
 use std::io;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::{FutureExt, Stream, TryStreamExt};
@@ -22,6 +22,7 @@ use hearth_store::tables::{StagedWrites, Tables, blocking};
 use hearth_store::writer::Writer;
 use openraft::storage::{EntryResponder, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, Snapshot};
+use rustix::io::Errno;
 use tokio::sync::watch;
 
 use super::compaction::{LogGrowth, LogSize};
@@ -31,6 +32,8 @@ use super::progress::ApplyProgress;
 use super::snapshot::{SnapshotFile, SnapshotStore, StoredSnapshot};
 use super::storage::needs_segments;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
+
+const SNAPSHOT_RETRY_PAUSE: Duration = Duration::from_secs(10);
 
 /// Maximum number of entries applied before they are published to readers.
 const MAX_BATCH: u64 = 1024;
@@ -401,34 +404,78 @@ pub struct SnapshotBuilder<R: Replica> {
     frozen: Mutex<Option<R::FrozenState>>,
 }
 
-impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
-    type SnapshotData = SnapshotFile;
-
-    async fn build_snapshot(&mut self) -> io::Result<OpenraftSnapshot> {
-        let started = Instant::now();
-        let frozen = self
-            .frozen
-            .get_mut()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
-            .ok_or_else(|| io::Error::other("this snapshot builder has already been used"))?;
-        let (store, meta) = (Arc::clone(&self.deps.snapshots), self.meta.clone());
-        let write = move || {
-            let payloads = UsedPayloads {
-                numbers: frozen.payloads(),
-                end: frozen.table_keys(Table::Payloads).end,
-            };
-            Ok((store.write(&meta, frozen.records())?, payloads))
-        };
-        let (unpublished, payloads) = blocking(write).await?;
+impl<R: Replica> SnapshotBuilder<R> {
+    async fn write(
+        &self,
+        frozen: &mut Option<R::FrozenState>,
+    ) -> io::Result<(StoredSnapshot, UsedPayloads)> {
         // Once the snapshot is published, the log up to it may be purged, so the tables must first
         // be durable up to that point.
         self.deps
             .tables
             .flush(&self.deps.writer, FlushScope::All)
             .await?;
+        let state = frozen
+            .take()
+            .ok_or_else(|| io::Error::other("this snapshot builder has already been used"))?;
+        let (store, meta) = (Arc::clone(&self.deps.snapshots), self.meta.clone());
+        let write = move || {
+            let payloads = UsedPayloads {
+                numbers: state.payloads(),
+                end: state.table_keys(Table::Payloads).end,
+            };
+            let written = store.write(&meta, state.records());
+            Ok((written, payloads, state))
+        };
+        let (written, payloads, state) = blocking(write).await?;
+        *frozen = Some(state);
+        let unpublished = written?;
         let store = Arc::clone(&self.deps.snapshots);
-        let stored = blocking(move || store.publish(unpublished)).await?;
+        Ok((
+            blocking(move || store.publish(unpublished)).await?,
+            payloads,
+        ))
+    }
+}
+
+/// Whether the system is out of disk space, inodes or file descriptors.
+fn lacks_resources(error: &io::Error) -> bool {
+    let kinds = [Errno::NOSPC, Errno::DQUOT, Errno::MFILE, Errno::NFILE];
+    let mut cause: Option<&(dyn std::error::Error + 'static)> = Some(error);
+    while let Some(error) = cause {
+        if error
+            .downcast_ref()
+            .and_then(Errno::from_io_error)
+            .is_some_and(|errno| kinds.contains(&errno))
+        {
+            return true;
+        }
+        cause = error.source();
+    }
+    false
+}
+
+impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
+    type SnapshotData = SnapshotFile;
+
+    /// An error stops the node, so a lack of resources is waited out.
+    async fn build_snapshot(&mut self) -> io::Result<OpenraftSnapshot> {
+        let started = Instant::now();
+        let mut frozen = self
+            .frozen
+            .get_mut()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        let (stored, payloads) = loop {
+            match self.write(&mut frozen).await {
+                Err(error) if lacks_resources(&error) => {
+                    tracing::error!(%error, "cannot write a snapshot; trying again");
+                    tokio::time::sleep(SNAPSHOT_RETRY_PAUSE).await;
+                    self.deps.writer.check()?;
+                }
+                written => break written?,
+            }
+        };
         self.deps.payloads.send_replace(payloads);
         let last = self.meta.last_log_id.map_or(0, |id| id.index);
         self.deps

@@ -105,7 +105,11 @@ impl Cluster {
     /// The log is the only data that a node may give up by itself. The old layout would have to copy the tables for that.
     async fn compact_if_full(self) -> RunResult {
         let node = self.group.node();
+        let has_no_room = || {
+            process::disk(&self.own.data_dir).is_some_and(|[free, _]| free < node.snapshot_bytes())
+        };
         if self.spare_space() > 0
+            || has_no_room()
             || node.segments().is_none()
             || node.log_bytes() < MIN_COMPACTED_LOG
         {

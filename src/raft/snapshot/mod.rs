@@ -184,12 +184,14 @@ impl SnapshotStore {
         records: impl Iterator<Item = (u8, Vec<u8>)>,
     ) -> io::Result<UnpublishedSnapshot> {
         let (path, file) = self.create_temporary()?;
-        let mut writer = SnapshotWriter::begin(file, meta)?;
-        for (collection, record) in records {
-            writer.push(collection, &record)?;
-        }
-        let (file, _) = writer.finish()?;
-        file.sync_all()?;
+        let write = || {
+            let mut writer = SnapshotWriter::begin(file, meta)?;
+            for (collection, record) in records {
+                writer.push(collection, &record)?;
+            }
+            writer.finish()?.0.sync_all()
+        };
+        write().inspect_err(|_| drop(fs::remove_file(&path)))?;
         Ok(UnpublishedSnapshot {
             meta: meta.clone(),
             path,

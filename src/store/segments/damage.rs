@@ -34,6 +34,30 @@ impl std::fmt::Display for Damage {
     }
 }
 
+/// Whether the device has failed, or the file system has found its own structures corrupt.
+fn is_read_error(error: &io::Error) -> bool {
+    matches!(
+        Errno::from_io_error(error),
+        Some(Errno::IO | Errno::UCLEAN | Errno::BADMSG)
+    )
+}
+
+/// Repeats a read after a read error. `None` if the data is damaged.
+pub(super) fn read_unless_damaged<T>(read: impl Fn() -> io::Result<T>) -> io::Result<Option<T>> {
+    for attempt in 1..=READ_ATTEMPTS {
+        match read() {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => break,
+            Err(error) if is_read_error(&error) => {
+                if attempt < READ_ATTEMPTS {
+                    thread::sleep(RETRY_PAUSE);
+                }
+            }
+            read => return read.map(Some),
+        }
+    }
+    Ok(None)
+}
+
 /// The result of reading from the disk.
 #[derive(Default)]
 struct Failures {
@@ -46,9 +70,7 @@ impl Failures {
     fn record<T>(&mut self, keys: &Range<u64>, read: io::Result<T>) -> io::Result<Option<T>> {
         match read {
             Ok(read) => return Ok(Some(read)),
-            Err(error) if Errno::from_io_error(&error) == Some(Errno::IO) => {
-                self.has_read_errors = true
-            }
+            Err(error) if is_read_error(&error) => self.has_read_errors = true,
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {}
             Err(error) => return Err(error),
         }
@@ -106,9 +128,7 @@ impl Table {
     }
 
     pub(super) fn scrub_manifest(&self) -> io::Result<()> {
-        let mut failures = Failures::default();
-        let mut read = || failures.record(&(0..0), Manifest::read(&self.dir, self.space));
-        let is_damaged = read()?.is_none() && read()?.is_none();
+        let is_damaged = read_unless_damaged(|| Manifest::read(&self.dir, self.space))?.is_none();
         self.has_damaged_manifest
             .store(is_damaged, Ordering::Relaxed);
         Ok(())

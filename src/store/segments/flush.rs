@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 
+use super::damage::read_unless_damaged;
 use super::manifest::{self, Manifest, QUARANTINE_EXTENSION};
 use super::memtable::Memtable;
 use super::segment::{BlockInfo, Segment, SegmentWriter};
@@ -27,7 +28,7 @@ const STEP_BYTES: u64 = 2 * SEGMENT_BYTES;
 /// Writes the memtable of `version`. The caller holds the lock for flushes.
 pub(super) fn flush(table: &Table, version: Version) -> io::Result<()> {
     if table.has_leftovers.load(Ordering::Relaxed) {
-        version.manifest.delete_unlisted(&table.dir)?;
+        version.manifest.delete_unlisted(&table.dir, table.space)?;
         table.has_leftovers.store(false, Ordering::Relaxed);
     }
     let mut flush = Flush {
@@ -128,24 +129,22 @@ impl Flush<'_> {
         &mut self,
         segment: &Segment,
         keys: &Range<u64>,
-        read: impl FnOnce() -> io::Result<T>,
+        read: impl Fn() -> io::Result<T>,
     ) -> io::Result<Option<T>> {
         if self.memtable.deleted.covers(keys) {
             return Ok(None);
         }
-        let read = read().inspect_err(|_| self.table.suspected().insert(keys.clone()));
-        match read {
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                // It may be missing, or linked already.
-                let _ = fs::hard_link(
-                    &segment.path,
-                    segment.path.with_extension(QUARANTINE_EXTENSION),
-                );
-                self.manifest.lost.insert(keys.clone());
-                Ok(None)
-            }
-            read => read.map(Some),
+        let found = read_unless_damaged(read)?;
+        if found.is_none() {
+            // It may be missing, or linked already.
+            let _ = fs::hard_link(
+                &segment.path,
+                segment.path.with_extension(QUARANTINE_EXTENSION),
+            );
+            self.table.suspected().insert(keys.clone());
+            self.manifest.lost.insert(keys.clone());
         }
+        Ok(found)
     }
 
     fn push_block(&mut self, block: &BlockInfo, stored: &[u8]) -> io::Result<()> {

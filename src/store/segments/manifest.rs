@@ -107,14 +107,16 @@ impl Manifest {
         dir_file.sync_all()
     }
 
-    /// Deletes the segment files that an earlier process has left behind.
-    pub(super) fn delete_unlisted(&self, dir: &Path) -> io::Result<()> {
-        // That process may have ended before its last manifest was durable.
-        File::open(dir)?.sync_all()?;
+    /// Deletes the segment files that an earlier process or a failed flush has left behind.
+    pub(super) fn delete_unlisted(&self, dir: &Path, space: Keyspace) -> io::Result<()> {
         let mut listed = Vec::from_iter(self.segments.iter().map(|one| &one.path));
         listed.sort();
         let mut unlisted = files(dir, segment::EXTENSION)?;
         unlisted.retain(|path| listed.binary_search(&path).is_err());
+        if !unlisted.is_empty() {
+            // The manifest on the disk may be another one, which lists them.
+            self.write(dir, space)?;
+        }
         unlisted.into_iter().try_for_each(fs::remove_file)
     }
 }

@@ -248,6 +248,13 @@ impl TableReader for Segments {
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("cannot write {dir}: {source}")]
+struct FlushError {
+    dir: PathBuf,
+    source: io::Error,
+}
+
 /// The right to change the files. Reads and writes continue meanwhile.
 pub struct Exclusive {
     segments: Arc<Segments>,
@@ -289,9 +296,13 @@ impl Exclusive {
         while let Some((number, version)) = self.frozen.pop() {
             let table = &segments.tables[number];
             flush::flush(table, version).map_err(|error| {
+                table.has_leftovers.store(true, Ordering::Relaxed);
                 io::Error::new(
                     error.kind(),
-                    format!("cannot write {}: {error}", table.dir.display()),
+                    FlushError {
+                        dir: table.dir.clone(),
+                        source: error,
+                    },
                 )
             })?;
             let mut state = table.state_mut();

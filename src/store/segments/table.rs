@@ -60,7 +60,7 @@ pub(super) struct Table {
     caches: Arc<Caches>,
     state: RwLock<State>,
     next_id: AtomicU64,
-    /// Whether an earlier process may have left files behind.
+    /// Whether an earlier process or a failed flush may have left files behind.
     pub has_leftovers: AtomicBool,
     pub has_damaged_manifest: AtomicBool,
     /// The keys that could not be read.
