@@ -54,7 +54,7 @@ pub enum OpenError {
     LogMissing { file: PathBuf, node_id: NodeId },
     /// There is a log, but the identity is missing or belongs to another node.
     #[error(
-        "{0} holds a log, but its node.json is missing or belongs to another one: restore the two together from a backup"
+        "{0} holds a log, but its node.json is missing or belongs to another one: restore the two together from a backup, or run `hearth recover` to save what is readable"
     )]
     IdentityMissing(PathBuf),
     /// `hearth recover` has changed the log but not yet the identity.

@@ -12,14 +12,26 @@ use hearth_store::engine::{Keyspace, Op, Order, damaged};
 use openraft::EntryPayload;
 
 use super::{READ_BATCH, StoppedNode, snapshot_end};
+use crate::snapshot::SnapshotStore;
 use crate::types::LogId;
 
-const TABLES: [(Table, Keyspace); 4] = [
+pub(super) const TABLES: [(Table, Keyspace); 4] = [
     (Table::Audit, Keyspace::Audit),
     (Table::Archive, Keyspace::Archive),
     (Table::Payloads, Keyspace::Payloads),
     (Table::Changes, Keyspace::Changes),
 ];
+
+pub(super) fn snapshot_state(snapshots: &SnapshotStore) -> io::Result<State> {
+    let mut state = State::default();
+    if let Some(snapshot) = snapshots.newest() {
+        for record in snapshot.file.records()? {
+            let (collection, bytes) = record?;
+            state.restore(collection, &bytes).map_err(damaged)?;
+        }
+    }
+    Ok(state)
+}
 
 impl StoppedNode {
     /// The deletions that remove every record written from the entry at `index` on. `None` if the
@@ -29,7 +41,7 @@ impl StoppedNode {
         index: u64,
         skipped: &[LogId],
     ) -> io::Result<Option<Vec<Op>>> {
-        let snapshot = self.snapshot_state()?;
+        let snapshot = snapshot_state(&self.data.snapshots)?;
         let mut state = snapshot.clone();
         let first = snapshot_end(&self.data).map_or(0, |id| id.index + 1);
         self.replay(&mut state, first..index, skipped)?;
@@ -52,17 +64,6 @@ impl StoppedNode {
         let end = self.committed().map_or(0, |index| index + 1);
         self.replay(&mut state, index..end, skipped)?;
         Ok(self.has_records(&state, &snapshot)?.then_some(deletions))
-    }
-
-    fn snapshot_state(&self) -> io::Result<State> {
-        let mut state = State::default();
-        if let Some(snapshot) = self.data.snapshots.newest() {
-            for record in snapshot.file.records()? {
-                let (collection, bytes) = record?;
-                state.restore(collection, &bytes).map_err(damaged)?;
-            }
-        }
-        Ok(state)
     }
 
     fn replay(&self, state: &mut State, indexes: Range<u64>, skipped: &[LogId]) -> io::Result<()> {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hearth_base::config::Store;
+use hearth_state::State;
 use hearth_store::engine::{
     Batch, Disk, Keyspace, LogEngine, Op, PAGE_BYTES, SledEngine, TableReader, catch_sled_panic,
 };
@@ -15,6 +16,7 @@ use hearth_store::segments::{Damage, FlushScope, Segments, TABLES_DIR};
 use openraft::impls::BasicNode;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
+use super::rewind::{TABLES, snapshot_state};
 use super::{READ_BATCH, StoppedNode, put_identity};
 use crate::data_dir::{INDEX_DIR, LOG_DIR, OpenError, SNAPSHOTS_DIR, lock};
 use crate::entry_info::EntryInfo;
@@ -146,6 +148,15 @@ async fn run(
         ));
     }
     let (segments, unlisted) = Segments::salvage(&dir.join(TABLES_DIR))?;
+    // Replaying the saved log writes the records after the snapshot again. Those of lost entries must not stay behind.
+    let state = snapshots
+        .as_ref()
+        .map_or_else(|| Ok(State::default()), snapshot_state)?;
+    let exclusive = segments.lock().await;
+    for (table, space) in TABLES {
+        exclusive.repair(space, &(state.table_keys(table).end..u64::MAX), Vec::new())?;
+    }
+    drop((exclusive, state));
     let salvage = Salvage {
         last_index: last.index,
         last_entry: log().last.as_ref().map(EntryInfo::of),
@@ -204,15 +215,15 @@ fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<M
         last,
         is_segmented,
     }));
-    if SledEngine::exists(old) {
-        let (path, shared, first) = (
-            old.to_owned(),
-            Arc::clone(&log),
-            snapshot.map_or(0, |id| id.index + 1),
-        );
+    if !SledEngine::exists(old) {
+        return Ok(log);
+    }
+    // The damage may be in sled's page table, which only saves it from reading its whole file.
+    for uses_page_table in [true, false] {
+        let (path, shared) = (old.to_owned(), Arc::clone(&log));
         let copy = move || {
-            SledEngine::salvage(&path, cache_bytes, |reader| {
-                copy_entries(reader, first, &shared)
+            SledEngine::salvage(&path, cache_bytes, uses_page_table, |reader| {
+                copy_entries(reader, snapshot, &shared)
             })
         };
         let copied = catch_sled_panic(copy).inspect_err(|_| SledEngine::clean_up(old));
@@ -221,13 +232,19 @@ fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<M
     Ok(log)
 }
 
-/// The lock is never held during a read, in which sled may panic.
-fn copy_entries(reader: &dyn TableReader, mut next: u64, log: &Mutex<NewLog>) -> io::Result<()> {
+/// Continues after the entries that the new log has. The lock is never held during a read, in which sled may panic.
+fn copy_entries(
+    reader: &dyn TableReader,
+    snapshot: Option<LogId>,
+    log: &Mutex<NewLog>,
+) -> io::Result<()> {
     let lock = || log.lock().unwrap_or_else(PoisonError::into_inner);
     if let Ok(Some(_)) = reader.get(Keyspace::Meta, META_IDENTITY) {
         let is_segmented = Disk::has_segments(reader)?;
-        lock().is_segmented = Some(is_segmented);
+        lock().is_segmented.get_or_insert(is_segmented);
     }
+    let last = lock().last.as_ref().map(|entry| entry.log_id).or(snapshot);
+    let mut next = last.map_or(0, |id| id.index + 1);
     loop {
         // A page fails as a whole, so its first entry is tried alone.
         let page = |limit| reader.page(Keyspace::Log, next..u64::MAX, limit, PAGE_BYTES);

@@ -32,6 +32,9 @@ impl Recover {
             Err(OpenError::LogMissing { .. }) if self.skip_entry.is_none() => {
                 return self.salvage("the log is gone");
             }
+            Err(OpenError::IdentityMissing(_)) if self.skip_entry.is_none() => {
+                return self.salvage("node.json is missing or belongs to another log");
+            }
             node => node?,
         };
         describe(&node)?;
@@ -60,7 +63,7 @@ impl Recover {
         }
         print_stdout(&match salvage.set_aside {
             Some(aside) => format!(
-                "this node is now the only member of a new cluster. Start it as usual. The damaged log is in {}\n",
+                "this node is now the only member of a new cluster. Start it as usual. The old log is in {}\n",
                 aside.display()
             ),
             None => "dry run, nothing was changed; with --yes this node would become the only member of a new cluster, with what is saved\n".to_owned(),
@@ -147,7 +150,10 @@ fn list_lost(damage: &[Damage]) -> Result<(), Failure> {
 }
 
 fn check_is_data_dir(dir: &Path) -> Result<(), Failure> {
-    match dir.join("node.json").exists() {
+    match ["node.json", "log/db"]
+        .iter()
+        .any(|file| dir.join(file).exists())
+    {
         true => Ok(()),
         false => Err(format!("{} is not a data directory", dir.display()).into()),
     }

@@ -80,10 +80,12 @@ pub(crate) async fn open(
     let rpc_server = start_rpc_server(config, listen, &credentials, uuid, known.clone()).await?;
     let (joined, awaited) = match &known {
         Some(known) => {
-            joining_node
-                .verify_seeds(&dialer, known.cluster_id)
-                .await
-                .map_err(StartError::Join)?;
+            if let Err(reason) = joining_node.verify_seeds(&dialer, known.cluster_id).await {
+                return Err(match rejoin::find_damage(dir).await {
+                    Some(error) => rejoin::after(error, dir, &joining_node, &dialer).await,
+                    None => StartError::Join(reason),
+                });
+            }
             (None, 0)
         }
         None => form(&joining_node, &dialer).await?,

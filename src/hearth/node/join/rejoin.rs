@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use hearth_cluster::history::{self, Event};
 use hearth_cluster::membership::bootstrap::JoiningNode;
-use hearth_raft::{Identity, OpenError};
+use hearth_raft::{Identity, OpenError, StoppedNode};
 use hearth_transport::Dialer;
 
 use crate::node::{StartError, WAIT_LOG_INTERVAL};
@@ -22,7 +22,8 @@ pub(super) async fn after(
     if !error.is_damage() || node.seeds.iter().all(|seed| *seed == node.advertise) {
         return error.into();
     }
-    let old = Identity::read(dir).ok().flatten();
+    let is_trusted = !matches!(error, OpenError::IdentityMissing(_));
+    let old = Identity::read(dir).ok().flatten().filter(|_| is_trusted);
     let mut logged: Option<Instant> = None;
     loop {
         let room = hearth_raft::check_room_to_rejoin(dir);
@@ -35,6 +36,17 @@ pub(super) async fn after(
         }
         tokio::time::sleep(RETRY_INTERVAL).await;
     }
+}
+
+/// Whether the identity, which the other seeds contradict, is also contradicted by the node's own log. Changes nothing.
+pub(super) async fn find_damage(dir: &Path) -> Option<OpenError> {
+    let opened = match StoppedNode::open(dir) {
+        Ok(node) => node.close().await,
+        Err(error) => Err(error),
+    };
+    opened
+        .err()
+        .filter(|error| matches!(error, OpenError::IdentityMissing(_)))
 }
 
 fn set_aside(dir: &Path, damage: &OpenError) -> Result<PathBuf, OpenError> {

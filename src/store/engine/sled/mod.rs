@@ -129,13 +129,15 @@ impl SledEngine {
         })
     }
 
-    /// Lets `read` see whatever sled recovers from a damaged store, which stays unchanged. Blocks.
+    /// Lets `read` see whatever sled recovers from a damaged store, which stays unchanged. Without
+    /// `uses_page_table`, sled reads nothing but its main file, and all of that. Blocks.
     ///
     /// # Errors
     /// sled cannot open it, the disk has no room for a copy, or `read` fails.
     pub fn salvage<T>(
         dir: &Path,
         cache_bytes: u64,
+        uses_page_table: bool,
         read: impl FnOnce(&dyn TableReader) -> io::Result<T>,
     ) -> io::Result<T> {
         let no_room = || {
@@ -145,6 +147,9 @@ impl SledEngine {
             )
         };
         let copy = opening::prepare(dir, true)?.ok_or_else(no_room)?;
+        if !uses_page_table {
+            copy.keep_only_main_file()?;
+        }
         let db = ArcSwapOption::from_pointee(open_sled(&copy.dir, cache_bytes)?);
         read(&SledReader::new(Arc::new(db), Arc::default()))
     }

@@ -52,6 +52,17 @@ impl StoreCopy {
         Ok(copy)
     }
 
+    /// Deletes the files that sled can create again.
+    pub(super) fn keep_only_main_file(&self) -> io::Result<()> {
+        for file in fs::read_dir(&self.dir)? {
+            let file = file?;
+            if file.file_name() != "db" {
+                fs::remove_file(file.path())?;
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces the original with the copy, whose file must be synced.
     pub(super) fn install(self) -> io::Result<()> {
         replacement::install(&self.original, &self.dir)?;
