@@ -143,8 +143,10 @@ impl From<ArchiveError> for ServiceError {
                 "after is not the id of a message in this archive; it may have expired".to_owned()
             }
             ArchiveError::TooMany => error.to_string(),
-            ArchiveError::IndexNotReady => return Self::Temporary(error.to_string()),
-            ArchiveError::Damaged(_) => return Self::internal(error),
+            // Another node can answer, and this one once it has repaired the damage.
+            ArchiveError::IndexNotReady | ArchiveError::Damaged(_) => {
+                return Self::Temporary(error.to_string());
+            }
         };
         Invalid::Request(rule).into()
     }

@@ -6,6 +6,8 @@ use crate::{
 
 /// A property of up to this many bytes can always be set, because settings are how an operator frees space.
 const SETTING_BYTES: usize = 128;
+/// An account with properties of up to this many bytes can always be updated, for example to change its password.
+const ACCOUNT_BYTES: usize = 4096;
 
 /// Whether the command is meant to store more data. Logins, deletions, revocations and a node's own upkeep are not.
 ///
@@ -16,8 +18,21 @@ pub fn adds_data(command: &Command) -> bool {
         Command::Properties(
             properties::Command::Set { value, .. } | properties::Command::Update { value, .. },
         ) => value.len() > SETTING_BYTES,
+        Command::Users(
+            users::Command::Update { changes, .. } | users::Command::Rename { changes, .. },
+        ) => {
+            let properties = changes.properties.iter().flatten();
+            properties
+                .map(|(key, value)| key.len() + value.len())
+                .sum::<usize>()
+                > ACCOUNT_BYTES
+        }
         Command::Files(files::Command::Add(_))
-        | Command::Groups(groups::Command::Create { .. })
+        | Command::Groups(
+            groups::Command::Create { .. }
+            | groups::Command::Update { .. }
+            | groups::Command::Join { .. },
+        )
         | Command::Messages(messages::Command::Post(_) | messages::Command::Restore(_))
         | Command::Private(private::Command::Set { .. } | private::Command::Split(_))
         | Command::PubSub(
@@ -29,7 +44,12 @@ pub fn adds_data(command: &Command) -> bool {
             | rooms::Command::Invite { .. }
             | rooms::Command::SetVcard(_),
         )
-        | Command::Rosters(rosters::Command::Add { .. } | rosters::Command::Replace(_))
+        | Command::Rosters(
+            rosters::Command::Add { .. }
+            | rosters::Command::Update { .. }
+            | rosters::Command::Set { .. }
+            | rosters::Command::Replace(_),
+        )
         | Command::Users(users::Command::Create(_) | users::Command::Put(_))
         | Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Split(_)) => true,
         _ => false,

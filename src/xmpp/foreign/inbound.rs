@@ -20,7 +20,7 @@ use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::handling::{is_logged, must_be_stored};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
-use crate::message::{new_message, remove_forged, send_unlogged};
+use crate::message::{except_retraction, new_message, remove_forged, send_unlogged};
 use crate::muc;
 use crate::presence::{self, subscriptions};
 use crate::retraction::is_retraction;
@@ -140,7 +140,8 @@ impl Inbox {
 
     /// Returns the error for a message that exceeds the budget of a log entry.
     fn add_pending(&mut self, server: &Server, message: (Jid, NewMessage)) -> Option<Element> {
-        let Err(error) = server.service.messages.check_inbound(&message) else {
+        let checked = server.service.messages.check_inbound(&message);
+        let Err(error) = except_retraction(checked, &message.0, &message.1) else {
             self.pending_bytes += message.1.stanza.len();
             self.pending.push(message);
             return None;

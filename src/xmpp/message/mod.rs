@@ -13,6 +13,7 @@ pub(crate) use events::{
     bounce_message, deliver_message, deliver_offline_messages, error_reply, refusal_error,
 };
 use hearth_base::jid::{Domain, Jid};
+use hearth_service::ServiceError;
 use hearth_service::domains::DomainOwner;
 use hearth_state::messages::NewMessage;
 use hearth_state::sessions::{carbon_recipients, permitted, recipients};
@@ -26,9 +27,13 @@ use crate::delivery::handling::{
 };
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
+use crate::retraction::is_retraction;
 use crate::routing::router::Router;
 use crate::session::Session;
 use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// A larger retraction counts as new data.
+const MAX_RETRACTION_BYTES: usize = 2048;
 
 impl Session {
     /// Handles a message, which is the `number`th stanza of the session.
@@ -76,7 +81,8 @@ impl Session {
         let MessageOutcome::Logged(message) = &outcome else {
             return outcome;
         };
-        let Err(error) = self.service().messages.check_message(&self.jid, message) else {
+        let checked = self.service().messages.check_message(&self.jid, message);
+        let Err(error) = except_retraction(checked, &self.jid, message) else {
             return outcome;
         };
         MessageOutcome::Done(reject(&self.jid, message, &error.into()))
@@ -153,9 +159,30 @@ pub(crate) fn new_message(mut stanza: Element, to: Jid, number: u64) -> NewMessa
 
 /// The error stanza that returns a message which was meant for the log.
 pub(crate) fn reject(from: &Jid, message: &NewMessage, error: &StanzaError) -> Option<Element> {
+    error.reply_to(&parse(from, message)?)
+}
+
+fn parse(from: &Jid, message: &NewMessage) -> Option<Element> {
     let (from, to) = (from.to_string(), message.to.to_string());
     let text = StanzaText::archived(&message.stanza, &from, Some(&to), &[]).to_document();
-    error.reply_to(&Element::stored(&text).ok()?)
+    Element::stored(&text).ok()
+}
+
+/// Lets a retraction pass although the disks are full. Its tombstone is written already, and the recipients must learn of it.
+pub(crate) fn except_retraction(
+    checked: Result<(), ServiceError>,
+    from: &Jid,
+    message: &NewMessage,
+) -> Result<(), ServiceError> {
+    match checked {
+        Err(ServiceError::DiskFull)
+            if message.stanza.len() <= MAX_RETRACTION_BYTES
+                && parse(from, message).is_some_and(|stanza| is_retraction(&stanza)) =>
+        {
+            Ok(())
+        }
+        checked => checked,
+    }
 }
 
 fn refuse(stanza: &Element, condition: StanzaCondition) -> MessageOutcome {
