@@ -183,7 +183,11 @@ impl<R: Replica> RaftNode<R> {
     /// # Errors
     /// The disk failed, or the node has stopped.
     pub async fn compact_log(&self) -> io::Result<()> {
-        let index = self.take_snapshot().await?;
+        self.purge_log(self.take_snapshot().await?).await
+    }
+
+    /// Frees the space of the entries up to `index`, which a snapshot must cover.
+    pub(super) async fn purge_log(&self, index: u64) -> io::Result<()> {
         loop {
             // openraft purges only up to the last snapshot that it knows of.
             self.raft()
@@ -202,12 +206,11 @@ impl<R: Replica> RaftNode<R> {
         }
     }
 
-    /// Removes everything from the data directory that has been deleted, erased or replaced so far. Returns the
-    /// directories and files that were set aside, which may still have some of it.
+    /// Removes everything from the data directory that has been deleted, erased or replaced so far.
     ///
     /// # Errors
     /// The disk failed, or the node has stopped.
-    pub async fn compact(&self) -> io::Result<Vec<PathBuf>> {
+    pub async fn compact(&self) -> io::Result<()> {
         let (tables, writer, state) = (
             &self.inner.tables,
             &self.inner.writer,
@@ -230,7 +233,14 @@ impl<R: Replica> RaftNode<R> {
         let used = self.inner.payloads.borrow().clone();
         sweep_all(tables, writer, &used).await?;
         // Its snapshot flushes the tables.
-        self.compact_log().await?;
+        self.compact_log().await
+    }
+
+    /// The directories and files that repairs have set aside, which may still have deleted data.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub async fn set_aside(&self) -> io::Result<Vec<PathBuf>> {
         let node = self.clone();
         let finish = move || {
             let mut remaining = set_aside::list(&node.inner.dir)?;

@@ -1,7 +1,6 @@
 //! The background tasks that flush the tables, scrub the store, and keep old data from staying on disk.
 
 use std::io;
-
 use std::time::Duration;
 
 use hearth_actors::Replica;
@@ -17,8 +16,6 @@ use super::node::RaftNode;
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 /// The log holds deleted text until a snapshot covers it, and is all that a standalone node has of recent writes.
 const SNAPSHOT_INTERVAL: Duration = Duration::from_secs(3600);
-/// How long the purge after that snapshot may take.
-const PURGE_TIME: Duration = Duration::from_secs(60);
 const INDEX_INTERVAL: Duration = Duration::from_secs(60);
 /// The index is compacted when this many of its messages have expired, and they are the majority.
 const MIN_EXPIRED_MESSAGES: u64 = 1000;
@@ -35,14 +32,14 @@ impl<R: Replica> RaftNode<R> {
             Worker::per_node("table-flush").every(FLUSH_INTERVAL),
             move || node.clone().flush_due(),
         );
-        let (node, hourly) = (
-            self.clone(),
-            Worker::per_node("snapshots").every(SNAPSHOT_INTERVAL),
-        );
+        let expiry = LogExpiry {
+            node: self.clone(),
+            due: self.progress().applied(),
+            purged: 0,
+        };
+        let hourly = Worker::per_node("snapshots").every(SNAPSHOT_INTERVAL);
         self.workers()
-            .spawn(hourly.initial_delay(SNAPSHOT_INTERVAL), move || {
-                node.clone().snapshot_if_changed()
-            });
+            .spawn(hourly.initial_delay(SNAPSHOT_INTERVAL), expiry);
         let compaction = IndexCompaction {
             node: self.clone(),
             first: self.inner.replica.table_keys(Table::Archive).start,
@@ -70,16 +67,28 @@ impl<R: Replica> RaftNode<R> {
         }
         Ok(Next::Idle)
     }
+}
 
-    async fn snapshot_if_changed(self) -> RunResult {
-        if *self.inner.growth.covered_index().borrow() < self.progress().applied() {
-            self.take_snapshot().await?;
-            // Purged entries stay in sled's file until it is copied. With the tables in it, that would cost too much.
-            if self.segments().is_some() {
-                tokio::time::sleep(PURGE_TIME).await;
-                let _ = self.defragment().await; // a failure is logged
-            }
+/// Takes a snapshot, and removes the entries from the disk that the previous run has seen.
+struct LogExpiry<R: Replica> {
+    node: RaftNode<R>,
+    /// The applied index at the previous run.
+    due: u64,
+    purged: u64,
+}
+
+impl<R: Replica> Task for LogExpiry<R> {
+    async fn run(&mut self) -> RunResult {
+        let (node, applied) = (&self.node, self.node.progress().applied());
+        if *node.inner.growth.covered_index().borrow() < applied {
+            node.take_snapshot().await?;
         }
+        // In the old layout, that would copy the tables.
+        if self.purged < self.due && node.segments().is_some() {
+            node.purge_log(self.due).await?;
+            self.purged = self.due;
+        }
+        self.due = applied;
         Ok(Next::Idle)
     }
 }

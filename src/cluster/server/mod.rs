@@ -279,7 +279,7 @@ impl Calls for ClusterService {
         let set_aside = cluster
             .compact(request.get_ref().index)
             .await
-            .map_err(Status::unavailable)?;
+            .map_err(Status::internal)?;
         Ok(Response::new(CompactResponse { set_aside }))
     }
 

@@ -15,33 +15,42 @@ use crate::{AdminError, Cluster};
 const TIMEOUT: Duration = Duration::from_secs(25);
 
 impl Cluster {
-    /// Has every member remove what was deleted up to now. Returns the paths of data that each has set aside.
+    /// Has every member remove what was deleted up to the log entry `index`, by default up to now. Returns the paths of
+    /// data that each has set aside.
     ///
     /// # Errors
-    /// Some have not finished.
-    pub async fn compact_all(&self) -> Result<Vec<(NodeId, String)>, AdminError> {
-        let (members, index) = (self.group.members(), self.group.applied());
+    /// Some have failed, or have not finished.
+    pub async fn compact_all(
+        &self,
+        index: Option<u64>,
+    ) -> Result<Vec<(NodeId, String)>, AdminError> {
+        let members = self.group.members();
+        let index = index.unwrap_or(u64::MAX).min(self.group.applied());
         let results = join_all(
             members
                 .iter()
                 .map(|member| timeout(TIMEOUT, self.compact_member(member, index))),
         )
         .await;
-        let (mut set_aside, mut failures) = (Vec::new(), Vec::new());
+        let (mut set_aside, mut failures, mut unfinished) = (Vec::new(), Vec::new(), Vec::new());
         for (GroupMember { id, .. }, result) in members.iter().zip(results) {
             match result {
                 Ok(Ok(paths)) => set_aside.extend(paths.into_iter().map(|path| (*id, path))),
                 Ok(Err(reason)) => failures.push(format!("node {id} has failed: {reason}")),
-                Err(_) => failures.push(format!("node {id} has not finished yet")),
+                Err(_) => unfinished.push(format!("node {id} has not finished yet")),
             }
         }
-        match failures.is_empty() {
-            true => Ok(set_aside),
-            false => Err(AdminError::Temporary(format!(
-                "{}; run the command again",
-                failures.join("; ")
-            ))),
-        }
+        let text = if !failures.is_empty() {
+            format!("{}; run the command again", failures.join("; "))
+        } else if !unfinished.is_empty() {
+            format!(
+                "{}; repeat the request with index={index}",
+                unfinished.join("; ")
+            )
+        } else {
+            return Ok(set_aside);
+        };
+        Err(AdminError::Temporary(text))
     }
 
     async fn compact_member(
@@ -65,18 +74,23 @@ impl Cluster {
             .map(|response| response.set_aside)
             .map_err(|status| match status.code() {
                 tonic::Code::Unimplemented => "it runs an older release".to_owned(),
-                _ => status.message().to_owned(),
+                tonic::Code::Internal => status.message().to_owned(),
+                _ => "it cannot be reached".to_owned(),
             })
     }
 
-    /// Compacts this node once it has applied the log up to `index`. A compaction that has begun outlives the call.
+    /// Compacts this node once it has applied the log up to `index`, unless it has done so since. A compaction that has
+    /// begun outlives the call.
     pub(crate) async fn compact(&self, index: u64) -> Result<Vec<String>, String> {
         self.group.wait_applied(index).await;
-        let turn = Arc::clone(&self.storage.compaction).lock_owned().await;
-        let node = self.group.node().clone();
+        let mut compacted = Arc::clone(&self.storage.compacted).lock_owned().await;
+        let (node, applied) = (self.group.node().clone(), self.group.applied());
         let compaction = async move {
-            let _turn = turn;
-            node.compact().await
+            if *compacted < Some(index) {
+                node.compact().await?;
+                *compacted = Some(applied);
+            }
+            node.set_aside().await
         };
         let paths = self
             .group

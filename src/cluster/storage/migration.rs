@@ -54,6 +54,23 @@ impl Cluster {
 
 impl Task for Migration {
     async fn run(&mut self) -> RunResult {
+        match self.attempt().await {
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                tracing::error!(%error, "cannot migrate the tables, because they are damaged");
+                self.cluster.findings().clear(Check::Migration);
+                self.cluster
+                    .storage
+                    .has_damaged_old_layout
+                    .store(true, Ordering::Relaxed);
+                Ok(Next::Done)
+            }
+            next => Ok(next?),
+        }
+    }
+}
+
+impl Migration {
+    async fn attempt(&mut self) -> io::Result<Next> {
         let (cluster, node) = (self.cluster.clone(), self.cluster.group.node().clone());
         if node.segments().is_some() {
             return Ok(Next::Done);
@@ -94,6 +111,7 @@ impl Task for Migration {
                 self.too_little = spare;
                 Ok(Next::After(INTERVAL))
             }
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(error),
             Err(error) => {
                 tracing::error!(%error, "cannot migrate the tables");
                 self.report(&format!("cannot be migrated: {error}"));
@@ -101,9 +119,7 @@ impl Task for Migration {
             }
         }
     }
-}
 
-impl Migration {
     fn report(&self, what: &str) {
         let message = format!("the tables are in the layout of an earlier release, and {what}");
         self.cluster

@@ -27,7 +27,10 @@ pub(crate) struct Storage {
     /// As in a status response.
     pub migration: AtomicU32,
     is_out_of_space: AtomicBool,
-    compaction: Arc<tokio::sync::Mutex<()>>,
+    /// Whether the migration has found damage in the old layout.
+    has_damaged_old_layout: AtomicBool,
+    /// The applied index at the beginning of the last complete compaction. Locked during one.
+    compacted: Arc<tokio::sync::Mutex<Option<u64>>>,
 }
 
 impl Cluster {

@@ -3,6 +3,7 @@
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -108,24 +109,34 @@ impl Task for Repair {
 impl Repair {
     fn report(&self, damage: &[Damage]) {
         let findings = self.cluster.findings();
-        if damage.is_empty() {
-            return findings.clear(Check::Damage);
-        }
-        let (severity, remedy) = match self.cluster.group.members().len() {
-            1 => (
-                Severity::Critical,
-                "restore a backup, or stop the node and run `hearth recover`",
-            ),
-            _ => (
-                Severity::Degraded,
-                "waiting for a good copy from another node",
-            ),
+        let is_old_layout = self
+            .cluster
+            .storage
+            .has_damaged_old_layout
+            .load(Ordering::Relaxed);
+        let what = match damage {
+            _ if is_old_layout => "the tables in log/db".to_owned(),
+            [] => return findings.clear(Check::Damage),
+            _ => Vec::from_iter(damage.iter().map(Damage::to_string)).join(", "),
         };
-        let all = Vec::from_iter(damage.iter().map(Damage::to_string)).join(", ");
+        let is_alone = self.cluster.group.members().len() == 1;
+        let remedy = match (is_alone, is_old_layout) {
+            (true, true) => "restore a backup",
+            (true, false) => "restore a backup, or stop the node and run `hearth recover`",
+            (false, true) => {
+                "stop the node, move its data directory aside, and start it with an empty one"
+            }
+            (false, false) => "waiting for a good copy from another node",
+        };
+        let severity = if is_alone {
+            Severity::Critical
+        } else {
+            Severity::Degraded
+        };
         findings.report(
             Check::Damage,
             severity,
-            format!("damaged on disk: {all}; {remedy}"),
+            format!("damaged on disk: {what}; {remedy}"),
         );
     }
 

@@ -93,6 +93,17 @@ pub(crate) fn fetch(
     send(shell, verb, matches, &|id| text(matches, id))
 }
 
+/// Sends the request of a verb without arguments, with this query.
+pub(crate) fn fetch_with_query(
+    shell: &CommandContext,
+    verb: &Verb,
+    query: &str,
+) -> Result<ApiResponse, Failure> {
+    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    request.path += query;
+    shell.client.execute(&request)
+}
+
 /// Sends the verb's request with a JSON body.
 pub(crate) fn send_json(
     shell: &CommandContext,

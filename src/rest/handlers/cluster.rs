@@ -47,7 +47,10 @@ pub(crate) async fn transfer(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/cluster/compact`
 pub(crate) async fn compact(call: Call) -> Result<Response> {
-    let set_aside = call.service.cluster.compact(&call.caller).await?;
+    let index = call.query.get("index").map(str::parse).transpose();
+    let index =
+        index.map_err(|_| ApiError::illegal("index is the number of a log entry", &call.path))?;
+    let set_aside = call.service.cluster.compact(&call.caller, index).await?;
     let set_aside = set_aside
         .into_iter()
         .map(|(node, path)| SetAside { node, path })

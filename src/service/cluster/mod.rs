@@ -153,14 +153,18 @@ impl ClusterManager {
     }
 
     /// Removes deleted, erased and replaced data from the disks of all nodes. Returns the paths of data that repairs have
-    /// set aside, with their nodes.
+    /// set aside, with their nodes. `index` waits for the compaction that an earlier call has begun.
     ///
     /// # Errors
     /// [`ServiceError::Temporary`] names the nodes that have not finished.
-    pub async fn compact(&self, caller: &Caller) -> Result<Vec<(NodeId, String)>, ServiceError> {
+    pub async fn compact(
+        &self,
+        caller: &Caller,
+        index: Option<u64>,
+    ) -> Result<Vec<(NodeId, String)>, ServiceError> {
         self.write_audit_entry(caller, "began to compact the stores of all nodes")
             .await?;
-        Ok(self.backend.cluster.compact_all().await?)
+        Ok(self.backend.cluster.compact_all(index).await?)
     }
 
     /// Writes an audit entry without changing anything else.

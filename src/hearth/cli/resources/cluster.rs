@@ -109,7 +109,16 @@ fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result
 }
 
 fn compact(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let response = request::fetch(shell, verb, matches)?;
+    let mut result = request::fetch(shell, verb, matches);
+    while let Err(failure) = &result
+        && let Some((_, index)) = failure
+            .to_string()
+            .split_once("repeat the request with index=")
+    {
+        let index: String = index.chars().take_while(char::is_ascii_digit).collect();
+        result = request::fetch_with_query(shell, verb, &format!("?index={index}"));
+    }
+    let response = result?;
     if !shell.output.is_human_readable() {
         return shell.output.record(response.reader());
     }
