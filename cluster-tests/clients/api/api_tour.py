@@ -462,6 +462,7 @@ def cluster(api, own, nodes):
         eventually(lambda to=leader: own("POST /cluster/transfer", params={"to": to}, status=[200, 503]).body.get("leader"), "the transfer")
     own("POST /cluster/drain", params={"node": third})
     own("DELETE /cluster/drain", params={"node": third})
+    own("POST /cluster/compact")
     nodes[2].kill()
     eventually(lambda: own("GET /cluster").body["health"]["findings"], "a finding")
     own("GET /cluster/diagnostics")

@@ -7,6 +7,7 @@ import pytest
 
 from harness.cluster import start_cluster
 from harness.node import DOMAIN
+from harness.offline import stored_bytes
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.client import Raw
@@ -117,7 +118,7 @@ def test_a_person_is_handed_out_and_erased(nodes, tmp_path):
     data = tmp_path / "data"
     restored = subprocess.run([nodes[0].command[0], "restore", "-", "--data-dir", data], input=backup, capture_output=True)
     assert restored.returncode == 0, restored.stderr
-    stored = b"".join(file.read_bytes() for file in data.rglob("*") if file.is_file())
+    stored = stored_bytes(data)
     assert b"quin-to-pia" in stored and b"pia-to-quin" not in stored and b"pia-in-the-hall" not in stored
     nodes[2].restart()
     eventually(lambda: nodes[2].api("GET", "/users/quin").ok, "contact with the others")

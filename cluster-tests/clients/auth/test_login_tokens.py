@@ -21,6 +21,7 @@ from harness.console import Visitor, audit
 from harness.directory import change, company, person, renew, use
 from harness.login_tokens import issue, listed, request_token, revoke, session
 from harness.node import DOMAIN, PASSWORD, Node
+from harness.offline import stored_bytes
 from harness.rest import create_user
 from harness.servers import slapd as directory
 from harness.waiting import TIMEOUT, eventually
@@ -394,7 +395,7 @@ def test_tokens_survive_a_restart_and_appear_in_no_log_or_file():
         }
         node.halt()
         assert len(node.log) < 1000, "the harness has kept the whole log"
-        files = b"".join(file.read_bytes() for file in node.data.rglob("*") if file.is_file())
+        files = stored_bytes(node.data)
         assert b"Fairphone" in files
         for secret in (one["password"].removeprefix("hearthlogin_") for one in (token, app)):
             assert secret not in "".join(node.log) and secret not in json.dumps(entries)

@@ -61,6 +61,7 @@ NEEDS = {
     "root": Need(probe=lambda: os.geteuid() == 0, advice="run as root"),
     "namespaces": Need(("setpriv", "unshare"), probe=_can_unshare, advice="run as root, with permission to create network namespaces"),
     "mount": Need(("mount", "umount"), probe=_can_mount, advice="run as root, with permission to mount a tmpfs"),
+    "loop": Need(("mkfs.ext4",), ("/dev/loop-control",), _can_mount, "e2fsprogs", "run as root, with permission to use loop devices"),
     "ldap-port": Need(probe=_can_bind_ldap_port, advice="run as root, with nothing listening on port 389"),
     "release": Need(probe=lambda: OLD, advice="set OLD to the binary of the last release"),
     "release-0.2": Need(probe=lambda: OLD_0_2, advice="set OLD_0_2 to the binary of release 0.2.0"),

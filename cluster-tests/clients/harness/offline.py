@@ -1,7 +1,10 @@
 """Helpers for tests that stop nodes and work on their data directories."""
 
 import json
+import pathlib
 import shutil
+
+import zstandard
 
 from harness.cli import run_cli
 from harness.waiting import eventually
@@ -15,6 +18,21 @@ def succeeds(node, *arguments):
 
 def log_entries(node, *arguments):
     return json.loads(succeeds(node, "log", "--json", *arguments))["entries"]
+
+
+def stored_bytes(directory: pathlib.Path) -> bytes:
+    """The contents of all files, and the decompressed blocks of the segment files among them."""
+    parts = []
+    for path in filter(pathlib.Path.is_file, directory.rglob("*")):
+        try:
+            parts.append(rest := path.read_bytes())
+        except FileNotFoundError:  # a running node has replaced it
+            continue
+        while path.suffix == ".segment" and rest.startswith(zstandard.FRAME_HEADER):
+            block = zstandard.ZstdDecompressor().decompressobj()
+            parts.append(block.decompress(rest))
+            rest = block.unused_data
+    return b"".join(parts)
 
 
 def start_all(nodes):

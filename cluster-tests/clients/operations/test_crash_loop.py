@@ -18,7 +18,7 @@ from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.contents.run import pack, unpack
 from harness.node import DOMAIN, Node
-from harness.offline import assert_identical, create_group, groups, log_entries, read, rejoin_empty, start_all, succeeds
+from harness.offline import assert_identical, create_group, groups, log_entries, read, rejoin_empty, start_all, succeeds, stored_bytes
 from harness.paths import RELEASED
 from harness.process import crash, exits
 from harness.rest import create_user
@@ -195,8 +195,10 @@ def test_an_entry_is_not_skipped_if_that_would_damage_the_node(nodes):
     for number in range(110):
         create_group(node, f"group{number}")
     eventually(lambda: list(node.data.glob("snapshots/*.snapshot")), "a snapshot")
+    assert b"erased later" in stored_bytes(node.data / "tables")
     assert node.api("POST", "/users/ann/erasure?messages=true", own=True).status_code == 200
     node.restart()  # each start deletes erased messages from the disk
+    eventually(lambda: b"erased later" not in stored_bytes(node.data / "tables"), "the deletion")
     create_group(node, "last")
     node.halt()
     before = log_entries(node, "--limit", 1000)

@@ -1,7 +1,7 @@
 """A node closes a session for which it has no connection."""
 
 from harness.cluster import leader, start_cluster
-from harness.process import frozen
+from harness.faults.disk import Disk, Operation
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.client import Raw
@@ -10,13 +10,15 @@ CALM = "[cluster]\nfence_after_ms = 60000\ndown_after_ms = 120000\n"
 
 
 def test_a_session_that_opens_after_its_login_has_timed_out_is_closed():
-    nodes = start_cluster(config=CALM)
+    nodes = start_cluster(config=CALM, faults=lambda _: [Disk()])
     try:
         first = leader(nodes)
         create_user(first, "ann")
         client = Raw(first).start_tls()
         assert "<success" in client.plain("ann")
-        with frozen(*(node for node in nodes if node is not first)):
+        # The followers have the entry, so it is committed even if one of them becomes the leader.
+        one, other = (node.faults[0] for node in nodes if node is not first)
+        with one.stall(Operation.SYNC, path="log/"), other.stall(Operation.SYNC, path="log/"):
             assert "<jid>" not in client.bind("ghost")
         client.socket.close()
         eventually(lambda: listed(first) == 1, "the late session")

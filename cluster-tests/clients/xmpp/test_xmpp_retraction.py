@@ -10,7 +10,7 @@ from slixmpp import JID
 
 from harness.cluster import start_cluster
 from harness.node import DOMAIN, PASSWORD, Node
-from harness.offline import assert_identical
+from harness.offline import assert_identical, stored_bytes
 from harness.rest import create_user
 from harness.snapshots import COMPACTING, make_snapshot
 from harness.waiting import TIMEOUT, eventually
@@ -216,7 +216,7 @@ def test_the_text_is_in_no_export_console_page_or_later_backup(nodes, tmp_path):
     backup = nodes[2].api("GET", "/backup", own=True).content
     restored = subprocess.run([nodes[0].command[0], "restore", "-", "--data-dir", tmp_path / "data"], input=backup, capture_output=True, check=False)
     assert restored.returncode == 0, restored.stderr
-    stored = b"".join(file.read_bytes() for file in tmp_path.rglob("*") if file.is_file())
+    stored = stored_bytes(tmp_path)
     assert b"harmless" in stored and b"leak-in" not in stored
 
 

@@ -284,6 +284,7 @@ const TOUR: &[(&str, &str, &str)] = &[
     ("user list -q", "", "admin\nmaren\ntobias\n"),
     ("cluster drain", "", ""),
     ("cluster undrain", "", ""),
+    ("cluster compact", "", "all nodes are compacted\n"),
     (
         "audit verify --json=intact",
         "",

@@ -30,7 +30,8 @@ impl Writer {
     }
 
     fn start(&self) -> Node {
-        let store = "snapshot_log_entries = 50\nkept_log_bytes = 0\n";
+        // The tables of the old layout keep sled from reusing its space.
+        let store = "snapshot_log_entries = 50\nkept_log_bytes = 0\n[cluster]\nformat = 3\n";
         Node::spawn(serve_with(&self.data, store), &self.data)
     }
 

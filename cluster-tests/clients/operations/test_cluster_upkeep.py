@@ -1,0 +1,39 @@
+"""The cluster secret is rotated without an outage, and seeds that are gone are reported."""
+
+import pytest
+
+from harness.cluster import start_cluster
+from harness.health import expect, overview
+from harness.node import CLUSTER_SECRET, free_ports
+from harness.offline import create_group, groups
+from harness.waiting import eventually
+
+NEW_SECRET = "another-cluster-secret-4567"
+
+
+@pytest.fixture
+def nodes():
+    nodes = start_cluster()
+    yield nodes
+    assert [node.stop() for node in nodes] == [0] * 3
+
+
+def test_three_rolling_restarts_rotate_the_secret(nodes):
+    for own, accepted in ((CLUSTER_SECRET, NEW_SECRET), (NEW_SECRET, CLUSTER_SECRET), (NEW_SECRET, None)):
+        for node in nodes:
+            node.environment.pop("HEARTH_CLUSTER_ACCEPTED_SECRET", None)
+            node.environment |= {"HEARTH_CLUSTER_SECRET": own} | ({"HEARTH_CLUSTER_ACCEPTED_SECRET": accepted} if accepted else {})
+            node.restart()
+            eventually(lambda node=node: all(one["reachable"] and one["up"] for one in overview(node)["nodes"]), "all nodes")
+    create_group(nodes[0], "After")
+    assert groups(nodes[2]) == {"After"}
+    nodes[2].environment["HEARTH_CLUSTER_SECRET"] = CLUSTER_SECRET
+    nodes[2].restart()
+    assert sum(one["reachable"] for one in overview(nodes[0])["nodes"]) == 2
+
+
+def test_a_node_whose_seeds_are_all_gone_says_so(nodes):
+    seeds = nodes[1].command.index("--cluster-seeds") + 1
+    nodes[1].command[seeds] = ",".join(f"127.0.0.1:{port}" for port in free_ports(3))
+    nodes[1].restart()
+    expect(nodes[0], "seeds", "warning", "update cluster.seeds")

@@ -1,0 +1,1 @@
+"""Tests of the store on disk: damage, repair, disk space and migration."""

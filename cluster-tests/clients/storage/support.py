@@ -1,0 +1,114 @@
+"""Writes messages that can be recognised, and inspects and damages the files of a node."""
+
+import base64
+import contextlib
+import hashlib
+import os
+import pathlib
+import subprocess
+from collections.abc import Iterator
+
+from harness.chat_api import call, post
+from harness.health import overview
+from harness.node import Node
+from harness.waiting import eventually
+
+PARTS = ("node.json", "log", "tables", "snapshots")
+
+
+def noise(size: int) -> str:
+    return base64.b64encode(os.urandom(size * 3 // 4)).decode()
+
+
+def add_reader(node: Node) -> None:
+    """Creates the user `reader`, whose messages are only archived."""
+    properties = [{"key": "hearth.offlineQueue", "value": "false"}]
+    assert node.api("POST", "/users", json={"username": "reader", "password": "secret", "properties": properties}).ok
+
+
+def fill(node: Node, count: int, size: int = 2000) -> list[str]:
+    """Sends messages to `reader`, and returns their bodies."""
+    bodies = [noise(size) for _ in range(count)]
+    for body in bodies:
+        answer = post(node, "reader", body)
+        assert answer.status_code == 201, answer.text
+    return bodies
+
+
+def archive(node: Node) -> list[str] | None:
+    """The bodies of all messages of `reader`, oldest first. `None` if the node responds with an error."""
+    bodies, query = [], {"limit": 100}
+    while True:
+        answer = call(node, "GET", "/users/reader/messages", params=query)
+        if not answer.ok:
+            return None
+        page = answer.json()
+        bodies += [message["body"] for message in page["messages"]]
+        if not page.get("next"):
+            return bodies
+        query["after"] = page["next"]
+
+
+def compact(node: Node) -> dict:
+    """Afterwards the messages are in segments, and no longer in the log."""
+    return eventually(lambda: call(node, "POST", "/cluster/compact"), "a compaction").json()
+
+
+def segments(node: Node, table: str = "archive") -> list[pathlib.Path]:
+    return sorted((node.data / "tables" / table).glob("*.segment"))
+
+
+def flip(path: pathlib.Path, at: int | None = None) -> None:
+    """Flips a bit in place, by default in the middle of the file."""
+    with path.open("r+b") as file:
+        at = path.stat().st_size // 2 if at is None else at
+        byte = os.pread(file.fileno(), 1, at)[0]
+        os.pwrite(file.fileno(), bytes([byte ^ 1]), at)
+
+
+def flip_in_log(node: Node, text: str) -> None:
+    """Damages every copy of a text in sled's file."""
+    path, at = node.data / "log/db", -1
+    content = path.read_bytes()
+    assert text[:40].encode() in content
+    while (at := content.find(text[:40].encode(), at + 1)) >= 0:
+        flip(path, at)
+
+
+def stored_files(node: Node) -> list[pathlib.Path]:
+    return [path for part in PARTS for path in (node.data / part, *(node.data / part).rglob("*")) if path.is_file()]
+
+
+def fingerprint(node: Node) -> dict[str, str]:
+    return {str(path): hashlib.sha256(path.read_bytes()).hexdigest() for path in stored_files(node)}
+
+
+def is_healthy(node: Node, size: int) -> bool:
+    status = overview(node)
+    return len(status.get("voters", [])) == len(status.get("nodes", [])) == size and status["health"]["healthy"]
+
+
+def repairs(node: Node) -> list[str]:
+    """The repairs in the node's own history."""
+    history = call(node, "GET", "/cluster/history", params={"node": overview(node)["nodeId"], "series": "memory", "range": "2d"}).json()
+    return [event["text"] for one in history["nodes"] for event in one["events"] if event["kind"] == "repair"]
+
+
+@contextlib.contextmanager
+def small_disk(node: Node, mebibytes: int) -> Iterator[pathlib.Path]:
+    """Moves the data of a stopped node to a disk of this size. Yields the path for a file that fills it."""
+    old = node.data.rename(node.data.with_name("moved")) if node.data.exists() else None
+    node.data.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "tmpfs", node.data], check=True)
+    try:
+        if old:
+            subprocess.run(["cp", "-a", f"{old}/.", node.data], check=True)
+        yield node.data / "ballast"
+    finally:
+        subprocess.run(["umount", "-l", node.data], check=True)
+
+
+def leave_free(ballast: pathlib.Path, mebibytes: int) -> None:
+    disk = os.statvfs(ballast.parent)
+    with ballast.open("ab") as file:
+        os.posix_fallocate(file.fileno(), 0, file.tell() + disk.f_bavail * disk.f_frsize - (mebibytes << 20))
