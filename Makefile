@@ -236,5 +236,9 @@ bench-overload: venv ## Benchmark login waves, failures and floods (needs root, 
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
 	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
 
+bench-storage: venv ## Benchmark the archive's disk use, the start and a cold search (HEARTH_BEFORE, MESSAGES)
+	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
+	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
+
 clean: ## Remove the build output
 	$(CARGO) clean
