@@ -74,6 +74,7 @@ pub use relay::{Delivery, RelayError};
 pub use rpc::client::PeerClient;
 pub use server::{ClusterService, FileService, RelayService};
 pub use status::{MemberStatus, Overview, Upgrade};
+pub use storage::Compaction;
 
 /// Why the cluster cannot serve a request right now. A write may or may not have been executed, so
 /// a retry must use the same request id.

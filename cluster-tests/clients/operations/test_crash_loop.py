@@ -18,7 +18,7 @@ from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.contents.run import pack, unpack
 from harness.node import DOMAIN, Node
-from harness.offline import assert_identical, create_group, groups, log_entries, read, rejoin_empty, start_all, succeeds, stored_bytes
+from harness.offline import assert_identical, create_group, groups, log_entries, read, rejoin_empty, start_all, stored_bytes, succeeds
 from harness.paths import RELEASED
 from harness.process import crash, exits
 from harness.rest import create_user

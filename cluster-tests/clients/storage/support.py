@@ -51,7 +51,12 @@ def archive(node: Node) -> list[str] | None:
 
 def compact(node: Node) -> dict:
     """Afterwards the messages are in segments, and no longer in the log."""
-    return eventually(lambda: call(node, "POST", "/cluster/compact"), "a compaction").json()
+
+    def finished() -> dict | None:
+        progress = call(node, "POST", "/cluster/compact").json()
+        return progress if progress.get("finished") else None
+
+    return eventually(finished, "a compaction")
 
 
 def segments(node: Node, table: str = "archive") -> list[pathlib.Path]:

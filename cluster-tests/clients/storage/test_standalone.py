@@ -13,7 +13,7 @@ from harness.faults.clock import Clock
 from harness.faults.disk import Disk, Operation
 from harness.health import expect, finding, overview
 from harness.node import Node
-from harness.offline import succeeds, stored_bytes
+from harness.offline import stored_bytes, succeeds
 from harness.process import crash, exits, let_pass
 from harness.waiting import eventually
 from storage.support import add_reader, archive, compact, fill, fingerprint, flip, flip_in_log, segments
@@ -96,7 +96,7 @@ def test_the_command_waits_for_a_compaction_that_outlasts_a_request(node, disk):
         assert "all nodes are compacted" in cli_output(node, "cluster", "compact")
     # A request with an index that is covered writes nothing.
     with disk.fail(Operation.WRITE, path="snapshots/"):
-        assert call(node, "POST", "/cluster/compact?index=5").ok
+        assert call(node, "POST", "/cluster/compact?index=5").json()["finished"]
 
 
 def test_a_snapshot_waits_for_disk_space_and_survives_a_read_error():

@@ -14,16 +14,21 @@ use crate::{AdminError, Cluster};
 /// How long the request waits, which is less than a request to the API may take. The work continues after that.
 const TIMEOUT: Duration = Duration::from_secs(25);
 
+/// The progress of a compaction of all members.
+pub struct Compaction {
+    /// It removes what was deleted up to this log entry.
+    pub index: u64,
+    pub is_finished: bool,
+    /// The paths of data that the finished members have set aside.
+    pub set_aside: Vec<(NodeId, String)>,
+}
+
 impl Cluster {
-    /// Has every member remove what was deleted up to the log entry `index`, by default up to now. Returns the paths of
-    /// data that each has set aside.
+    /// Has every member remove what was deleted up to the log entry `index`, by default up to now.
     ///
     /// # Errors
-    /// Some have failed, or have not finished.
-    pub async fn compact_all(
-        &self,
-        index: Option<u64>,
-    ) -> Result<Vec<(NodeId, String)>, AdminError> {
+    /// Some have failed.
+    pub async fn compact_all(&self, index: Option<u64>) -> Result<Compaction, AdminError> {
         let members = self.group.members();
         let index = index.unwrap_or(u64::MAX).min(self.group.applied());
         let results = join_all(
@@ -32,25 +37,22 @@ impl Cluster {
                 .map(|member| timeout(TIMEOUT, self.compact_member(member, index))),
         )
         .await;
-        let (mut set_aside, mut failures, mut unfinished) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut set_aside, mut failures, mut is_finished) = (Vec::new(), Vec::new(), true);
         for (GroupMember { id, .. }, result) in members.iter().zip(results) {
             match result {
                 Ok(Ok(paths)) => set_aside.extend(paths.into_iter().map(|path| (*id, path))),
                 Ok(Err(reason)) => failures.push(format!("node {id} has failed: {reason}")),
-                Err(_) => unfinished.push(format!("node {id} has not finished yet")),
+                Err(_) => is_finished = false,
             }
         }
-        let text = if !failures.is_empty() {
-            format!("{}; run the command again", failures.join("; "))
-        } else if !unfinished.is_empty() {
-            format!(
-                "{}; repeat the request with index={index}",
-                unfinished.join("; ")
-            )
-        } else {
-            return Ok(set_aside);
-        };
-        Err(AdminError::Temporary(text))
+        match failures.is_empty() {
+            true => Ok(Compaction {
+                index,
+                is_finished,
+                set_aside,
+            }),
+            false => Err(AdminError::Temporary(failures.join("; "))),
+        }
     }
 
     async fn compact_member(

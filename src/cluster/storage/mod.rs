@@ -17,6 +17,7 @@ mod space;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 
+pub use compaction::Compaction;
 pub(crate) use repair::damaged_members;
 
 use crate::Cluster;

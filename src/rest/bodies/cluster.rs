@@ -168,10 +168,14 @@ pub(crate) struct LeadershipTransfer {
     pub leader: u64,
 }
 
-/// The result of a compaction.
+/// The progress of a compaction.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Compaction {
+    /// Whether all nodes are done. Otherwise repeat the request with `index`.
+    pub finished: bool,
+    /// The compaction removes what was deleted up to this log entry.
+    pub index: u64,
     /// What repairs have set aside. It may still hold deleted data.
     pub set_aside: Vec<SetAside>,
 }

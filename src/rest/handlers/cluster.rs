@@ -50,12 +50,17 @@ pub(crate) async fn compact(call: Call) -> Result<Response> {
     let index = call.query.get("index").map(str::parse).transpose();
     let index =
         index.map_err(|_| ApiError::illegal("index is the number of a log entry", &call.path))?;
-    let set_aside = call.service.cluster.compact(&call.caller, index).await?;
-    let set_aside = set_aside
+    let compaction = call.service.cluster.compact(&call.caller, index).await?;
+    let set_aside = compaction
+        .set_aside
         .into_iter()
-        .map(|(node, path)| SetAside { node, path })
-        .collect();
-    Ok(Response::json(StatusCode::OK, &Compaction { set_aside }))
+        .map(|(node, path)| SetAside { node, path });
+    let body = Compaction {
+        finished: compaction.is_finished,
+        index: compaction.index,
+        set_aside: set_aside.collect(),
+    };
+    Ok(Response::json(StatusCode::OK, &body))
 }
 
 /// `POST /hearth/v1/cluster/drain`

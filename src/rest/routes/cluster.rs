@@ -126,7 +126,11 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         )
         .without_dry_run()
         .success(200)
-        .gives_json::<bodies::cluster::Compaction>().query(&[integer("index", "From the 503 of an earlier request, to wait for that compaction instead of beginning another")])],
+        .gives_json::<bodies::cluster::Compaction>()
+        .query(&[integer(
+            "index",
+            "From an earlier response, to wait for that compaction instead of beginning another",
+        )])],
     },
     Route {
         path: "/cluster/drain",

@@ -21,6 +21,7 @@ use std::sync::Arc;
 use hearth_cluster::AdminError;
 use hearth_state::State;
 // Protocol crates do not depend on the crates below the service layer.
+use hearth_cluster::Compaction;
 pub use hearth_cluster::{
     MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, history,
     restart,
@@ -152,16 +153,15 @@ impl ClusterManager {
         Ok(())
     }
 
-    /// Removes deleted, erased and replaced data from the disks of all nodes. Returns the paths of data that repairs have
-    /// set aside, with their nodes. `index` waits for the compaction that an earlier call has begun.
+    /// Removes deleted, erased and replaced data from the disks of all nodes. `index` waits for the compaction that an earlier call has begun.
     ///
     /// # Errors
-    /// [`ServiceError::Temporary`] names the nodes that have not finished.
+    /// [`ServiceError::Temporary`] names the nodes that have failed.
     pub async fn compact(
         &self,
         caller: &Caller,
         index: Option<u64>,
-    ) -> Result<Vec<(NodeId, String)>, ServiceError> {
+    ) -> Result<Compaction, ServiceError> {
         self.write_audit_entry(caller, "began to compact the stores of all nodes")
             .await?;
         Ok(self.backend.cluster.compact_all(index).await?)

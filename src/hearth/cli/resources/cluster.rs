@@ -109,20 +109,14 @@ fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result
 }
 
 fn compact(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut result = request::fetch(shell, verb, matches);
-    while let Err(failure) = &result
-        && let Some((_, index)) = failure
-            .to_string()
-            .split_once("repeat the request with index=")
-    {
-        let index: String = index.chars().take_while(char::is_ascii_digit).collect();
-        result = request::fetch_with_query(shell, verb, &format!("?index={index}"));
+    let mut response: Value = request::fetch(shell, verb, matches)?.json()?;
+    while response["finished"] == false {
+        let query = format!("?index={}", response["index"]);
+        response = request::fetch_with_query(shell, verb, &query)?.json()?;
     }
-    let response = result?;
     if !shell.output.is_human_readable() {
-        return shell.output.record(response.reader());
+        return shell.output.record(response.to_string().as_bytes());
     }
-    let response: Value = response.json()?;
     let mut lines = vec!["all nodes are compacted".to_owned()];
     for one in response["setAside"].as_array().into_iter().flatten() {
         let (node, path) = (text("", &one["node"]), text("", &one["path"]));
