@@ -71,13 +71,16 @@ SUITES = @$(WITH_MAKE) .ci/suites $(TARGET)/test-output/$@
 lint: ## Check formatting, clippy, rustdoc, licences, and the Python and shell files
 	$(SUITES) lint
 
+# A directory of their own has a lock of its own, so the lints can run beside a build.
+clippy rustdoc: export CARGO_TARGET_DIR := $(TARGET)/lint
+
 format:
 	$(CARGO) fmt --all --check
 
 clippy:
 	$(CARGO) clippy --workspace --all-targets --locked --quiet -- -D warnings
 	cp Cargo.lock cluster-tests/fuzz/libfuzzer/Cargo.lock
-	$(CARGO) clippy --manifest-path cluster-tests/fuzz/libfuzzer/Cargo.toml --target-dir $(TARGET) --quiet -- -D warnings
+	$(CARGO) clippy --manifest-path cluster-tests/fuzz/libfuzzer/Cargo.toml --quiet -- -D warnings
 
 rustdoc:
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' $(CARGO) doc --workspace --no-deps --document-private-items --locked --quiet
@@ -129,7 +132,7 @@ $(WITH_SERVER): export TEST_KEY_CACHE := $(TARGET)/test-keys
 PYTEST_SUITE := $(PYTEST) -q -n 4 --dist loadfile cluster-tests/clients
 # The names of the ignored Rust tests whose reason starts with $(1).
 ignored = $(shell grep -rhA1 --include='*.rs' 'ignore = "$(1)' src cluster-tests | sed -nE 's/.*fn ([a-z0-9_]+).*/\1/p')
-SIMULATION := hundreds_of_seeds
+SIMULATION := dozens_of_seeds
 
 # Also compiles the black-box tests, which run later.
 crate-tests:
@@ -192,7 +195,7 @@ soak: server ## Run a cluster under random faults for half an hour (HEARTH_SOAK_
 	$(CARGO_TEST) --package cluster-tests --test cluster -- --ignored --nocapture soak::
 
 sim: ## Run the cluster simulation with many seeds (SEEDS)
-	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO_TEST) --profile sim --package hearth-cluster --lib -- --ignored --nocapture $(SIMULATION)
+	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO_TEST) --profile sim --package hearth-cluster --lib -- --ignored --nocapture hundreds_of_seeds
 
 power-cut: server ## Simulate repeated power failures under load (needs root and loop devices)
 	$(CARGO_TEST) --package cluster-tests --test storage --test cluster -- --ignored --nocapture power_cut

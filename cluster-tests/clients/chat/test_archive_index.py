@@ -45,7 +45,7 @@ def assert_recovers(nodes, path):
     assert eventually(answered, "the index", REBUILD_TIMEOUT) == get(nodes[0], path)
 
 
-@pytest.mark.parametrize("resource", ["messages", "conversations"])
+@pytest.mark.parametrize("resource", ["messages", pytest.param("conversations", marks=pytest.mark.slow)])
 def test_a_query_that_finds_corruption_can_be_retried(nodes, users, resource):
     node = nodes[2]
     # A rebuild fills the buffer at once, however slowly the messages have arrived.

@@ -63,7 +63,7 @@ fn three_nodes_withstand_random_faults() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "slow"]
 fn five_nodes_withstand_random_faults() {
     chaos("chaos of five", 5, Duration::from_secs(25));
 }

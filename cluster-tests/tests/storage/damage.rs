@@ -218,7 +218,7 @@ fn a_sample_of_damage_is_refused_or_harmless() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "slow"]
 fn damage_is_refused_or_harmless() {
     damaged(40);
 }

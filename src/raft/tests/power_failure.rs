@@ -165,7 +165,7 @@ fn a_power_cut_leaves_only_whole_batches() {
 
 /// Mixes megabyte-sized appends, overwrites and deletions with small ones.
 #[test]
-#[ignore = "long"]
+#[ignore = "slow"]
 fn a_power_cut_leaves_only_whole_batches_of_any_size() {
     let mut ends = [0, 0];
     cut_power(7, 8, |rng| {

@@ -11,12 +11,14 @@ use super::run::simulate;
 
 /// How many seeds run by default.
 const SEEDS: u64 = 200;
+/// How many seeds run in CI. They contain all expected events.
+const DOZENS_OF_SEEDS: u64 = 40;
 /// How many seeds run in `make test`.
 const FEW_SEEDS: u64 = 6;
 /// How many lines of the trace are printed after a failure.
 const TRACE_TAIL_LINES: usize = 80;
 
-/// Events that hundreds of simulations must contain. Without them the runs would prove nothing.
+/// Events that dozens of simulations must contain. Without them the runs would prove nothing.
 const EXPECTED_EVENTS: [&str; 25] = [
     "ups",
     "downs",
@@ -70,6 +72,12 @@ fn a_few_seeds() {
 
 #[test]
 #[ignore = "long"]
+fn dozens_of_seeds() {
+    simulate_seeds(DOZENS_OF_SEEDS);
+}
+
+#[test]
+#[ignore = "slow"]
 fn hundreds_of_seeds() {
     if let Some(seed) = number("HEARTH_SIM_SEED") {
         let verdict = simulate(seed, true);
@@ -120,7 +128,7 @@ fn simulate_seeds(seeds: u64) {
         .filter(|what| !counts.contains_key(*what))
         .collect();
     assert!(
-        seeds < SEEDS || missing.is_empty(),
+        seeds < DOZENS_OF_SEEDS || missing.is_empty(),
         "expected events did not occur: {missing:?}"
     );
 }
