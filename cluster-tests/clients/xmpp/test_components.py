@@ -12,6 +12,7 @@ import slixmpp
 
 from harness.chat_api import account, archived, block, call, online, ready
 from harness.cluster import start_cluster
+from harness.metrics import metric
 from harness.needs import find_program, require
 from harness.node import DOMAIN, Node, free_ports, jid
 from harness.waiting import TIMEOUT, eventually
@@ -295,6 +296,13 @@ def test_a_stanza_to_an_unknown_recipient_bounces(gateway, to, condition):
     assert (bounce.get("id"), bounce.get("to"), bounce.error) == ("q", bot, condition)
     # An error is never answered (RFC 6120, section 8.3.1).
     assert gateway.send(f"<message type='error' from='{bot}' to='{to}'/><iq type='result' id='r' from='{bot}' to='{to}'/>").settle() == []
+
+
+def test_messages_to_an_unknown_user_stay_out_of_the_log(nodes, gateway):
+    before = metric(nodes[2], "hearth_raft_last_log_index")
+    for _ in range(30):
+        assert gateway.message(jid("nobody"), body("hello")).expect("message").error == "service-unavailable"
+    assert metric(nodes[2], "hearth_raft_last_log_index") < before + 15
 
 
 def test_the_server_lists_a_component_and_answers_its_discovery(nodes, gateway):

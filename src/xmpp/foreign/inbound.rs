@@ -127,6 +127,11 @@ impl Inbox {
         mut stanza: Element,
     ) -> MessageOutcome {
         let handled = if is_stored(owner, &stanza) {
+            // The errors of pending messages come first.
+            if self.pending.is_empty() && is_for_nobody(&sender.server, &to).await {
+                let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
+                return MessageOutcome::Done(error.reply_to(&stanza));
+            }
             match sender.retract_in_chat(&mut stanza, Some(&to)).await {
                 Ok(()) => return MessageOutcome::Logged(new_message(stanza, to, self.count)),
                 failed => failed,
@@ -172,6 +177,21 @@ pub(crate) async fn catch_up(service: &Service, channel: &mut Channel) -> Result
         channel.is_caught_up = true;
     }
     Ok(())
+}
+
+/// Whether the recipient is known to be neither an account nor a guest. Such a message is not worth a write to every node's log.
+async fn is_for_nobody(server: &Server, to: &Jid) -> bool {
+    let user = to.bare.local_user(server.service.domain());
+    let is_unknown = |state: &State| {
+        !user.as_ref().is_some_and(|name| state.users.contains(name))
+            && state.sessions.of_jid(&to.bare).next().is_none()
+    };
+    is_unknown(&server.service.local())
+        && server
+            .service
+            .read()
+            .await
+            .is_ok_and(|state| is_unknown(&state))
 }
 
 /// A result from the sender's own archive belongs in no other one.
