@@ -3,7 +3,8 @@
 //! The cost of a snapshot is proportional to the size of the state, so one is due when the log has
 //! grown in proportion to the last snapshot. This keeps the amortized cost per write constant as
 //! the state grows, and keeps replay at startup short. Size alone does not bound that replay, because
-//! a small entry can do much work, such as a message to a large group. So the time counts too.
+//! a small entry can do much work, such as a message to a large group. So its time and its table
+//! writes count too.
 
 use std::future::Future;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -50,7 +51,7 @@ impl CompactionPolicy {
 
     /// Whether a snapshot is due after the log has grown by `growth` since the last one.
     fn is_due(&self, growth: LogSize, last: &LastSnapshot, now: Instant) -> bool {
-        let exceeds = |limit: u64| growth.bytes > limit.max(last.bytes / 2);
+        let exceeds = |limit: u64| growth.bytes.max(growth.table_bytes) > limit.max(last.bytes / 2);
         let is_long = exceeds(self.min_bytes) || growth.apply_time > MAX_APPLY_TIME;
         growth.entries > self.max_entries
             || exceeds(self.max_bytes)
@@ -71,6 +72,8 @@ struct LastSnapshot {
 pub struct LogSize {
     pub bytes: u64,
     pub entries: u64,
+    /// The records that it has written to the tables, which a replay writes again.
+    pub table_bytes: u64,
     /// How long it took to apply.
     pub apply_time: Duration,
 }
@@ -124,6 +127,7 @@ impl LogGrowth {
         let mut counts = self.counts();
         counts.applied.entries += size.entries;
         counts.applied.bytes += size.bytes;
+        counts.applied.table_bytes += size.table_bytes;
         counts.applied.apply_time += size.apply_time;
         let bytes = size.bytes;
         counts.kept.add(LogPart { last, bytes }, Instant::now());
@@ -175,6 +179,7 @@ impl LogGrowth {
         let growth = LogSize {
             bytes: applied.bytes - covered.bytes,
             entries: applied.entries - covered.entries,
+            table_bytes: applied.table_bytes - covered.table_bytes,
             apply_time: applied.apply_time.saturating_sub(covered.apply_time),
         };
         self.policy
@@ -233,8 +238,23 @@ mod tests {
         LogSize {
             bytes,
             entries,
-            apply_time: Duration::ZERO,
+            ..LogSize::default()
         }
+    }
+
+    #[test]
+    fn a_snapshot_is_due_when_a_short_log_has_written_much_to_the_tables() {
+        let growth = new();
+        growth.applied(
+            LogSize {
+                table_bytes: 1 << 40,
+                ..size(1, 1)
+            },
+            1,
+        );
+        assert!(growth.is_due());
+        growth.took_snapshot(growth.total(), 1, 10);
+        assert!(!growth.is_due());
     }
 
     #[test]

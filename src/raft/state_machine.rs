@@ -198,10 +198,12 @@ impl<R: Replica> StateMachine<R> {
             proposals: batch.proposals,
             responders: batch.responders,
         };
+        let mut table_bytes = 0;
         while !part.indexes.is_empty() {
-            part = self.apply_part(part).await?;
+            part = self.apply_part(part, &mut table_bytes).await?;
         }
         let size = LogSize {
+            table_bytes,
             apply_time: started.elapsed(),
             ..batch.size
         };
@@ -209,8 +211,9 @@ impl<R: Replica> StateMachine<R> {
         Ok(())
     }
 
-    /// Applies and publishes as many entries as the replica takes at once, and returns the others.
-    async fn apply_part(&self, mut part: Part) -> io::Result<Part> {
+    /// Applies and publishes as many entries as the replica takes at once, and returns the others. Adds the size of
+    /// their table writes to `total`.
+    async fn apply_part(&self, mut part: Part, total: &mut u64) -> io::Result<Part> {
         let (started, first, last) = (Instant::now(), *part.indexes.start(), *part.indexes.end());
         hearth_base::telemetry::trace::note_apply_start(first, last);
         let is_tracked = self.tracker.begin(first, last);
@@ -230,6 +233,7 @@ impl<R: Replica> StateMachine<R> {
             ..
         } = applied.await.map_err(log_fatal)?;
         APPLY_TIME.record_duration(started.elapsed());
+        *total += table_bytes as u64;
         APPLY_ENTRIES.record(rest.indexes.start() - first);
         let writer = &self.deps.writer;
         let mut written = self.deps.tables.queue(writer, table_writes).await;
