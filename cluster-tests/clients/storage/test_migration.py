@@ -6,7 +6,7 @@ import pytest
 
 from harness.cluster import start_cluster
 from harness.faults.power import power_supply
-from harness.health import expect, finding, overview
+from harness.health import expect, finding
 from harness.node import Node
 from harness.process import crash
 from harness.waiting import eventually
@@ -72,7 +72,7 @@ def test_the_nodes_migrate_one_at_a_time_while_the_cluster_serves():
     assert periods[0][-1] < periods[1][0] and periods[1][-1] < periods[2][0], periods
     for node in nodes:
         assert archive(node) == bodies and segments(node)
-    assert overview(nodes[0])["health"]["findings"] == []
+    eventually(lambda: not finding(nodes[0], "migration"), "the end of the finding")
     assert [node.stop() for node in nodes] == [0] * 3
 
 

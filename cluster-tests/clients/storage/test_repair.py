@@ -121,7 +121,7 @@ def test_a_transient_read_error_triggers_no_repair_and_a_lasting_one_does(nodes)
         eventually(lambda: repairs(node), "the event")
 
 
-def test_no_good_copy_is_given_up_while_another_node_is_damaged_or_down(nodes):
+def test_no_good_copy_is_given_up_while_another_node_is_damaged_or_down(nodes, tmp_path):
     first, second, third = nodes
     bodies = fill(first, 20)
     compact(first)
@@ -131,6 +131,7 @@ def test_no_good_copy_is_given_up_while_another_node_is_damaged_or_down(nodes):
     shutil.rmtree(third.data / "log")
     for node in (first, second):
         node.halt()
+        intact = shutil.copytree(node.data / "tables", tmp_path / str(node_id(node)))
         flip(segments(node)[0])
     before = fingerprint(third)
     third._start()
@@ -145,6 +146,9 @@ def test_no_good_copy_is_given_up_while_another_node_is_damaged_or_down(nodes):
     third._start()
     eventually(lambda: "has damaged data too" in "".join(third.log), "the reason")
     assert fingerprint(third) == before
-    flip(segments(second)[0])
+    crash(second)
+    shutil.rmtree(second.data / "tables")
+    shutil.copytree(intact, second.data / "tables")
+    second.resume()
     has_recovered(third.serving(), bodies)
     has_recovered(first, bodies)
