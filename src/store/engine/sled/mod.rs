@@ -187,7 +187,7 @@ impl SledEngine {
                 for (key, record) in records {
                     self.db.insert(&key, record)?;
                 }
-                self.db.insert(commit_key, commit)?;
+                self.db.overwrite(commit_key, commit)?;
             }
             RecordChanges::Update(mut records) => {
                 records.insert(commit_key.to_vec(), Some(commit));

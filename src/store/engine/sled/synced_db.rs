@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 
+use super::record::MAX_RECORD;
 use super::{SharedDb, to_io_error};
 use crate::engine::closed;
 
@@ -22,6 +23,9 @@ const SEGMENT: i64 = 512 * 1024;
 /// sled's write amplification for a new record: it rewrites the neighbours, more than once while a
 /// leaf fills up. Measured: 3 to 4.7.
 const WRITE_AMPLIFICATION: usize = 4;
+
+/// The additional cost of replacing a record: sled rewrites its leaf, of up to 16 records, after every 10 changes.
+const REPLACE_COST: usize = 16 * MAX_RECORD / 10;
 
 /// The space that a record takes besides its bytes.
 const RECORD_OVERHEAD: usize = 32;
@@ -67,7 +71,9 @@ impl SyncedDb {
 
     /// How many bytes of records can be inserted before the next sync.
     pub(crate) fn bytes_until_sync(&self) -> usize {
-        self.max_unsynced().saturating_sub(self.unsynced) / WRITE_AMPLIFICATION
+        self.max_unsynced()
+            .saturating_sub(self.unsynced + REPLACE_COST)
+            / WRITE_AMPLIFICATION
     }
 
     /// The most that sled may write between two syncs: the rest of the current segment and half of
@@ -100,6 +106,12 @@ impl SyncedDb {
             .insert(key, record)
             .map(drop)
             .map_err(to_io_error)
+    }
+
+    /// Like [`SyncedDb::insert`], for a key that has a record.
+    pub(crate) fn overwrite(&mut self, key: &[u8], record: Vec<u8>) -> io::Result<()> {
+        self.sync_before(REPLACE_COST)?;
+        self.insert(key, record)
     }
 
     /// Deletes a record. After a power failure, later deletions may be lost.
