@@ -17,6 +17,9 @@ pub fn is_allowed(c: char) -> bool {
 
 /// Appends text so that it cannot become markup. Characters that XML 1.0 cannot hold are left out.
 pub fn escape(out: &mut String, text: &str, context: EscapeContext) {
+    if is_plain(text) {
+        return out.push_str(text);
+    }
     let mut written = 0;
     for (range, replacement) in replacements(text, context) {
         out.push_str(&text[written..range.start]);
@@ -39,6 +42,14 @@ pub fn escaped_len(text: &str, context: EscapeContext) -> usize {
     replaced.fold(text.len(), |len, (range, new)| {
         len + new.len() - range.len()
     })
+}
+
+/// Whether [`replacement`] has none for any byte, in any context. Without an early exit, the loop is vectorised.
+fn is_plain(text: &str) -> bool {
+    let is_special = |byte| (byte < b' ') | matches!(byte, b'&' | b'<' | b'>' | b'\'' | 0xef);
+    !text
+        .bytes()
+        .fold(false, |found, byte| found | is_special(byte))
 }
 
 /// The characters that cannot be written literally, each with its replacement.
@@ -74,4 +85,21 @@ fn replacement(byte: u8, rest: &[u8], context: EscapeContext) -> Option<(usize, 
         _ => return None,
     };
     Some((1, replacement))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn plain_text_has_no_replacements() {
+        for text in ('\0'..='\u{ffff}')
+            .map(String::from)
+            .filter(|text| is_plain(text))
+        {
+            for context in [EscapeContext::Text, EscapeContext::Attribute] {
+                assert_eq!(replacements(&text, context).count(), 0, "{text:?}");
+            }
+        }
+    }
 }

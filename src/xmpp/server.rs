@@ -12,6 +12,7 @@ use crate::local_node::LocalNode;
 use crate::muc::events::Rooms;
 use crate::presence::broadcaster::Broadcaster;
 use crate::pubsub::notifier::Notifier;
+use crate::roster::cache::RosterCache;
 use crate::routing::router::Router;
 use crate::s2s::dial::Connector;
 use crate::s2s::federation::Federation;
@@ -23,6 +24,7 @@ pub(crate) struct Server {
     pub node: Arc<LocalNode>,
     pub router: Arc<Router>,
     pub presence: Arc<Broadcaster>,
+    pub rosters: RosterCache,
     pub rooms: Rooms,
     pub pubsub: Arc<Notifier>,
     pub federation: Arc<Federation>,
@@ -51,6 +53,7 @@ impl Server {
         let config = &service.config().xmpp;
         Self {
             presence: Arc::new(Broadcaster::new(&router, &pubsub)),
+            rosters: RosterCache::default(),
             rooms: Rooms::new(&router),
             federation: Arc::new(Federation::new(&router, &pubsub, connector)),
             bosh: Arc::new(BoshSessions::new(&service, &node)),

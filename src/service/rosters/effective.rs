@@ -5,7 +5,7 @@ use std::sync::Arc;
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
-use hearth_state::groups::{MergedJids, Viewer};
+use hearth_state::groups::{Group, MergedJids, Viewer};
 use hearth_state::rosters::{Contact, Subscription};
 use hearth_state::users::User;
 use sha2::{Digest, Sha256};
@@ -25,23 +25,42 @@ pub fn contacts<'s>(
     domain: &'s Domain,
     owner: &'s BareJid,
 ) -> impl Iterator<Item = (BareJid, EffectiveContact)> + 's {
+    contacts_besides(state, domain, owner, None)
+}
+
+/// Like [`contacts`], without those that are in the roster only as [`colleagues`] in the shared group `skipped`.
+pub fn contacts_besides<'s>(
+    state: &'s State,
+    domain: &'s Domain,
+    owner: &'s BareJid,
+    skipped: Option<&str>,
+) -> impl Iterator<Item = (BareJid, EffectiveContact)> + use<'s> {
     // One pass over the sorted members of each group, which is several times faster than looking each one up.
     let groups = state.groups.seen_by(Viewer::user(owner));
-    let stored = state.rosters.of_jid(domain, owner);
-    let mut listings: Vec<_> = stored
+    let stored = || state.rosters.of_jid(domain, owner);
+    let is_skipped = |name: &str| Some(name) == skipped;
+    let mut listings: Vec<_> = stored()
         .map(|(jid, contact)| (jid, Listing::Stored(contact)))
         .collect();
-    for (name, group) in groups {
+    for (name, group) in &groups {
         let listing = Listing::Group {
             title: group.display_name(name),
             has_owner: group.role(owner).is_some(),
         };
-        listings.extend(
-            group
-                .members()
-                .filter(|jid| *jid != owner)
-                .map(|jid| (jid, listing)),
-        );
+        let listed = |jid| (jid != owner).then_some((jid, listing));
+        if is_skipped(name) {
+            let others = groups.iter().filter(|(name, _)| !is_skipped(name));
+            let others = others
+                .flat_map(|(_, other)| other.members())
+                .chain(stored().map(|(jid, _)| jid));
+            listings.extend(
+                others
+                    .filter(|jid| group.role(jid).is_some())
+                    .filter_map(listed),
+            );
+        } else {
+            listings.extend(group.members().filter_map(listed));
+        }
     }
     listings.sort_by_key(|(jid, _)| *jid);
     let mut listings = listings.into_iter().peekable();
@@ -58,6 +77,22 @@ pub fn contacts<'s>(
         )
     };
     std::iter::from_fn(next).flatten()
+}
+
+/// The members of a shared group, as each is in the roster of any other that has no further reason to list it.
+pub fn colleagues<'s>(
+    state: &'s State,
+    domain: &'s Domain,
+    (name, group): (&'s Arc<str>, &'s Group),
+) -> impl Iterator<Item = (&'s BareJid, EffectiveContact)> {
+    group.members().filter_map(move |jid| {
+        let mut sources = Sources::default();
+        sources.add(Listing::Group {
+            title: group.display_name(name),
+            has_owner: true,
+        });
+        Some((jid, sources.merge(state, domain, jid, jid)?))
+    })
 }
 
 /// Why a JID may be in a roster.

@@ -11,7 +11,9 @@ pub mod visibility;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use effective::{EffectiveContact, candidates, contact, contacts, version};
+pub use effective::{
+    EffectiveContact, candidates, colleagues, contact, contacts, contacts_besides, version,
+};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::groups::Viewer;
 use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};

@@ -1,8 +1,9 @@
 //! A lazy merge of several sorted JID lists, without duplicates.
 //!
-//! Thousands of clients may iterate over a group of thousands at the same time, so nothing is
-//! copied: the iterator shares the groups as they were and keeps a cursor into each.
+//! Thousands of clients may iterate over a group of thousands at the same time, so the iterator
+//! shares the groups as they were, and reads only a few JIDs of each ahead.
 
+use std::collections::VecDeque;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -10,14 +11,17 @@ use hearth_base::jid::BareJid;
 
 use super::Group;
 
+/// How many JIDs one search of a list yields.
+const READ_AHEAD: usize = 32;
+
 #[derive(Clone, Debug, Default)]
 pub struct MergedJids(Vec<ListCursor>);
 
-/// One of the lists and its next JID.
 #[derive(Clone, Debug)]
 struct ListCursor {
     list: JidList,
-    next: Option<BareJid>,
+    /// Its next JIDs. Empty at the end of the list.
+    next: VecDeque<BareJid>,
 }
 
 #[derive(Clone, Debug)]
@@ -48,7 +52,7 @@ impl MergedJids {
 
     fn with(mut self, list: JidList) -> Self {
         if !self.0.iter().any(|cursor| cursor.list.is_same(&list)) {
-            let next = list.after(None).cloned();
+            let next = list.after(None);
             self.0.push(ListCursor { list, next });
         }
         self
@@ -59,16 +63,24 @@ impl Iterator for MergedJids {
     type Item = BareJid;
 
     fn next(&mut self) -> Option<BareJid> {
-        let next = self
-            .0
-            .iter()
-            .filter_map(|cursor| cursor.next.as_ref())
-            .min();
-        let next = next?.clone();
+        let first = self.0.iter_mut().filter(|cursor| !cursor.next.is_empty());
+        let next = first
+            .min_by(|a, b| a.next.front().cmp(&b.next.front()))?
+            .advance()?;
         for cursor in &mut self.0 {
-            if cursor.next.as_ref() == Some(&next) {
-                cursor.next = cursor.list.after(Some(&next)).cloned();
+            if cursor.next.front() == Some(&next) {
+                cursor.advance();
             }
+        }
+        Some(next)
+    }
+}
+
+impl ListCursor {
+    fn advance(&mut self) -> Option<BareJid> {
+        let next = self.next.pop_front()?;
+        if self.next.is_empty() {
+            self.next = self.list.after(Some(&next));
         }
         Some(next)
     }
@@ -83,16 +95,20 @@ impl JidList {
         }
     }
 
-    fn after(&self, last: Option<&BareJid>) -> Option<&BareJid> {
+    fn after(&self, last: Option<&BareJid>) -> VecDeque<BareJid> {
         match self {
             Self::Group(group) => {
                 let from = last.map_or(Bound::Unbounded, Bound::Excluded);
-                let mut list = group.members.range::<_, BareJid>((from, Bound::Unbounded));
-                list.next().map(|(jid, _)| jid)
+                let list = group.members.range::<_, BareJid>((from, Bound::Unbounded));
+                list.take(READ_AHEAD).map(|(jid, _)| jid.clone()).collect()
             }
             Self::Sorted(list) => {
                 let passed = |last| list.partition_point(|jid| jid <= last);
-                list.get(last.map_or(0, passed))
+                list.iter()
+                    .skip(last.map_or(0, passed))
+                    .take(READ_AHEAD)
+                    .cloned()
+                    .collect()
             }
         }
     }
@@ -130,5 +146,9 @@ mod tests {
             .collect();
         assert_eq!(all.collect::<Vec<_>>(), expected);
         assert_eq!(MergedJids::default().next(), None);
+        let many: Vec<String> = (100..200).map(|number| format!("user{number}")).collect();
+        let many: Vec<&str> = many.iter().map(String::as_str).collect();
+        let all = merged(&[&many[..70]]).with_jids(many[5..].iter().map(jid).collect());
+        assert!(all.eq(many.iter().map(jid)));
     }
 }

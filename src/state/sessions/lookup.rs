@@ -30,8 +30,14 @@ impl Sessions {
 
     /// The sessions of a user, sorted by resource.
     pub fn of(&self, username: &str) -> impl Iterator<Item = &Arc<Session>> {
-        let sessions = self.by_user.get(username).into_iter();
-        let sessions = sessions.flat_map(OrdMap::values);
+        // Most users have one session, and an iterator over a map allocates.
+        let (only, several) = match self.by_user.get(username) {
+            Some(own) if own.len() == 1 => (own.get_min().map(|(_, session)| session), None),
+            own => (None, own),
+        };
+        let sessions = only
+            .into_iter()
+            .chain(several.into_iter().flat_map(OrdMap::values));
         sessions.filter(|session| self.is_visible(session))
     }
 

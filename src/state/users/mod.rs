@@ -188,6 +188,11 @@ impl Users {
         self.by_name.get(username)
     }
 
+    /// Whether no account has changed since `earlier` was cloned. It can be false for equal accounts.
+    pub fn is_unchanged_since(&self, earlier: &Self) -> bool {
+        self.by_name.ptr_eq(&earlier.by_name)
+    }
+
     /// Whether there is an account of this name.
     pub fn contains(&self, username: &str) -> bool {
         self.by_name.contains_key(username)

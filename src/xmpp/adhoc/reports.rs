@@ -110,6 +110,7 @@ impl IqRequest<'_> {
         let shown = vec![address.to_string()];
         let report = result_form(ADMIN_FORM_TYPE, [("accountjids", "jid-multi", shown)]);
         Ok(Some(report.with_child(roster::list(
+            &self.session.server.rosters,
             &state,
             self.session.service().domain(),
             &address,

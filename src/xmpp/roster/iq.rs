@@ -30,11 +30,12 @@ impl IqRequest<'_> {
         session.client.has_roster.store(true, Ordering::SeqCst);
         let state = session.service().local();
         let (domain, owner) = (session.service().domain(), &session.jid.bare);
+        let list = || roster::list(&session.server.rosters, &state, domain, owner);
         let Some(known) = self.payload.attr("ver") else {
-            return Some(roster::list(&state, domain, owner));
+            return Some(list());
         };
         let version = version(&state, domain, owner, usize::MAX).unwrap_or_default();
-        (known != version).then(|| roster::list(&state, domain, owner).with_attr("ver", version))
+        (known != version).then(|| list().with_attr("ver", version))
     }
 
     /// Adds, updates or removes one roster item (§2.3 to §2.5).

@@ -1,10 +1,12 @@
 //! Rosters (RFC 6121 §2). This file builds roster results and roster pushes.
 //!
 //! ```text
+//! cache           the serialised items of large shared groups
 //! iq              roster get and roster set
 //! shared_groups   Openfire's request for the shared groups in a user's roster
 //! ```
 
+pub(crate) mod cache;
 mod iq;
 mod shared_groups;
 
@@ -17,6 +19,7 @@ use hearth_state::{Event, State};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
+use self::cache::RosterCache;
 use super::delivery::PushId;
 use super::delivery::outbox::Outgoing;
 use crate::routing::router::Router;
@@ -26,11 +29,13 @@ use crate::routing::router::Router;
 const VERSIONED_MAX: usize = 1000;
 
 /// The user's whole roster.
-pub(crate) fn list(state: &State, domain: &Domain, owner: &BareJid) -> Element {
-    let mut items = String::new();
-    for (jid, seen) in rosters::contacts(state, domain, owner) {
-        write_item(&mut items, &jid, &seen);
-    }
+pub(crate) fn list(
+    cache: &RosterCache,
+    state: &State,
+    domain: &Domain,
+    owner: &BareJid,
+) -> Element {
+    let items = cache.items(state, domain, owner);
     let query = Element::new("query", ns::ROSTER);
     if items.is_empty() {
         query

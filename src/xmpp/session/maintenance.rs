@@ -115,6 +115,7 @@ async fn check_sessions(server: Arc<Server>) -> RunResult {
         .iter()
         .for_each(|client| client.outbox.check_progress(now));
     server.presence.cache.clear();
+    server.rosters.clear();
     let activity: Vec<_> = clients
         .iter()
         .filter_map(|client| client.take_activity())
