@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::ids::random_bytes;
+
 use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
 use hearth_state::budget::adds_data;
 use hearth_state::quotas::QuotaLimits;
@@ -136,7 +136,7 @@ impl Backend {
             self.check_disk_space()?;
         }
         let waits_for_quorum = request.waits_for_quorum;
-        let proposal = self.proposal(request)?;
+        let proposal = self.proposal(request);
         // Boxed, so that the futures of all callers stay small and shallow.
         match caller {
             Some(caller) => Ok(Box::pin(self.write(caller, proposal)).await??),
@@ -156,7 +156,7 @@ impl Backend {
         self.until_quorum(attempt).await
     }
 
-    fn proposal(&self, request: Request<'_>) -> Result<Proposal, ServiceError> {
+    fn proposal(&self, request: Request<'_>) -> Proposal {
         let (id, fingerprint) = match request.tracking {
             Tracking::Recorded(Some(key)) => (Some(key.id), Some(key.fingerprint)),
             // Time-ordered ids keep the recorded requests sorted, so that the collection changes only at its ends.
@@ -169,12 +169,12 @@ impl Backend {
         };
         let (caller, audit) = match request.origin {
             Origin::Administration(caller, Some(text)) => {
-                (Some(caller), Some(self.audit_entry(caller, text)?))
+                (Some(caller), Some(self.audit_entry(caller, text)))
             }
             Origin::Administration(caller, None) | Origin::Metered(caller) => (Some(caller), None),
             Origin::Privileged(_) | Origin::Node => (None, None),
         };
-        Ok(Proposal {
+        Proposal {
             id: id.map(RequestId),
             fingerprint,
             at: Timestamp::now(),
@@ -185,28 +185,30 @@ impl Backend {
             precondition: request.precondition,
             authority: caller.map_or(Authority::Full, |caller| self.authority(caller)),
             credential: caller.and_then(|caller| self.credential(caller)),
-        })
+        }
     }
 
-    fn audit_entry(&self, caller: &Caller, text: AuditText) -> Result<NewEntry, ServiceError> {
+    fn audit_entry(&self, caller: &Caller, text: AuditText) -> NewEntry {
         let mut details = text.details.map(|lines| lines + "\n").unwrap_or_default();
         details.reserve(ORIGIN_BYTES);
         details.extend(["via ", caller.via, " from "]);
         let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
-        let personal = match self.local().rules().seals_personal_details() {
-            true => Some(PersonalDetails {
-                seed: KeyBytes(random_bytes().map_err(ServiceError::internal)?),
+        let personal = self
+            .local()
+            .rules()
+            .seals_personal_details()
+            .then(|| PersonalDetails {
+                // The thread's generator is secure too, and needs no system call.
+                seed: KeyBytes(rand::random()),
                 spans: text.personal,
-            }),
-            false => None,
-        };
-        Ok(NewEntry {
+            });
+        NewEntry {
             username: caller.name.clone(),
             node: self.host.clone(),
             summary: text.summary,
             details: Some(details),
             changes: None,
             personal,
-        })
+        }
     }
 }

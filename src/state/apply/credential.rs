@@ -4,8 +4,8 @@
 //! secret may have been replaced, or another account or key may have the caller's name.
 
 use hearth_base::clock::Timestamp;
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use crate::keys::{Digest, Key};
 use crate::users::User;
@@ -26,9 +26,11 @@ impl std::fmt::Debug for Credential {
 
 impl Credential {
     fn of(parts: &impl Serialize) -> Self {
-        let digest: [u8; 32] =
-            Sha256::digest(encoding::encode(DIGEST_FORMAT, parts).unwrap_or_default()).into();
-        Self(digest.first_chunk().copied().unwrap_or_default())
+        let digest = digest(
+            &SHA256,
+            &encoding::encode(DIGEST_FORMAT, parts).unwrap_or_default(),
+        );
+        Self(digest.as_ref().first_chunk().copied().unwrap_or_default())
     }
 
     pub fn of_key(key: &Key) -> Self {
