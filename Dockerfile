@@ -9,6 +9,7 @@ COPY . .
 ARG HEARTH_COMMIT
 RUN cargo build --profile dist --locked --bin hearth
 RUN mkdir -p /image/data /image/secret && strip --strip-debug -o /image/hearth target/dist/hearth
+RUN mkdir -p /image/usr/local/bin && ln -s ../../../hearth /image/usr/local/bin/hearth
 RUN install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
 RUN install -D -m 644 LICENSE /image/usr/share/doc/hearth/LICENSE && deploy/notices.py >/image/usr/share/doc/hearth/THIRD-PARTY-NOTICES
 

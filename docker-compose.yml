@@ -1,12 +1,23 @@
 # A three-node cluster: `docker compose up` needs no setup. `--profile balancer` adds HAProxy in front of it.
 #
 # Node N serves the API at http://127.0.0.1:909N/plugins/restapi/v1, XMPP on ports 53N2 (STARTTLS) and 53N3 (direct TLS), and file
-# uploads on 53N4. The load balancer uses ports 9090, 5222, 5223 and 5443. The administrator password and the API secret come from
-# HEARTH_ADMIN_PASSWORD and HEARTH_API_SECRET. If those are unset, they are generated and printed once in the log of node1.
+# uploads on 53N4. The load balancer uses ports 9090, 5222, 5223 and 5443.
+#
+# On the first start, HEARTH_DOMAIN sets the XMPP domain (default: localhost), which cannot be changed later. HEARTH_ADMIN_PASSWORD
+# and HEARTH_API_SECRET set the administrator password and the API secret. If those are unset, node1 generates them:
+#
+#   docker compose cp node1:/data/secrets.toml - | tar -xO
+#
+# To upgrade, run `docker compose build`, and then these two commands for one node at a time. A plain `docker compose up` would
+# restart all nodes together.
+#
+#   docker compose exec node1 hearth cluster next --wait
+#   docker compose up --detach --no-deps --wait node1
 
 x-node: &node
+  # The service `secret` builds the image. It is in no registry.
   image: hearth
-  build: .
+  pull_policy: never
   entrypoint:
     - /hearth
     - serve
@@ -24,7 +35,10 @@ x-node: &node
   environment:
     - HEARTH_ADMIN_PASSWORD
     - HEARTH_API_SECRET
+    - HEARTH_DOMAIN
     - HEARTH_LOG
+    # Lets commands in the container find the node.
+    - HEARTH_DATA_DIR=/data
   depends_on:
     secret:
       condition: service_completed_successfully
@@ -38,9 +52,10 @@ x-node: &node
   stop_grace_period: 40s
 
 services:
-  # Generates the cluster secret on the first start.
+  # Generates the cluster secret on the first start. Only this service has `build`, because concurrent builds of one tag can fail.
   secret:
     image: hearth
+    pull_policy: never
     build: .
     command: ["secret", "/secret/cluster"]
     healthcheck:

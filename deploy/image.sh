@@ -35,7 +35,8 @@ RUSTFLAGS='-C target-feature=+crt-static' "$cargo" build --profile dist --locked
 
 context=$built/image
 rm -rf "$context"
-mkdir -p "$context"/{data,secret}
+mkdir -p "$context"/{data,secret,usr/local/bin}
+ln -s ../../../hearth "$context/usr/local/bin/hearth"
 install -D -m 644 "$bundle" "$context/etc/ssl/certs/ca-certificates.crt"
 install -D -m 644 LICENSE "$context/usr/share/doc/hearth/LICENSE"
 deploy/notices.py "$target" >"$context/usr/share/doc/hearth/THIRD-PARTY-NOTICES"
