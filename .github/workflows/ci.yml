@@ -61,6 +61,74 @@ jobs:
           name: output-${{ matrix.target }}
           path: target/test-output
 
+  # These two need the runner's own Docker engine and systemd, so they do not run in a container. Each upgrades from the last release.
+  compose:
+    name: Docker Compose
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - id: release
+        run: echo "commit=$(sed -n 's/^RELEASE := //p' Makefile)" >>"$GITHUB_OUTPUT"
+      - id: cache
+        uses: actions/cache@v4
+        with:
+          path: ${{ runner.temp }}/old
+          key: released-image-${{ steps.release.outputs.commit }}
+      - name: Build the image of the last release
+        if: steps.cache.outputs.cache-hit != 'true'
+        env:
+          COMMIT: ${{ steps.release.outputs.commit }}
+        run: |
+          mkdir "$RUNNER_TEMP"/{old,source}
+          git archive "$COMMIT" | tar --extract --directory "$RUNNER_TEMP/source"
+          docker build --tag hearth:old "$RUNNER_TEMP/source"
+          docker save --output "$RUNNER_TEMP/old/image.tar" hearth:old
+          cp "$RUNNER_TEMP/source/docker-compose.yml" "$RUNNER_TEMP/old"
+      - run: docker load --input "$RUNNER_TEMP/old/image.tar"
+      - name: Build and start the cluster as the README does
+        run: |
+          docker compose up --detach --wait --wait-timeout 180
+          docker compose down --volumes
+      - run: sudo BALANCER=1 cluster-tests/deployment/compose.sh hearth:old hearth "$RUNNER_TEMP/old/docker-compose.yml"
+
+  systemd:
+    name: Debian package under systemd
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/rust
+      - uses: Swatinem/rust-cache@v2
+      - id: release
+        run: echo "commit=$(sed -n 's/^RELEASE := //p' Makefile)" >>"$GITHUB_OUTPUT"
+      - id: cache
+        uses: actions/cache@v4
+        with:
+          path: ${{ runner.temp }}/old
+          key: released-package-${{ steps.release.outputs.commit }}
+      - name: Build the package of the last release
+        if: steps.cache.outputs.cache-hit != 'true'
+        env:
+          COMMIT: ${{ steps.release.outputs.commit }}
+        run: |
+          mkdir "$RUNNER_TEMP/source"
+          git archive "$COMMIT" | tar --extract --directory "$RUNNER_TEMP/source"
+          cd "$RUNNER_TEMP/source"
+          cargo build --profile dist --locked --bin hearth
+          deploy/deb.sh target/dist/hearth "$RUNNER_TEMP/old"
+      - name: Build the package
+        run: |
+          cargo build --profile dist --locked --bin hearth
+          deploy/deb.sh target/dist/hearth "$RUNNER_TEMP/new"
+      - run: sudo cluster-tests/deployment/systemd.sh "$RUNNER_TEMP"/old/*.deb "$RUNNER_TEMP"/new/*.deb
+
   msrv:
     name: Minimum supported Rust version
     runs-on: ubuntu-24.04
