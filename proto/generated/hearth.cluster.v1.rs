@@ -127,7 +127,7 @@ pub struct HeartbeatRequest {
     pub newest_format: u32,
     #[prost(string, tag = "5")]
     pub version: ::prost::alloc::string::String,
-    /// A draining node must not be given leadership, even if it is the senior member.
+    /// A node that is drained, or whose disk has stalled, must not be given leadership, even if it is the senior member.
     #[prost(bool, tag = "6")]
     pub draining: bool,
     /// Unique to each process, to detect two processes with the same node identity.
@@ -168,6 +168,9 @@ pub struct StatusRequest {
     /// Also return the most recent warnings of the process.
     #[prost(bool, tag = "2")]
     pub warnings: bool,
+    /// Return the status of this other node, which the caller cannot reach. Releases before format 4 ignore it.
+    #[prost(uint64, optional, tag = "3")]
+    pub relay_to: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatusResponse {
@@ -231,6 +234,51 @@ pub struct StatusResponse {
     /// Its part in the migration of the tables: 0 for none, 1 while it waits for its turn, 2 while it migrates.
     #[prost(uint32, tag = "25")]
     pub migration: u32,
+    /// Whether it has contact with a majority. Releases before format 4 send neither this nor the following fields.
+    #[prost(bool, optional, tag = "26")]
+    pub in_contact: ::core::option::Option<bool>,
+    /// The age of its log's unfinished flush, or the duration of the last one if that is longer.
+    #[prost(uint64, tag = "27")]
+    pub flush_delay_ms: u64,
+    /// The members that do not answer its pings.
+    #[prost(uint64, repeated, tag = "28")]
+    pub unreachable: ::prost::alloc::vec::Vec<u64>,
+    /// From the leader: the members that have long acknowledged none of the entries that they lack.
+    #[prost(uint64, repeated, tag = "29")]
+    pub not_acknowledging: ::prost::alloc::vec::Vec<u64>,
+    /// The last host name that it knows of each member.
+    #[prost(message, repeated, tag = "30")]
+    pub hosts: ::prost::alloc::vec::Vec<MemberHost>,
+    /// Whether notifications are configured on it.
+    #[prost(bool, tag = "31")]
+    pub notifies: bool,
+    /// What it knows to have been announced to operators.
+    #[prost(message, repeated, tag = "32")]
+    pub announcements: ::prost::alloc::vec::Vec<Announcement>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MemberHost {
+    #[prost(uint64, tag = "1")]
+    pub node: u64,
+    #[prost(string, tag = "2")]
+    pub host: ::prost::alloc::string::String,
+}
+/// The last notification about an incident.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Announcement {
+    #[prost(string, tag = "1")]
+    pub check: ::prost::alloc::string::String,
+    /// The node that the incident is about, or 0.
+    #[prost(uint64, tag = "2")]
+    pub node: u64,
+    /// As in a finding, or 0 if the incident has ended.
+    #[prost(uint32, tag = "3")]
+    pub severity: u32,
+    #[prost(string, tag = "4")]
+    pub message: ::prost::alloc::string::String,
+    /// Increases with each notification about the incident.
+    #[prost(sint64, tag = "5")]
+    pub time: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HealthFinding {

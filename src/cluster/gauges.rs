@@ -49,7 +49,10 @@ impl Gauges {
         let last_log = metrics.last_log_index.unwrap_or(0);
         let members = metrics.membership_config.membership();
         let lag = |(node, confirmed): (&NodeId, &Option<_>)| {
-            (*node, last_log.saturating_sub(index(confirmed)))
+            // A new leader knows nothing about a node that has not answered yet.
+            confirmed
+                .is_some()
+                .then(|| (*node, last_log.saturating_sub(index(confirmed))))
         };
         RaftReading {
             term: metrics.current_term,
@@ -67,7 +70,7 @@ impl Gauges {
                 .iter()
                 .flatten()
                 .filter(|(node, _)| **node != metrics.id)
-                .map(lag)
+                .filter_map(lag)
                 .collect(),
         }
     }

@@ -42,6 +42,8 @@ use super::membership::file_guard::{Change, FileGuard};
 use super::membership::heartbeats::HeartbeatTable;
 use super::membership::plan::Timeouts;
 use super::membership::reconciler::Reconciler;
+use super::monitor::announcements::Announcements;
+use super::monitor::peers::Peers;
 use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftCallError, RaftClient, RaftMember};
 use super::rate_limit::{Quota, RateLimiter};
@@ -73,6 +75,8 @@ pub struct Cluster {
     pub(super) suspicion: Suspicion,
     pub(super) rate_limiter: RateLimiter,
     pub(super) storage: Arc<Storage>,
+    pub(super) peers: Arc<Peers>,
+    pub(super) announcements: Arc<Announcements>,
     incarnation: watch::Sender<Option<u64>>,
     stopped: watch::Sender<Option<String>>,
     tasks: Arc<Mutex<Vec<JoinHandle<()>>>>,
@@ -94,6 +98,7 @@ impl LocalNode {
             data_dir: data_dir.to_owned(),
             certificate_overrides: Vec::new(),
             draining: Arc::default(),
+            is_stalled: Arc::default(),
         }
     }
 }
@@ -106,7 +111,7 @@ impl Cluster {
         pinned_snapshots: PinnedSnapshots,
         own: LocalNode,
     ) -> Self {
-        let heartbeats = HeartbeatTable::default();
+        let (heartbeats, peers) = (HeartbeatTable::default(), Arc::<Peers>::default());
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
         let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
         let history = History::open(&own.data_dir, Timestamp::now())
@@ -116,7 +121,7 @@ impl Cluster {
             file_guard: FileGuard::new(group.clone(), views.clone()),
             replicator: FileReplicator::new(group.clone()),
             calls: Calls::new(group.clone()),
-            relay: Relay::new(group.clone(), views.clone()),
+            relay: Relay::new(group.clone(), views.clone(), Arc::clone(&peers)),
             rate_limiter: RateLimiter::new(group.clone()),
             group,
             views,
@@ -128,6 +133,8 @@ impl Cluster {
             own,
             file_gauges: Arc::default(),
             storage: Arc::default(),
+            peers,
+            announcements: Arc::default(),
             suspicion: Suspicion::default(),
             incarnation,
             stopped,
@@ -190,6 +197,7 @@ impl Cluster {
             suspicion: self.suspicion.clone(),
         };
         self.start_seed_check(config.seeds.clone());
+        self.start_peer_checks();
         let mut tasks = self.tasks.lock().await;
         tasks.push(tokio::spawn(heartbeats.run(timeouts.fence)));
         tasks.push(tokio::spawn(announcer.run()));
@@ -449,6 +457,11 @@ impl Cluster {
     /// See [`RelayError`].
     pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
         self.relay.send(node, content)
+    }
+
+    /// Whether a node is up and answers this node's pings.
+    pub fn can_reach(&self, node: Uuid) -> bool {
+        self.relay.reachable_incarnation(node).is_some()
     }
 
     /// Waits briefly while the queue of parcels for a node is long.

@@ -20,8 +20,9 @@
 //! scheduling       runs work that requests share, and lets batches grow while the CPU is busy
 //! status, gauges   the cluster's status for operators and for metrics
 //! health_report    health checks for the whole cluster
+//! incidents        follows each finding from its start to its end
 //! history          each node's metrics and events of the last 30 days
-//! monitor          records the history, and collects it from all nodes
+//! monitor          watches the peers, records the history, and shares what operators have been told
 //! checksums        compares the state checksums of the nodes
 //! diagnostics      collects each node's part of a bug report
 //! restart          picks the next node of a rolling restart
@@ -38,6 +39,7 @@ mod gauges;
 mod handle;
 pub mod health_report;
 pub mod history;
+pub mod incidents;
 mod lease;
 mod liveness;
 mod local_node;
@@ -67,6 +69,7 @@ pub use handle::Cluster;
 pub use lease::MajorityLease;
 pub use local_node::LocalNode;
 pub use membership::admin::AdminError;
+pub use monitor::announcements::{Announcement, Announcements};
 pub use openraft_group::OpenraftGroup;
 pub(crate) use raft_group::RaftCallError;
 pub use rate_limit::Quota;
@@ -82,7 +85,7 @@ pub use storage::Compaction;
 pub enum Unavailable {
     #[error("no contact with a majority")]
     NoQuorum,
-    #[error("the log did not answer in time")]
+    #[error("the request timed out before the cluster confirmed it")]
     TimedOut,
     #[error("this node has stopped: {0}")]
     Stopped(String),

@@ -30,11 +30,17 @@ pub struct LocalNode {
     pub certificate_overrides: Vec<String>,
     /// Whether this node is draining. A draining node must not become the leader again.
     pub draining: Arc<AtomicBool>,
+    /// Whether its disk has stalled. Then it must not become the leader either.
+    pub is_stalled: Arc<AtomicBool>,
 }
 
 impl LocalNode {
     pub fn is_draining(&self) -> bool {
         self.draining.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn may_lead(&self) -> bool {
+        !self.is_draining() && !self.is_stalled.load(Ordering::Relaxed)
     }
 
     /// The command that announces that a process of this node has started.

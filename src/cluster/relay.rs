@@ -20,6 +20,7 @@ use tokio::time::{Instant, sleep};
 use tokio_stream::wrappers::ReceiverStream;
 use uuid::Uuid;
 
+use super::monitor::peers::Peers;
 use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftClient, RaftMember};
 use super::rpc::client::MAX_MESSAGE_BYTES;
@@ -39,7 +40,7 @@ const WAIT_INTERVAL: Duration = Duration::from_millis(5);
 /// Why a parcel could not be queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RelayError {
-    #[error("the node is not up")]
+    #[error("the node is not up, or cannot be reached")]
     Gone,
     #[error("the queue for the node is full")]
     Full,
@@ -57,6 +58,7 @@ pub struct Delivery {
 pub(crate) struct Relay {
     group: OpenraftGroup,
     views: Views,
+    peers: Arc<Peers>,
     outboxes: Arc<Mutex<HashMap<Uuid, Outbox>>>,
     deliver: mpsc::Sender<Delivery>,
     deliveries: Arc<tokio::sync::Mutex<mpsc::Receiver<Delivery>>>,
@@ -99,11 +101,12 @@ impl Outbox {
 }
 
 impl Relay {
-    pub(crate) fn new(group: OpenraftGroup, views: Views) -> Self {
+    pub(crate) fn new(group: OpenraftGroup, views: Views, peers: Arc<Peers>) -> Self {
         let (deliver, deliveries) = mpsc::channel(MAX_QUEUED_DELIVERIES);
         Self {
             group,
             views,
+            peers,
             outboxes: Arc::default(),
             deliver,
             deliveries: Arc::new(tokio::sync::Mutex::new(deliveries)),
@@ -115,8 +118,7 @@ impl Relay {
     /// # Errors
     /// See [`RelayError`].
     pub(crate) fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
-        let member = self.views.load().nodes.get(node).cloned();
-        let incarnation = member.ok_or(RelayError::Gone)?.incarnation;
+        let incarnation = self.reachable_incarnation(node).ok_or(RelayError::Gone)?;
         let mut outboxes = self.outboxes.lock().unwrap_or_else(PoisonError::into_inner);
         outboxes.retain(|_, outbox| !outbox.queue.is_closed());
         let open = outboxes
@@ -131,6 +133,11 @@ impl Relay {
             }
         };
         outbox.push(content)
+    }
+
+    pub(crate) fn reachable_incarnation(&self, node: Uuid) -> Option<u64> {
+        let incarnation = self.views.load().nodes.get(node)?.incarnation;
+        (!self.peers.is_unreachable(node, Some(incarnation))).then_some(incarnation)
     }
 
     /// Waits while the queue for a node is half full, which leaves the other half to senders that cannot wait.

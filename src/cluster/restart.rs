@@ -8,9 +8,12 @@ use hearth_base::telemetry::health::{Check, Severity};
 /// The maximum lag, in log entries, of a node that counts as caught up.
 pub const MAX_LAG: u64 = 1000;
 
-/// Whether a health finding says that uploaded files are still being replicated.
-pub fn awaits_files(check: &str, severity: &str) -> bool {
-    check == Check::FileReplication.name() && severity == Severity::Degraded.name()
+/// Whether a health finding says that its node answers, but could not stand in for another. Uploaded files that
+/// are lost (critical) do not come back by waiting.
+pub fn is_impairment(check: &str, severity: &str) -> bool {
+    let of_log = [Check::DiskStall, Check::Connectivity, Check::ReplicationLag];
+    of_log.iter().any(|one| one.name() == check)
+        || check == Check::FileReplication.name() && severity == Severity::Degraded.name()
 }
 
 /// The state of a node that determines the restart order.
@@ -24,8 +27,8 @@ pub struct Candidate {
     pub draining: bool,
     /// How many log entries it has not applied yet.
     pub lag: u64,
-    /// Whether it reports uploaded files that still have to be replicated.
-    pub awaits_files: bool,
+    /// Whether a finding about it [is an impairment](is_impairment).
+    pub is_impaired: bool,
 }
 
 /// Why no node can be restarted now.
@@ -69,8 +72,8 @@ impl Candidate {
             Some("is about to stop")
         } else if self.lag > MAX_LAG {
             Some("has not caught up")
-        } else if self.awaits_files {
-            Some("reports uploaded files that are not replicated yet")
+        } else if self.is_impaired {
+            Some("could not stand in for another, as the health checks explain")
         } else {
             None
         }
@@ -88,7 +91,7 @@ mod tests {
             reachable: true,
             draining: false,
             lag: 0,
-            awaits_files: false,
+            is_impaired: false,
         };
         [2, 1, 3].map(node).to_vec()
     }
@@ -106,7 +109,7 @@ mod tests {
     #[test]
     fn no_node_is_next_while_another_is_not_ready() {
         let changes: [fn(&mut Candidate); 5] = [
-            |node| node.awaits_files = true,
+            |node| node.is_impaired = true,
             |node| node.seniority = None,
             |node| node.reachable = false,
             |node| node.draining = true,

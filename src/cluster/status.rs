@@ -1,12 +1,12 @@
 //! Collects each member's status report for `hearth cluster status`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream::FuturesOrdered;
+use futures_util::future::join_all;
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
 use hearth_base::telemetry::health::{Finding, Findings, Severity};
@@ -24,6 +24,7 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::time::timeout;
 use uuid::Uuid;
 
+use super::health_report::{STALL_TIMEOUT, display_names};
 use super::raft_group::{GroupMember, RaftClient, RaftMember};
 use super::{Cluster, RaftCallError, local_node};
 
@@ -37,6 +38,8 @@ const PIN_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug)]
 pub struct MemberStatus {
     pub id: NodeId,
+    /// Its display name, which it keeps while it is down.
+    pub name: String,
     pub uuid: Uuid,
     pub address: Option<String>,
     /// `None` while it is down.
@@ -86,9 +89,22 @@ pub struct NodeReport {
     pub findings: Vec<Finding>,
     /// Its background tasks. Older releases send none.
     pub workers: Vec<WorkerStatus>,
+    /// Whether it has contact with a majority. Older releases send neither this nor the following.
+    pub in_contact: Option<bool>,
+    pub flush_delay: Duration,
+    /// The members that do not answer its pings.
+    pub unreachable: Vec<NodeId>,
+    /// From the leader: the members that have long acknowledged none of the entries that they lack.
+    pub not_acknowledging: Vec<NodeId>,
+    /// Whether notifications are configured on it.
+    pub notifies: bool,
 }
 
 impl NodeReport {
+    pub fn is_stalled(&self) -> bool {
+        self.flush_delay >= STALL_TIMEOUT
+    }
+
     /// `None` if the size of the disk is not known.
     pub fn disk_free_percent(&self) -> Option<u64> {
         let [free, size] = self.disk;
@@ -178,6 +194,15 @@ impl Cluster {
             None => None,
         };
         let (findings, workers) = (self.findings().current(), self.workers().statuses());
+        let (unreachable, not_acknowledging) = (
+            self.unreachable_members(),
+            self.peers.not_acknowledging(self.group.now()),
+        );
+        let hosts = self
+            .peers
+            .hosts()
+            .into_iter()
+            .map(|(node, host)| wire::MemberHost { node, host });
         let metrics = self.group.node().raft().metrics();
         let metrics = metrics.borrow_watched();
         let identity = self.group.node().identity();
@@ -208,6 +233,17 @@ impl Cluster {
             certificate_overrides: self.own.certificate_overrides.clone(),
             findings: findings.into_iter().map(encode_finding).collect(),
             workers: workers.into_iter().map(encode_worker).collect(),
+            in_contact: Some(self.group.has_lease()),
+            flush_delay_ms: self
+                .flush_delay()
+                .as_millis()
+                .try_into()
+                .unwrap_or(u64::MAX),
+            unreachable,
+            not_acknowledging,
+            hosts: hosts.collect(),
+            notifies: self.announcements.is_enabled(),
+            announcements: self.announcements.encode(),
         }
     }
 
@@ -230,33 +266,25 @@ impl Cluster {
         } else {
             None
         };
-        let limit = if pinned_index.is_some() {
-            STATUS_TIMEOUT + CHECKSUM_TIMEOUT
-        } else {
-            STATUS_TIMEOUT
-        };
-        let mut requests: FuturesOrdered<_> = self
-            .group
-            .members()
-            .into_iter()
-            .map(|member| self.request_status(member, pinned_index, limit))
-            .collect();
-        let mut responses = Vec::new();
-        while let Some(response) = requests.next().await {
-            responses.push(response);
+        let mut responses = self.collect_statuses(pinned_index).await;
+        for response in responses.values_mut() {
+            self.announcements
+                .merge(std::mem::take(&mut response.announcements));
+            for known in std::mem::take(&mut response.hosts) {
+                self.peers.learn_host(known.node, known.host);
+            }
         }
         let last = responses
-            .iter()
-            .filter_map(|(_, own)| own.as_ref())
+            .values()
             .map(|own| own.last_log)
             .max()
             .unwrap_or(0);
-        let mut members: Vec<_> = responses
-            .into_iter()
-            .map(|(listed, own)| {
-                self.member(listed, own.map(|own| report(own, last, pinned_index)))
-            })
-            .collect();
+        let mut members = self.members();
+        for member in &mut members {
+            member.report = responses
+                .remove(&member.id)
+                .map(|own| report(own, last, pinned_index));
+        }
         members.sort_by_key(|member| member.incarnation.unwrap_or(u64::MAX));
         let identity = self.group.node().identity();
         let StatusResponse {
@@ -266,7 +294,7 @@ impl Cluster {
             committed,
             applied,
             ..
-        } = self.own_status(None, limit).await;
+        } = self.own_status(None, STATUS_TIMEOUT).await;
         let (leader, format) = (
             Some(leader).filter(|leader| *leader > 0),
             self.views.load().nodes.format(),
@@ -290,8 +318,8 @@ impl Cluster {
             return Some(recent::warnings());
         }
         let request = StatusRequest {
-            checksum_at: None,
             warnings: true,
+            ..StatusRequest::default()
         };
         let (calls, address) = (self.group.peer_client().ok()?, self.group.address_of(of)?);
         let response = calls
@@ -335,39 +363,98 @@ impl Cluster {
         self.pinned_snapshots.get(index)
     }
 
-    async fn request_status(
-        &self,
-        listed: GroupMember,
-        checksum_at: Option<u64>,
-        limit: Duration,
-    ) -> (GroupMember, Option<StatusResponse>) {
-        let own = if listed.id == self.group.me() {
-            Some(self.own_status(checksum_at, PIN_TIMEOUT).await)
-        } else {
-            match (self.group.peer_client(), self.group.address_of(listed.id)) {
-                (Ok(calls), Some(address)) => calls
-                    .status(
-                        listed.id,
-                        &address,
-                        StatusRequest {
-                            checksum_at,
-                            warnings: false,
-                        },
-                        limit,
-                    )
-                    .await
-                    .ok(),
-                _ => None,
+    /// The statuses of the members that answer this node, or another one that passes them on. So every node gets the same
+    /// statuses even if two cannot reach each other.
+    async fn collect_statuses(&self, checksum_at: Option<u64>) -> BTreeMap<NodeId, StatusResponse> {
+        let ids: Vec<NodeId> = self
+            .group
+            .members()
+            .iter()
+            .map(|member| member.id)
+            .collect();
+        let plain = ids
+            .iter()
+            .map(|id| self.request_status(*id, StatusRequest::default()));
+        let direct: Vec<_> = join_all(plain.collect::<Vec<_>>())
+            .await
+            .into_iter()
+            .flatten()
+            .collect();
+        let mut further = Vec::new();
+        for id in ids {
+            let has_answered = direct.iter().any(|response| response.node == id);
+            let can_relay = |other: &&StatusResponse| {
+                other.node != self.group.me()
+                    && other.in_contact.is_some()
+                    && !other.unreachable.contains(&id)
+            };
+            // A checksum may take long, so only the nodes that have answered are asked for one.
+            if has_answered && checksum_at.is_some() {
+                further.push(self.request_status(
+                    id,
+                    StatusRequest {
+                        checksum_at,
+                        ..StatusRequest::default()
+                    },
+                ));
+            } else if !has_answered && let Some(via) = direct.iter().find(can_relay) {
+                further.push(self.request_status(
+                    via.node,
+                    StatusRequest {
+                        relay_to: Some(id),
+                        ..StatusRequest::default()
+                    },
+                ));
             }
-        };
-        (listed, own)
+        }
+        let all = direct
+            .into_iter()
+            .chain(join_all(further).await.into_iter().flatten());
+        all.map(|response| (response.node, response)).collect()
     }
 
-    fn member(
+    pub(crate) async fn request_status(
         &self,
-        GroupMember { id, address, voter }: GroupMember,
-        report: Option<NodeReport>,
-    ) -> MemberStatus {
+        id: NodeId,
+        request: StatusRequest,
+    ) -> Option<StatusResponse> {
+        if id == self.group.me() {
+            return Some(self.own_status(request.checksum_at, PIN_TIMEOUT).await);
+        }
+        let limit = STATUS_TIMEOUT
+            + request
+                .checksum_at
+                .map_or(Duration::ZERO, |_| CHECKSUM_TIMEOUT);
+        let (calls, address) = (self.group.peer_client().ok()?, self.group.address_of(id)?);
+        calls.status(id, &address, request, limit).await.ok()
+    }
+
+    /// All members by id, without their reports.
+    pub fn members(&self) -> Vec<MemberStatus> {
+        let mut members: Vec<_> = self
+            .group
+            .members()
+            .into_iter()
+            .map(|listed| self.member(listed))
+            .collect();
+        let mut hosts = self.peers.hosts();
+        hosts.insert(self.group.me(), self.own.host.clone());
+        let locations = members.iter().map(|member| {
+            let host = member.host.as_ref().or(hosts.get(&member.id));
+            (
+                host.map(String::as_str),
+                member.address.as_deref(),
+                member.id,
+            )
+        });
+        let names = display_names(&locations.collect::<Vec<_>>());
+        for (member, name) in members.iter_mut().zip(names) {
+            member.name = name;
+        }
+        members
+    }
+
+    fn member(&self, GroupMember { id, address, voter }: GroupMember) -> MemberStatus {
         let uuid = address
             .as_ref()
             .map_or(self.own.uuid, |address| address.uuid);
@@ -378,6 +465,7 @@ impl Cluster {
             .find(|(_, member)| member.node == uuid);
         MemberStatus {
             id,
+            name: String::new(),
             uuid,
             address: address.map(|address| address.host_port),
             host: up.map(|(_, member)| member.host.clone()),
@@ -385,7 +473,7 @@ impl Cluster {
             incarnation: up.map(|(_, member)| member.incarnation),
             joined: up.map(|(_, member)| member.joined),
             voter,
-            report,
+            report: None,
         }
     }
 }
@@ -411,6 +499,11 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         checksum: pinned_index.zip(own.checksum),
         findings: own.findings.into_iter().map(decode_finding).collect(),
         workers: own.workers.into_iter().map(decode_worker).collect(),
+        in_contact: own.in_contact,
+        flush_delay: Duration::from_millis(own.flush_delay_ms),
+        unreachable: own.unreachable,
+        not_acknowledging: own.not_acknowledging,
+        notifies: own.notifies,
     }
 }
 
@@ -467,6 +560,7 @@ mod tests {
         });
         MemberStatus {
             id,
+            name: String::new(),
             uuid: Uuid::nil(),
             address: None,
             host: None,

@@ -108,6 +108,11 @@ impl<R: Replica> RaftNode<R> {
         &self.inner.findings
     }
 
+    /// See [`Writer::flush_delay`].
+    pub fn flush_delay(&self) -> std::time::Duration {
+        self.inner.writer.flush_delay()
+    }
+
     /// The store of uploaded files.
     pub fn files(&self) -> &FileStore {
         &self.inner.files

@@ -25,3 +25,5 @@ pub mod request;
 pub mod routes;
 pub mod server;
 mod userservice;
+
+pub use openapi::has_field;

@@ -144,7 +144,7 @@ impl Service {
         );
         let csv_import = CsvImporter::new(&backend, &groups, &users, &auth);
         let pagination = Paginator::new(&backend, &feed);
-        let cluster = ClusterManager::new(&backend, &feed);
+        let cluster = ClusterManager::new(&backend, &feed, &messages);
         Ok(Self {
             forwarding: backend.config.proxies.forwarding(),
             backend,

@@ -86,8 +86,11 @@ fn malformed(error: &toml::de::Error, text: &str, file: &Path) -> ConfigError {
         .iter()
         .filter(|&&byte| byte == b'\n')
         .count();
-    let key = key_of_line(text, line).map_or_else(String::new, |key| key + ": ");
-    let is_secret = key.starts_with("telemetry.otlp_headers");
+    let key = key_of_line(text, line)
+        .or_else(|| section_of_line(text, line))
+        .map_or_else(String::new, |key| key + ": ");
+    let is_secret =
+        key.starts_with("telemetry.otlp_headers") || key.starts_with("notifications.webhook_");
     let reason = match unquoted_string(text, line).filter(|_| !is_secret) {
         Some(value) => format!("text needs quotes: \"{value}\""),
         None => {
@@ -133,6 +136,16 @@ fn key_of_line(text: &str, line: usize) -> Option<String> {
     keys(text)
         .find(|(number, _)| *number == line)
         .map(|(_, key)| key)
+}
+
+fn section_of_line(text: &str, line: usize) -> Option<String> {
+    let (section, _) = text
+        .lines()
+        .nth(line)?
+        .trim()
+        .strip_prefix('[')?
+        .split_once(']')?;
+    Some(format!("[{section}]"))
 }
 
 fn line_of_key(text: &str, wanted: &str) -> Option<usize> {

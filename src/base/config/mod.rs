@@ -14,6 +14,7 @@ mod limits;
 mod load;
 mod log;
 mod metrics;
+mod notifications;
 mod oidc;
 mod proxies;
 mod rest;
@@ -42,6 +43,7 @@ pub use load::ConfigError;
 pub use log::Log;
 pub(crate) use log::LogFormat;
 pub use metrics::Metrics;
+pub use notifications::Notifications;
 pub use oidc::Oidc;
 pub(crate) use proxies::Proxies;
 pub(crate) use rest::Rest;
@@ -87,6 +89,7 @@ pub struct Config {
     pub metrics: Metrics,
     pub telemetry: Telemetry,
     pub webhooks: Webhooks,
+    pub notifications: Notifications,
 }
 
 impl Default for Config {
@@ -114,6 +117,7 @@ impl Default for Config {
             metrics: Metrics::default(),
             telemetry: Telemetry::default(),
             webhooks: Webhooks::default(),
+            notifications: Notifications::default(),
         }
     }
 }

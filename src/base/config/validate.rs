@@ -1,6 +1,6 @@
 //! Validates configuration values. The ranges exclude what cannot work, not what is unwise.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
 
 use super::Config;
@@ -25,6 +25,7 @@ impl Config {
         self.check_cluster()?;
         self.telemetry.check()?;
         self.rest.check()?;
+        self.notifications.check()?;
         self.check_remaining()
     }
 
@@ -67,6 +68,7 @@ impl Config {
             ("hashing.queue", to_u64(hashing.queue), COUNT),
             ("hashing.remembered", to_u64(hashing.remembered), COUNT_OR_NONE),
             ("hashing.remembered_s", hashing.remembered_s, SECONDS),
+            ("notifications.delay_s", self.notifications.delay_s, 0..=*SECONDS.end()),
             ("log.slow_request_ms", self.log.slow_request_ms, 0..=*MILLISECONDS.end()),
         ]
     }
@@ -120,6 +122,46 @@ impl Config {
                     .to_owned(),
             ));
         }
+        self.check_ports()
+    }
+
+    /// A default port gives way to a configured one, so only those can conflict.
+    fn check_ports(&self) -> Result<(), Violation> {
+        let xmpp = |address: Option<SocketAddr>| address.filter(|_| self.xmpp.enabled);
+        let listeners = [
+            ("rest.listen", Some(self.rest.listen)),
+            ("rest.tls_listen", self.rest.tls_listen),
+            ("xmpp.listen", xmpp(self.xmpp.listen)),
+            ("xmpp.tls_listen", xmpp(self.xmpp.tls_listen)),
+            ("web.listen", xmpp(self.web.listen)),
+            ("web.tls_listen", xmpp(self.web.tls_listen)),
+            ("components.listen", xmpp(self.components.listen)),
+            ("federation.listen", xmpp(self.federation.listen)),
+            ("federation.tls_listen", xmpp(self.federation.tls_listen)),
+            ("files.listen", xmpp(self.files.listen)),
+            (
+                "console.listen",
+                self.console.listen.filter(|_| self.console.enabled),
+            ),
+            (
+                "metrics.listen",
+                self.metrics.listen.filter(|_| self.metrics.enabled),
+            ),
+            ("cluster.listen", self.cluster.listen),
+        ];
+        let mut taken: Vec<(&str, SocketAddr)> = Vec::new();
+        for (key, address) in listeners {
+            let Some(address) = address.filter(|address| address.port() != 0) else {
+                continue;
+            };
+            if let Some((other, _)) = taken.iter().find(|(_, other)| overlap(address, *other)) {
+                return Err((
+                    key,
+                    format!("port {} is also that of {other}", address.port()),
+                ));
+            }
+            taken.push((key, address));
+        }
         Ok(())
     }
 
@@ -142,13 +184,8 @@ impl Config {
                 "must not be less than limits.body_bytes".to_owned(),
             ));
         }
-        if let Err(error) = self
-            .log
-            .filter
-            .parse::<tracing_subscriber::filter::Targets>()
-        {
-            return Err(("log.filter", error.to_string()));
-        }
+        crate::telemetry::parse_filter(&self.log.filter)
+            .map_err(|reason| ("log.filter", reason))?;
         if self.federation.tls_listen.is_some() && self.federation.listen.is_none() {
             return Err((
                 "federation.tls_listen",
@@ -170,6 +207,14 @@ impl Config {
                 }
             })
     }
+}
+
+fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
+    let covers = |wide: SocketAddr, narrow: SocketAddr| {
+        wide.ip().is_unspecified() && wide.is_ipv4() == narrow.is_ipv4()
+    };
+    one.port() == other.port()
+        && (one.ip() == other.ip() || covers(one, other) || covers(other, one))
 }
 
 fn check_address(text: &str) -> Result<(), String> {

@@ -6,7 +6,7 @@ use std::path::Path;
 use rustix::process::{Resource, getrlimit};
 
 /// The smallest limit that is known, in bytes.
-pub(super) fn available() -> Option<usize> {
+pub fn available() -> Option<usize> {
     let of_process = [Resource::Data, Resource::As].map(|resource| getrlimit(resource).current);
     let of_system = of_system(|path| fs::read_to_string(path).ok());
     let smallest = of_process.into_iter().chain([of_system]).flatten().min()?;

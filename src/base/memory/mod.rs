@@ -11,6 +11,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::pin::pin;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+pub use limit::available;
 use tokio::sync::Notify;
 
 use crate::telemetry::metrics::Bound;
@@ -45,6 +46,23 @@ pub fn configure(bytes: usize) -> usize {
     PROPOSALS.lock().capacity = budget / 8;
     OUTGOING.lock().capacity = budget / 2;
     budget
+}
+
+/// How much of the fullest pool is in use, in percent.
+pub fn used_percent() -> usize {
+    let percent = |pool: &Pool| {
+        let usage = pool.lock();
+        usage
+            .total
+            .saturating_mul(100)
+            .checked_div(usage.capacity)
+            .unwrap_or(0)
+    };
+    [&ANONYMOUS, &REQUESTS, &PROPOSALS, &OUTGOING]
+        .map(percent)
+        .into_iter()
+        .max()
+        .unwrap_or(0)
 }
 
 /// Memory that parties share by a dynamic threshold: none may hold more than is still free. So `n` greedy

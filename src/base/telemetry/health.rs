@@ -1,6 +1,6 @@
 //! The list of health checks, and the findings that this node currently reports.
 //!
-//! A node's findings travel in its status to whichever node is asked. There `cluster::verdict` adds
+//! A node's findings travel in its status to whichever node is asked. There `cluster::health_report` adds
 //! the checks that need the whole cluster, and the result decides `hearth cluster status`, the
 //! console's headline, the metric and the alerts.
 //!
@@ -19,6 +19,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
 
 use crate::clock::Timestamp;
 
@@ -49,14 +51,20 @@ macro_rules! checks {
 
 checks! {
     Quorum = "quorum",
+    Progress = "progress",
     Divergence = "divergence",
     Members = "members",
+    Connectivity = "connectivity",
+    DiskStall = "disk_stall",
     ReplicationLag = "replication_lag",
     FileReplication = "file_replication",
     Damage = "damage",
     Migration = "migration",
     ArchiveIndex = "archive_index",
     DiskSpace = "disk_space",
+    UploadSpace = "upload_space",
+    ArchiveSize = "archive_size",
+    Memory = "memory",
     Clock = "clock",
     Certificate = "certificate",
     LdapSync = "ldap_sync",
@@ -74,7 +82,8 @@ checks! {
 }
 
 /// The numbers are the values of the metric, and what nodes send to each other.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// Needs attention. `hearth cluster status` still exits with 0.
     Warning = 1,
@@ -90,6 +99,15 @@ impl Severity {
             Self::Warning => "warning",
             Self::Degraded => "degraded",
             Self::Critical => "critical",
+        }
+    }
+
+    /// The name at the beginning of a sentence.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Warning => "Warning",
+            Self::Degraded => "Degraded",
+            Self::Critical => "Critical",
         }
     }
 
@@ -125,6 +143,26 @@ impl Finding {
     pub fn is(&self, check: Check) -> bool {
         self.check == check.name()
     }
+
+    /// Whether it concerns the whole cluster, although one node reports it.
+    pub fn is_cluster_wide(&self) -> bool {
+        use Check::{
+            ArchiveSize, Components, Divergence, Federation, LdapSync, PendingRestart, Push,
+            UploadSpace, Webhooks,
+        };
+        let shared = [
+            ArchiveSize,
+            Components,
+            Divergence,
+            Federation,
+            LdapSync,
+            PendingRestart,
+            Push,
+            UploadSpace,
+            Webhooks,
+        ];
+        shared.into_iter().any(|check| self.is(check))
+    }
 }
 
 /// The current findings of one node, at most one for each check. Clones are handles to the same ones.
@@ -148,6 +186,10 @@ impl Findings {
             Some(message) => self.report(check, Severity::Warning, message),
             None => self.clear(check),
         }
+    }
+
+    pub fn has(&self, check: Check) -> bool {
+        self.lock().contains_key(&check)
     }
 
     pub fn current(&self) -> Vec<Finding> {

@@ -10,7 +10,7 @@ use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
 /// Whether this file descriptor goes to the journal (systemd.exec(5), `JOURNAL_STREAM`).
-pub fn is_journal_fd(descriptor: u8) -> bool {
+fn is_journal_fd(descriptor: u8) -> bool {
     let journal = std::env::var("JOURNAL_STREAM").unwrap_or_default();
     fs::metadata(format!("/proc/self/fd/{descriptor}"))
         .is_ok_and(|out| journal == format!("{}:{}", out.dev(), out.ino()))

@@ -17,7 +17,7 @@ use std::io::IsTerminal;
 pub use rate_limit::LogRateLimit;
 use request_ids::WithRequestIds;
 use tracing::{Level, Subscriber};
-use tracing_subscriber::filter::Targets;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::writer::MakeWriterExt;
 use tracing_subscriber::layer::SubscriberExt;
@@ -72,12 +72,24 @@ fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> 
         Some(text) if !text.trim().is_empty() => (FILTER_VARIABLE, text),
         _ => ("log.filter", log.filter.as_str()),
     };
-    format!("{BASE_FILTER},{}", legacy_targets::translate(text))
+    parse_filter(text).map_err(|reason| TelemetryError::BadFilter { from, reason })
+}
+
+/// A word that is no level would be read as a target, and silence everything else.
+pub(crate) fn parse_filter(text: &str) -> Result<Targets, String> {
+    let mut directives = vec![BASE_FILTER];
+    for directive in text.split(',') {
+        let is_target = directive.contains(['=', ':', '_']) || directive == "hearth";
+        directives.push(match directive {
+            // The name of that level in the journal.
+            "warning" => "warn",
+            _ if is_target || directive.parse::<LevelFilter>().is_ok() => directive,
+            _ => return Err(format!("{directive:?} is none of the levels error, warn, info, debug and trace; a target needs one, as in {directive}=debug")),
+        });
+    }
+    legacy_targets::translate(&directives.join(","))
         .parse()
-        .map_err(|error| TelemetryError::BadFilter {
-            from,
-            reason: format!("{error}"),
-        })
+        .map_err(|error| format!("{error}"))
 }
 
 /// The format of the lines, after `auto` was resolved.

@@ -48,13 +48,19 @@ impl StateComparison {
         if diverged.is_empty() {
             findings.clear(Check::Divergence);
         } else {
-            let ids: Vec<String> = diverged.iter().map(NodeId::to_string).collect();
-            let nodes = if ids.len() == 1 { "node" } else { "nodes" };
-            let ids = ids.join(", ");
+            let members = self
+                .cluster
+                .members()
+                .into_iter()
+                .filter(|member| diverged.contains(&member.id));
+            let names = members
+                .map(|member| member.name)
+                .collect::<Vec<_>>()
+                .join(", ");
             let message = match majority_checksum(checksums) {
-                Some(_) => format!("the state of {nodes} {ids} has diverged from the majority"),
+                Some(_) => format!("the state of {names} has diverged from the majority"),
                 None => {
-                    format!("the state checksums of {nodes} {ids} differ, and no majority agrees")
+                    format!("the state checksums of {names} differ, and no majority agrees")
                 }
             };
             if diverged != self.diverged {

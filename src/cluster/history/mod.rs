@@ -58,6 +58,10 @@ impl Event {
     pub const UPGRADE: &str = "upgrade";
     /// The node has replaced damaged data.
     pub const REPAIR: &str = "repair";
+    /// A health check has raised a finding, or changed its severity.
+    pub const FINDING: &str = "finding";
+    /// A finding has ended.
+    pub const CLEARED: &str = "cleared";
     /// A part of the history was lost.
     pub const DAMAGE: &str = "damage";
 }
@@ -89,6 +93,7 @@ impl Recording {
 #[derive(Clone, Debug)]
 pub struct NodeHistory {
     pub id: NodeId,
+    pub name: String,
     /// `None` while it is down.
     pub host: Option<String>,
     /// The error continues a sentence that begins with the node's name.

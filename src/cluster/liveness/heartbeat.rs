@@ -94,7 +94,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
             oldest_format: own.formats.0.into(),
             newest_format: own.formats.1.into(),
             version: hearth_base::version::with_commit(),
-            draining: own.is_draining(),
+            draining: !own.may_lead(),
             process: process().into_bytes().to_vec().into(),
             clock: Some(Timestamp::local_now().0),
         }

@@ -26,7 +26,7 @@ pub struct Heartbeat {
     /// The oldest and the newest store format that the node knows.
     pub formats: (u8, u8),
     pub version: String,
-    /// Whether the node is about to stop and must not lead.
+    /// Whether the node must not lead, because it is about to stop or its disk has stalled.
     pub draining: bool,
     /// How far its clock is ahead of this node's, in milliseconds.
     pub clock_ahead: Option<i64>,

@@ -1,9 +1,13 @@
-//! Connects the metrics history to the running node.
+//! Observes the cluster for its operators.
 //!
 //! ```text
-//! recorder   the worker that takes the samples and notices elections
-//! query      reads the history of all members
+//! peers           whether the other members answer and store entries
+//! recorder        samples this node's metrics, and records its events
+//! query           collects the history of all members
+//! announcements   which incidents operators have been told about
 //! ```
 
+pub(crate) mod announcements;
+pub(crate) mod peers;
 mod query;
 mod recorder;

@@ -8,12 +8,14 @@ use hearth_raft::NodeId;
 use hearth_transport::cluster::{HistoryEvent, HistoryRequest, HistoryResponse, HistorySeries};
 use tonic::{Code, Status};
 
-use crate::Cluster;
 use crate::history::{Event, NodeHistory, Points, Recording, Series, Window};
-use crate::raft_group::{GroupMember, RaftClient, RaftMember};
+use crate::raft_group::{RaftClient, RaftMember};
+use crate::{Cluster, MemberStatus};
 
 /// How long a node may take to respond.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
+/// How far apart two nodes notice the same finding.
+const MAX_FINDING_SKEW_MS: u64 = 15_000;
 const TURNED_OFF: &str = "has its history turned off (telemetry.history)";
 
 impl Cluster {
@@ -24,12 +26,28 @@ impl Cluster {
 
     /// The history of one member or of all, ordered by id. Empty if there is no such member.
     pub async fn history(&self, window: Window, node: Option<NodeId>) -> Vec<NodeHistory> {
-        let mut members = self.group.members();
-        members.retain(|member| node.is_none_or(|node| node == member.id));
-        let requests = members
+        let (members, mut histories) = (self.members(), Vec::new());
+        for member in members
+            .iter()
+            .filter(|member| node.is_none_or(|node| node == member.id))
+        {
+            histories.push(self.member_history(member, window));
+        }
+        let mut histories = join_all(histories).await;
+        let mut recordings: Vec<_> = histories
+            .iter_mut()
+            .flat_map(|history| &mut history.recording)
+            .collect();
+        remove_repeated_findings(&mut recordings);
+        for event in recordings
             .into_iter()
-            .map(|member| self.member_history(member, window));
-        join_all(requests.collect::<Vec<_>>()).await
+            .flat_map(|recording| &mut recording.events)
+        {
+            if let Some(text) = with_node_name(&event.text, &members) {
+                event.text = text;
+            }
+        }
+        histories
     }
 
     pub(crate) fn serve_history(
@@ -43,18 +61,17 @@ impl Cluster {
         Ok(encode(window, recording))
     }
 
-    async fn member_history(&self, member: GroupMember, window: Window) -> NodeHistory {
+    async fn member_history(&self, member: &MemberStatus, window: Window) -> NodeHistory {
         let recording = if member.id == self.group.me() {
             self.own_history(window)
                 .ok_or_else(|| TURNED_OFF.to_owned())
         } else {
             self.request_history(member.id, window).await
         };
-        let uuid = member.address.map_or(self.own.uuid, |address| address.uuid);
-        let state = self.views.load_full();
         NodeHistory {
             id: member.id,
-            host: state.nodes.get(uuid).map(|node| node.host.clone()),
+            name: member.name.clone(),
+            host: member.host.clone(),
             recording,
         }
     }
@@ -77,6 +94,38 @@ impl Cluster {
             Err(status) => Err(failure_reason(&status)),
         }
     }
+}
+
+/// Every node records a finding, so that the record survives any of them. Only the first node's event is kept.
+fn remove_repeated_findings(recordings: &mut [&mut Recording]) {
+    let is_same = |one: &Event, other: &Event| {
+        // The message that follows the check can have a figure.
+        one.text.split(']').next() == other.text.split(']').next()
+            && one.time.0.abs_diff(other.time.0) <= MAX_FINDING_SKEW_MS
+    };
+    let mut kept: Vec<Event> = Vec::new();
+    for recording in recordings {
+        let mut unmatched = kept.clone();
+        recording.events.retain(|event| {
+            if ![Event::FINDING, Event::CLEARED].contains(&event.kind.as_str()) {
+                return true;
+            }
+            let matched = unmatched.iter().position(|other| is_same(event, other));
+            match matched {
+                Some(at) => drop(unmatched.remove(at)),
+                None => kept.push(event.clone()),
+            }
+            matched.is_none()
+        });
+    }
+}
+
+/// Replaces the id in `Node 7 became the leader` with the name of that node, if it is a member.
+fn with_node_name(text: &str, members: &[MemberStatus]) -> Option<String> {
+    let (id, rest) = text.strip_prefix("Node ")?.split_once(' ')?;
+    let id: NodeId = id.parse().ok()?;
+    let member = members.iter().find(|member| member.id == id)?;
+    Some(format!("{} {rest}", member.name))
 }
 
 fn failure_reason(status: &Status) -> String {
@@ -167,6 +216,24 @@ mod tests {
         let response = encode(asked, recording.clone());
         assert!(decode(longer, response.clone()).is_err());
         assert_eq!(decode(asked, response), Ok(recording));
+    }
+
+    #[test]
+    fn a_finding_that_several_nodes_have_recorded_is_listed_once() {
+        let recording = |times: &[i64]| {
+            let event = |time: &i64| Event {
+                time: Timestamp(time * 1000),
+                kind: Event::FINDING.into(),
+                text: format!("Warning: [clock] {time} s"),
+            };
+            Recording {
+                series: Vec::new(),
+                events: times.iter().map(event).collect(),
+            }
+        };
+        let (mut first, mut second) = (recording(&[10]), recording(&[12, 13, 90]));
+        remove_repeated_findings(&mut [&mut first, &mut second]);
+        assert_eq!((first, second), (recording(&[10]), recording(&[13, 90])));
     }
 
     #[test]

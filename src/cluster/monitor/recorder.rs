@@ -9,7 +9,8 @@ use hearth_base::version;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use tokio::task::spawn_blocking;
 
-use crate::history::{Series, Summary, TIERS};
+use crate::history::{Event, Series, Summary, TIERS};
+use crate::incidents::Transition;
 use crate::raft_group::{RaftCandidate, RaftClient};
 use crate::{Cluster, Gauges};
 
@@ -76,6 +77,21 @@ impl Cluster {
     /// Logs something that has happened to this node, and adds it to its history.
     pub(crate) fn record_event(&self, kind: &str, text: String) {
         tracing::warn!(event = kind, "{text}");
+        self.history.store().add_event(Timestamp::now(), kind, text);
+    }
+
+    /// Logs that a finding was raised or cleared, and adds that to the history.
+    pub fn record_transition(&self, transition: &Transition) {
+        let (check, text) = (&transition.key.check, transition.text());
+        let kind = transition
+            .severity
+            .map_or(Event::CLEARED, |_| Event::FINDING);
+        match transition.severity {
+            Some(severity) => {
+                tracing::warn!(event = kind, check, severity = severity.name(), "{text}")
+            }
+            None => tracing::info!(event = kind, check, "{text}"),
+        }
         self.history.store().add_event(Timestamp::now(), kind, text);
     }
 

@@ -305,7 +305,14 @@ impl Calls for ClusterService {
         let StatusRequest {
             checksum_at,
             warnings,
+            relay_to,
         } = request.into_inner();
+        if let Some(node) = relay_to {
+            let status = cluster.request_status(node, StatusRequest::default()).await;
+            return status
+                .map(Response::new)
+                .ok_or_else(|| Status::unavailable("the node does not answer"));
+        }
         let mut status = cluster
             .own_status(checksum_at, CHECKSUM_INDEX_TIMEOUT)
             .await;

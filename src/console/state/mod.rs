@@ -22,7 +22,6 @@ use std::sync::{Arc, Mutex};
 use hearth_service::Service;
 use hearth_state::logins::TokenHash;
 use tokio::sync::watch;
-use uuid::Uuid;
 
 use self::csv_import::CsvImports;
 use self::history::History;
@@ -40,8 +39,7 @@ pub struct Console {
     pub stopping: watch::Sender<bool>,
     overview: Mutex<CachedOverview>,
     is_refreshing: AtomicBool,
-    /// The last known host name of each member.
-    hosts: Mutex<HashMap<Uuid, String>>,
+
     /// Logins that began while this node had no quorum.
     local_logins: Mutex<HashMap<TokenHash, logins::LocalLogin>>,
 }
@@ -58,7 +56,7 @@ impl Console {
             stopping: watch::channel(false).0,
             overview: Mutex::default(),
             is_refreshing: AtomicBool::new(false),
-            hosts: Mutex::default(),
+
             local_logins: Mutex::default(),
         });
         tokio::spawn(history::watch_quorum(Arc::downgrade(&console)));

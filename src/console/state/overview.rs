@@ -38,25 +38,10 @@ impl Console {
     }
 
     async fn fetch_overview(&self) -> Arc<Overview> {
-        let mut overview = self.service.cluster.overview(false).await;
-        self.remember_hosts(&mut overview);
-        disambiguate_names(&mut overview);
-        let overview = Arc::new(overview);
+        let overview = Arc::new(self.service.cluster.overview(false).await);
         *self.cached_overview() = Some((Instant::now(), Arc::clone(&overview)));
         self.is_refreshing.store(false, Ordering::Relaxed);
         overview
-    }
-
-    /// Gives a node that is down the host name that it last had, so that it keeps its name.
-    fn remember_hosts(&self, overview: &mut Overview) {
-        let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut previous = std::mem::take(&mut *hosts);
-        for member in &mut overview.members {
-            member.host = member.host.take().or_else(|| previous.remove(&member.uuid));
-            if let Some(host) = &member.host {
-                hosts.insert(member.uuid, host.clone());
-            }
-        }
     }
 
     fn cached_overview(&self) -> MutexGuard<'_, CachedOverview> {
@@ -85,14 +70,5 @@ impl Console {
 
 /// A node's display name.
 pub(crate) fn display_name(member: &MemberStatus) -> String {
-    let host = member.host.clone();
-    host.unwrap_or_else(|| format!("node {}", member.id))
-}
-
-/// Adds the port to the names of nodes that share a host.
-fn disambiguate_names(overview: &mut Overview) {
-    let names = overview.names();
-    for (member, name) in overview.members.iter_mut().zip(names) {
-        member.host = Some(name);
-    }
+    member.name.clone()
 }

@@ -197,6 +197,8 @@ pub(crate) fn event_symbol(kind: &str) -> &'static str {
         Event::QUORUM => "▼",
         Event::RESTART => "●",
         Event::UPGRADE => "▲",
+        Event::FINDING => "✕",
+        Event::CLEARED => "✓",
         _ => "■",
     }
 }

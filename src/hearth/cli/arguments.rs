@@ -200,7 +200,7 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
         "{affiliation}" => "Affiliation list",
         "{rosterJid}" => "JID of the contact",
         "{propertyKey}" => "Property name",
-        "{id}" | "{nodeId}" => "Node id, as shown by `hearth cluster nodes`",
+        "{id}" | "{nodeId}" => "Node name or id, as shown by `hearth cluster nodes`",
         "{file}" => "File id, as shown by `hearth file list`",
         "{job}" => "Job id, as shown by `hearth job list`",
         "{webhook}" => "Webhook id, as shown by `hearth webhook list`",

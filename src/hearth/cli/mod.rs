@@ -104,7 +104,7 @@ struct Settings {
     /// Data directory of the node [default: ./data].
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// XMPP domain, for a new data directory [default: localhost].
+    /// XMPP domain, for a new data directory [default: HEARTH_DOMAIN, or localhost].
     #[arg(long, value_name = "NAME", value_parser = |text: &str| Domain::parse(text))]
     domain: Option<Domain>,
     /// Address and port of the REST API [default: 127.0.0.1:9090].
@@ -139,7 +139,7 @@ impl Settings {
             .as_deref()
             .map_or_else(|| Ok(Config::default()), Config::load)?;
         config.data_dir = self.data_dir.unwrap_or(config.data_dir);
-        config.domain = self.domain.or(config.domain);
+        config.domain = self.domain.or(domain_from_environment()?).or(config.domain);
         config.rest.listen = self.rest_listen.unwrap_or(config.rest.listen);
         config.files.listen = self.files_listen.or(config.files.listen);
         let xmpp = &mut config.xmpp;
@@ -154,6 +154,21 @@ impl Settings {
         config.validate()?;
         Ok(config)
     }
+}
+
+/// An empty variable counts as absent, because Compose passes an unset one on as empty.
+fn domain_from_environment() -> Result<Option<Domain>, ConfigError> {
+    const KEY: &str = "HEARTH_DOMAIN";
+    let text = std::env::var_os(KEY).filter(|text| !text.is_empty());
+    let domain = text
+        .map(|text| Domain::parse(&text.to_string_lossy()))
+        .transpose();
+    domain.map_err(|error| ConfigError::InvalidValue {
+        file: None,
+        line: None,
+        key: KEY,
+        reason: error.to_string(),
+    })
 }
 
 /// The complete clap command tree.

@@ -28,6 +28,7 @@ use hearth_rest::server::startup::StartupServer;
 use hearth_service::cluster::health::Readiness;
 use hearth_service::{Backend, Hasher, Service, ServiceError};
 use hearth_xmpp::{ListenError, Listeners, Xmpp, XmppError};
+pub(crate) use join::cluster_credentials;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
@@ -61,8 +62,14 @@ pub(crate) enum StartError {
         "the damaged data was set aside in {0}; start the node again, so that it joins as a new member"
     )]
     SetAside(std::path::PathBuf),
-    #[error("the data directory belongs to the domain {stored}, not to {configured}")]
+    #[error(
+        "the data directory belongs to the domain {stored}, not to {configured}; a domain cannot be changed: configure {stored}, or move the data directory away to start again without its data"
+    )]
     Domain { stored: String, configured: String },
+    #[error(
+        "a new store needs its XMPP domain, which cannot be changed later: set `domain` in the configuration file, or HEARTH_DOMAIN"
+    )]
+    NoDomain,
     #[error("{0}")]
     Secret(String),
     #[error("this node cannot join a cluster: {0}")]
@@ -138,7 +145,12 @@ impl Node {
         tracing::info!(data_dir = %config.data_dir.display(), "opening the data directory");
         let opened = match config.cluster.listen {
             Some(listen) => join::open(&config, &options, listen, actors).await?,
-            None => open_standalone(&config, actors).await?,
+            None => {
+                if matches!(hearth_raft::Identity::read(&config.data_dir), Ok(None)) {
+                    options.check_domain(&config)?;
+                }
+                open_standalone(&config, actors).await?
+            }
         };
         let raft = opened.raft.clone();
         match Self::serve(config, options, ports, opened).await {

@@ -174,6 +174,15 @@ impl Certificate {
         Some(CertificateProblem::ExpiresSoon(not_after, origin()))
     }
 
+    /// What other servers miss in a certificate for the domain. A self-signed one proves nothing to them anyway.
+    pub fn federation_problem(&self, domain: &Domain) -> Option<CertificateProblem> {
+        let rooms = Domain::parse(&format!("conference.{domain}")).ok()?;
+        let is_issued =
+            EndEntityCert::try_from(&self.leaf).is_ok_and(|leaf| leaf.issuer() != leaf.subject());
+        let is_missing = is_issued && self.matches_domain(domain) && !self.matches_domain(&rooms);
+        is_missing.then(|| CertificateProblem::RoomsNotCovered(rooms, self.origin.clone()))
+    }
+
     fn verify_at(&self, since_epoch: Duration) -> Option<webpki::Error> {
         chain::verify_at(&self.leaf, since_epoch)
     }

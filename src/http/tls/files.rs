@@ -1,11 +1,11 @@
 //! Certificates in files: reading, reloading on change, and writing those of the data directory.
 
 use std::fs::{self, OpenOptions};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::SystemTime;
 
 use hearth_base::clock::Timestamp;
 use rcgen::{CertificateParams, DnType, KeyPair};
@@ -13,9 +13,8 @@ use rcgen::{CertificateParams, DnType, KeyPair};
 use super::certificate::Certificate;
 use super::problem::{CertificateError, Origin, PemError, Purpose};
 
-/// The modification time and size of both files. Two writes in quick succession can have the same
-/// time.
-type Versions = [(SystemTime, u64); 2];
+/// A hash of each file's content. The time and the size can stay the same when a file is replaced.
+type Versions = [u64; 2];
 
 /// The PEM files of a certificate chain and of its key.
 pub(super) struct PemFiles {
@@ -85,8 +84,7 @@ impl PemFiles {
 
     fn versions(&self) -> Option<Versions> {
         let version = |file: &Path| {
-            let metadata = fs::metadata(file).ok()?;
-            Some((metadata.modified().ok()?, metadata.len()))
+            Some(BuildHasherDefault::<DefaultHasher>::default().hash_one(fs::read(file).ok()?))
         };
         Some([version(&self.cert)?, version(&self.key)?])
     }

@@ -147,6 +147,8 @@ pub fn check(config: &Config) -> Result<Vec<CertificateProblem>, CertificateErro
             let domain = config.domain.as_ref().filter(|_| serves_xmpp);
             let (certificate, now) = (files.read()?, Timestamp::now());
             problems.extend(certificate.problem(domain, now));
+            let federated = domain.filter(|_| config.federation.listen.is_some());
+            problems.extend(federated.and_then(|domain| certificate.federation_problem(domain)));
             let defects = certificate.defects(now).into_iter();
             problems.extend(defects.map(|defect| certificate.defect_problem(defect)));
         }

@@ -178,6 +178,8 @@ pub enum CertificateProblem {
     NotYetValid(Origin),
     #[error("{} does not match the domain {}, so clients reject it", .1.full_name(), .0)]
     DomainMismatch(Domain, Origin),
+    #[error("{} does not cover {}, so other servers cannot verify its rooms by certificate", .1.full_name(), .0)]
+    RoomsNotCovered(Domain, Origin),
     #[error("{}: {}", .1.full_name(), .0)]
     Defect(Defect, Origin),
 }
@@ -187,9 +189,10 @@ impl CertificateProblem {
         match self {
             Self::Expired(..) | Self::NotYetValid(_) => Severity::Critical,
             // Clients may have pinned the certificate, or reach the node through a TLS proxy.
-            Self::ExpiresSoon(..) | Self::DomainMismatch(..) | Self::Defect(..) => {
-                Severity::Warning
-            }
+            Self::ExpiresSoon(..)
+            | Self::DomainMismatch(..)
+            | Self::RoomsNotCovered(..)
+            | Self::Defect(..) => Severity::Warning,
         }
     }
 }

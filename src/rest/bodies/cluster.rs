@@ -66,6 +66,8 @@ pub(crate) struct ClusterMembers(pub Vec<ClusterMember>);
 pub(crate) struct ClusterMember {
     /// The id of the node. Ids are never reused.
     pub id: u64,
+    /// The name in findings and commands: its host name, with the port if nodes share a host.
+    pub name: String,
     /// The `nodeID` in Openfire's API.
     pub uuid: String,
     /// The address at which other nodes reach it.
@@ -135,7 +137,7 @@ pub(crate) struct HealthFinding {
     /// How serious the problem is.
     #[schemars(extend("enum" = ["warning", "degraded", "critical"]))]
     pub severity: &'static str,
-    /// The id of the reporting node; null if the problem concerns the whole cluster.
+    /// The id of the node that reports it or that it is about; null if it concerns several or the whole cluster.
     pub node: Option<u64>,
     /// What is wrong.
     pub message: String,
@@ -147,6 +149,8 @@ pub(crate) struct HealthFinding {
 pub(crate) struct Worker {
     /// The id of the node.
     pub node: u64,
+    /// The name of the node.
+    pub node_name: String,
     /// The name of the task.
     pub name: String,
     /// Whether it runs only on the leader.
@@ -166,6 +170,25 @@ pub(crate) struct Worker {
 pub(crate) struct LeadershipTransfer {
     /// The id of the new leader.
     pub leader: u64,
+    /// Its name.
+    pub name: String,
+}
+
+/// The result of a test notification.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NotificationTest {
+    /// Whether every recipient has accepted it.
+    pub delivered: bool,
+    pub recipients: Vec<NotificationRecipient>,
+}
+
+/// A recipient of notifications.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NotificationRecipient {
+    /// `webhook`, or a user or a room as the configuration names it.
+    pub recipient: String,
+    /// Why it has not accepted the notification; null if it has.
+    pub error: Option<String>,
 }
 
 /// The progress of a compaction.
@@ -185,6 +208,8 @@ pub(crate) struct Compaction {
 pub(crate) struct SetAside {
     /// The id of the node.
     pub node: u64,
+    /// Its name.
+    pub name: String,
     /// The path on that node.
     pub path: String,
 }

@@ -21,6 +21,8 @@ pub(crate) struct ClusterHistory {
 pub(crate) struct MemberHistory {
     /// The id of the node.
     pub id: u64,
+    /// Its name.
+    pub name: String,
     /// Its host name, while it is up.
     pub host: Option<String>,
     /// Why its history is missing, if it is.
@@ -49,7 +51,7 @@ pub(crate) struct HistorySeries {
 pub(crate) struct HistoryEvent {
     /// When the node recorded it, in Unix milliseconds.
     pub event_date: i64,
-    /// `election`, `quorum`, `restart`, `upgrade` or `damage`. Later releases may add kinds.
+    /// `election`, `quorum`, `finding`, `cleared`, `restart`, `upgrade`, `repair` or `damage`. Later releases may add kinds.
     pub kind: String,
     /// A description for people.
     pub text: String,

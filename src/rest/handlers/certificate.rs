@@ -60,7 +60,8 @@ async fn status(call: &Call, state: &State) -> Result<Response> {
     });
     let overview = call.service.cluster.overview(false).await;
     let mut nodes = Vec::new();
-    for (name, member) in overview.names().into_iter().zip(overview.members) {
+    for member in overview.members {
+        let name = member.name;
         let overrides = member.report.map(|report| report.certificate_overrides);
         nodes.push(CertificateNode {
             id: member.id,

@@ -6,11 +6,13 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;
 use hearth_base::worker::WorkerStatus;
 use hearth_service::cluster::health_report::{Problem, Verdict};
+use hearth_service::cluster::notifications::Delivery;
 use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
 
 use crate::bodies::cluster::{
     ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, Compaction, FormatUpgrade,
-    HealthFinding, LeadershipTransfer, SetAside, StateChecksum, UpgradeBlocker, Worker,
+    HealthFinding, LeadershipTransfer, NotificationRecipient, NotificationTest, SetAside,
+    StateChecksum, UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -41,7 +43,10 @@ pub(crate) async fn transfer(call: Call) -> Result<Response> {
         .await?;
     Ok(Response::json(
         StatusCode::OK,
-        &LeadershipTransfer { leader },
+        &LeadershipTransfer {
+            leader,
+            name: call.service.cluster.node_name(leader),
+        },
     ))
 }
 
@@ -54,11 +59,26 @@ pub(crate) async fn compact(call: Call) -> Result<Response> {
     let set_aside = compaction
         .set_aside
         .into_iter()
-        .map(|(node, path)| SetAside { node, path });
+        .map(|(node, path)| SetAside {
+            node,
+            name: call.service.cluster.node_name(node),
+            path,
+        });
     let body = Compaction {
         finished: compaction.is_finished,
         index: compaction.index,
         set_aside: set_aside.collect(),
+    };
+    Ok(Response::json(StatusCode::OK, &body))
+}
+
+/// `POST /hearth/v1/cluster/notifications/test`
+pub(crate) async fn test_notifications(call: Call) -> Result<Response> {
+    let deliveries = call.service.cluster.test_notifications().await?;
+    let recipient = |Delivery { recipient, error }| NotificationRecipient { recipient, error };
+    let body = NotificationTest {
+        delivered: deliveries.iter().all(|delivery| delivery.error.is_none()),
+        recipients: deliveries.into_iter().map(recipient).collect(),
     };
     Ok(Response::json(StatusCode::OK, &body))
 }
@@ -83,7 +103,7 @@ pub(crate) async fn undrain(call: Call) -> Result<Response> {
 
 /// `DELETE /hearth/v1/cluster/nodes/{id}`
 pub(crate) async fn remove(call: Call) -> Result<Response> {
-    let id = parse_node_id(&call, call.param(0))?;
+    let id = call.service.cluster.find_node(call.param(0))?;
     let force = call.query.flag("force");
     call.service
         .cluster
@@ -99,15 +119,12 @@ async fn load_overview(call: &Call) -> Overview {
         .await
 }
 
-/// The node ID in a query parameter.
+/// The id of the node that a query parameter names.
 pub(super) fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>> {
     let text = call.query.get(parameter);
-    text.map(|text| parse_node_id(call, text)).transpose()
-}
-
-fn parse_node_id(call: &Call, text: &str) -> Result<u64> {
-    text.parse()
-        .map_err(|_| ApiError::illegal("A node is named by its number", &call.path))
+    Ok(text
+        .map(|text| call.service.cluster.find_node(text))
+        .transpose()?)
 }
 
 fn cluster_status(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
@@ -147,7 +164,10 @@ fn health(verdict: &Verdict) -> ClusterHealth {
     let finding = |problem: &Problem| HealthFinding {
         check: problem.finding.check.clone(),
         severity: problem.finding.severity.name(),
-        node: problem.node.as_ref().map(|(id, _)| *id),
+        node: match (&problem.node, &problem.named[..]) {
+            (Some((id, _)), _) | (None, [(id, _)]) => Some(*id),
+            _ => None,
+        },
         message: problem.text(),
     };
     ClusterHealth {
@@ -162,15 +182,16 @@ fn health(verdict: &Verdict) -> ClusterHealth {
 fn workers(overview: &Overview) -> Vec<Worker> {
     let workers = overview.members.iter().flat_map(|member| {
         let workers = member.report.iter().flat_map(|report| &report.workers);
-        workers.map(|status| worker(member.id, status))
+        workers.map(|status| worker(member, status))
     });
     workers.collect()
 }
 
-fn worker(node: u64, status: &WorkerStatus) -> Worker {
+fn worker(member: &MemberStatus, status: &WorkerStatus) -> Worker {
     let (last_error_at, last_error) = status.last_error.clone().unzip();
     Worker {
-        node,
+        node: member.id,
+        node_name: member.name.clone(),
         name: status.name.clone(),
         leader_only: status.leader_only,
         last_run_date: status.last_run.map(Timestamp::millis),
@@ -205,6 +226,7 @@ fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
     let checksum = report.and_then(|report| report.checksum.as_ref());
     ClusterMember {
         id: member.id,
+        name: member.name.clone(),
         uuid: member.uuid.to_string(),
         address: member.address.clone(),
         host: member.host.clone(),

@@ -85,6 +85,7 @@ fn wanted_series(call: &Call) -> Result<Vec<Series>> {
 fn member(node: NodeHistory, wanted: &[Series]) -> MemberHistory {
     let mut member = MemberHistory {
         id: node.id,
+        name: node.name,
         host: node.host,
         error: None,
         series: Vec::new(),
@@ -97,7 +98,7 @@ fn member(node: NodeHistory, wanted: &[Series]) -> MemberHistory {
             member.series = shown.map(series).collect();
             member.events = recording.events.into_iter().map(event).collect();
         }
-        Err(reason) => member.error = Some(format!("node {} {reason}", node.id)),
+        Err(reason) => member.error = Some(format!("{} {reason}", member.name)),
     }
     member
 }

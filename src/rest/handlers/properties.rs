@@ -51,6 +51,7 @@ pub(crate) async fn create(call: Call) -> Result<Response> {
         None if key.is_empty() => Err(Invalid::Missing("Property key").into()),
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
+            add_warning(&call, &key);
             hearth
                 .properties
                 .set_property(&call.caller, &key, value.into_owned())
@@ -99,6 +100,7 @@ pub(crate) async fn update(call: Call) -> Result<Response> {
         }
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
+            add_warning(&call, key);
             hearth
                 .properties
                 .update_property(&call.caller, key, value.into_owned())
@@ -122,6 +124,17 @@ pub(crate) async fn delete(call: Call) -> Result<Response> {
         .await
         .map_err(|error| map(error, map_error))?;
     Ok(DONE)
+}
+
+/// In the form of RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
+fn add_warning(call: &Call, key: &str) {
+    if let Some(warning) = properties::warning(key) {
+        let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !matches!(c, '"' | '\\');
+        call.headers.add(
+            "warning",
+            format!("299 - \"{}\"", warning.replace(|c| !is_plain(c), "?")),
+        );
+    }
 }
 
 fn masks_secrets(call: &Call) -> bool {

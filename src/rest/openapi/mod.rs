@@ -72,6 +72,25 @@ fn rendered(call: &Call) -> &'static RenderedDocument {
     rendered.get_or_init(|| render(base, kinds))
 }
 
+/// Whether any body of the API has a JSON field of this name.
+pub fn has_field(name: &str) -> bool {
+    fn contains(schema: &serde_json::Value, name: &str) -> bool {
+        match schema {
+            serde_json::Value::Object(parts) => {
+                parts
+                    .get("properties")
+                    .is_some_and(|fields| fields.get(name).is_some())
+                    || parts.values().any(|part| contains(part, name))
+            }
+            serde_json::Value::Array(parts) => parts.iter().any(|part| contains(part, name)),
+            _ => false,
+        }
+    }
+    [Base::Hearth, Base::Openfire]
+        .into_iter()
+        .any(|base| contains(&DocumentBuilder::new(base, Kinds::Both).document(), name))
+}
+
 fn render(base: Base, kinds: Kinds) -> RenderedDocument {
     let document = DocumentBuilder::new(base, kinds).document();
     RenderedDocument {

@@ -28,7 +28,11 @@ const PATH_PARAMETERS: [(&str, &str, &str); 21] = [
         "One of the four affiliation lists of a room",
         "members",
     ),
-    ("id", "The `id` of the node or device", "3"),
+    (
+        "id",
+        "The `id` of the node or device, or the `name` of the node",
+        "3",
+    ),
     ("file", "The `id` of an uploaded file", "4711"),
     ("name", "An API key", "portal"),
     ("webhook", "The `id` of a webhook", "1048640"),

@@ -8,9 +8,9 @@ use crate::handlers::{cluster, history, nodes};
 use crate::{bodies, entities};
 
 const CLUSTERING: Section = section("Clustering", Area::Cluster);
-const NODE: Parameter = integer(
+const NODE: Parameter = string(
     "node",
-    "The id of the node; the default is the node that receives the request",
+    "The name or the id of the node; the default is the node that receives the request",
 );
 const CHECKSUM: Parameter = boolean(
     "checksum",
@@ -97,7 +97,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
                 "step",
                 "The length of one point, such as `5m`; the default is the finest that is kept",
             ),
-            integer("node", "Only the node with this id"),
+            string("node", "Only the node with this name or id"),
             string("series", "Only these series, separated by commas"),
         ])
         .refusals(&[404])],
@@ -112,9 +112,9 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         .without_dry_run()
         .success(200)
         .gives_json::<bodies::cluster::LeadershipTransfer>()
-        .query(&[integer(
+        .query(&[string(
             "to",
-            "The id of the new leader; the default is the voter with the longest log",
+            "The name or the id of the new leader; the default is the voter with the longest log",
         )])],
     },
     Route {
@@ -131,6 +131,17 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             "index",
             "From an earlier response, to wait for that compaction instead of beginning another",
         )])],
+    },
+    Route {
+        path: "/cluster/notifications/test",
+        endpoints: &[post(
+            CLUSTERING,
+            "Send a test notification",
+            handler!(cluster::test_notifications),
+        )
+        .without_dry_run()
+        .success(200)
+        .gives_json::<bodies::cluster::NotificationTest>()],
     },
     Route {
         path: "/cluster/drain",

@@ -98,7 +98,12 @@ pub(super) fn validate(
         _ if certificate.not_after().is_none() => {
             "the certificate has no usable validity period".to_owned()
         }
-        Some(CertificateProblem::ExpiresSoon(..) | CertificateProblem::Defect(..)) | None => {
+        Some(
+            CertificateProblem::ExpiresSoon(..)
+            | CertificateProblem::RoomsNotCovered(..)
+            | CertificateProblem::Defect(..),
+        )
+        | None => {
             let mut defects = certificate.defects(now).into_iter();
             match defects.find(|defect| defect.is_serious() && !force) {
                 Some(defect) => format!("the certificate is defective: {defect}; {FORCE_HINT}"),

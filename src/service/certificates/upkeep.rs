@@ -115,6 +115,9 @@ fn problems(manager: &CertificateManager) -> Vec<CertificateProblem> {
         CERTIFICATE_EXPIRY.set(certificate.not_after());
         problems.extend(certificate.problem(Some(manager.backend.domain()), now));
         problems.extend(serious_defects(&certificate, now));
+        if config.federation.listen.is_some() {
+            problems.extend(certificate.federation_problem(manager.backend.domain()));
+        }
     }
     // The API can have any host name, so its certificate need not cover the domain.
     let https = manager.current(Purpose::Https);

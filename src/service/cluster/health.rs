@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use hearth_cluster::health_report::Verdict;
+use hearth_base::telemetry::health::Check;
+use hearth_cluster::health_report::{STALL_TIMEOUT, Verdict};
 use hearth_state::State;
 use tokio::runtime::Handle;
 
@@ -17,6 +18,8 @@ use crate::properties;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A component that passes no check for this long is considered stuck.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(15);
+/// A node whose flush takes this long is taken out of service, if the others can write.
+const UNREADY_FLUSH_DELAY: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
 struct Watched {
@@ -110,7 +113,7 @@ pub struct Health {
     watchdog: Watchdog,
     listeners: WatchedListeners,
     started: AtomicBool,
-    /// The last result of the health checks, for the metrics page. The probes do not depend on it.
+    /// The last result of the health checks.
     pub(crate) last_verdict: Mutex<Verdict>,
 }
 
@@ -160,9 +163,23 @@ impl ClusterManager {
         self.backend.config().cluster.listen.is_some()
     }
 
-    /// The name of a stuck component of this node, if any.
+    /// The name of a stuck component of this node, if any. A restart does not help one that waits for the disk.
     pub fn deadlocked(&self) -> Option<&'static str> {
-        self.health.watchdog.stuck()
+        self.health
+            .watchdog
+            .stuck()
+            .filter(|_| self.backend.cluster.flush_delay() < STALL_TIMEOUT)
+    }
+
+    /// Whether this node has long been unable to write, while the others can.
+    fn is_left_behind(&self) -> bool {
+        let others_can_write = || {
+            let verdict = self.last_verdict();
+            verdict.has(Check::DiskStall)
+                && !verdict.has(Check::Progress)
+                && !verdict.has(Check::Quorum)
+        };
+        self.backend.cluster.flush_delay() >= UNREADY_FLUSH_DELAY && others_can_write()
     }
 
     /// A property whose new value takes effect only after a restart.
@@ -181,6 +198,7 @@ impl ClusterManager {
                 self.health.started.load(Ordering::Acquire) && !self.backend.cluster.is_draining()
             }
             Readiness::Plugins => self.health.started.load(Ordering::Acquire),
+            Readiness::Cluster if self.is_left_behind() => false,
             Readiness::Cluster => match self.backend.read().await {
                 Ok(_) => !self.clustered() || self.backend.cluster.is_up(),
                 Err(_) => false,

@@ -1,22 +1,46 @@
-//! Runs the health checks for operators, and keeps their result for the metrics page.
+//! Runs the health checks for operators. Their result goes to the log, the history, the notifications and the metrics page.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::{Page, catalog};
-use hearth_base::worker::{Next, Worker};
+use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
+use hearth_cluster::incidents::Incidents;
 
 use super::ClusterManager;
+use super::limits::LimitChecks;
 
 /// How often the result for the metrics page is refreshed. A scrape never waits for other nodes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Gives a starting node time to contact the leader.
 const STARTUP_DELAY: Duration = Duration::from_secs(1);
+
+struct HealthChecks {
+    manager: Arc<ClusterManager>,
+    incidents: Incidents,
+}
+
+impl Task for HealthChecks {
+    async fn run(&mut self) -> RunResult {
+        let manager = &self.manager;
+        let overview = manager.overview(false).await;
+        let verdict = manager.verdict(&overview);
+        for transition in self.incidents.observe(&overview, &verdict, Instant::now()) {
+            manager.backend.cluster.record_transition(&transition);
+        }
+        manager
+            .notifier
+            .announce(&self.incidents, &overview, &verdict);
+        *manager.last_verdict() = verdict;
+        manager.check_archive_index().await;
+        Ok(Next::Idle)
+    }
+}
 
 impl ClusterManager {
     /// The result of all health checks, given the statuses of the members.
@@ -25,35 +49,41 @@ impl ClusterManager {
     }
 
     pub(crate) fn start_health_checks(self: &Arc<Self>) {
-        let worker = Worker::per_node("health-checks").every(CHECK_INTERVAL);
-        self.backend.spawn_worker(
-            worker.initial_delay(STARTUP_DELAY),
-            self,
-            |manager| async move {
-                let verdict = manager.verdict(&manager.overview(false).await);
-                let last = &manager.health.last_verdict;
-                *last.lock().unwrap_or_else(PoisonError::into_inner) = verdict;
-                manager.check_archive_index().await;
-                Ok(Next::Idle)
-            },
+        let (workers, delay) = (
+            self.backend.workers(),
+            self.backend.config().notifications.delay_s,
         );
+        let checks = HealthChecks {
+            manager: Arc::clone(self),
+            incidents: Incidents::new(Duration::from_secs(delay), Instant::now()),
+        };
+        workers.spawn(
+            Worker::per_node("health-checks")
+                .every(CHECK_INTERVAL)
+                .initial_delay(STARTUP_DELAY),
+            checks,
+        );
+        workers.spawn(
+            Worker::per_node("limits").every(CHECK_INTERVAL),
+            LimitChecks::new(self),
+        );
+        self.notifier.start();
+    }
+
+    pub(super) fn last_verdict(&self) -> MutexGuard<'_, Verdict> {
+        self.health
+            .last_verdict
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits as long as a query would, so a short lag raises no warning.
     async fn check_archive_index(&self) {
         let is_ready = self.backend.archive_index.is_ready().await;
         let message = "archive queries fail until the message archive has been indexed";
-        let findings = self.backend.findings();
-        let was_ready = !findings
-            .current()
-            .iter()
-            .any(|one| one.is(Check::ArchiveIndex));
-        match (was_ready, is_ready) {
-            (true, false) => tracing::warn!("{message}"),
-            (false, true) => tracing::info!("the archive index has caught up"),
-            _ => {}
-        }
-        findings.set_warning(Check::ArchiveIndex, (!is_ready).then(|| message.to_owned()));
+        self.backend
+            .findings()
+            .set_warning(Check::ArchiveIndex, (!is_ready).then(|| message.to_owned()));
     }
 
     pub(crate) fn check_pending_restart(&self) {
@@ -67,8 +97,7 @@ impl ClusterManager {
     }
 
     pub(crate) fn write_health_metrics(&self, page: &mut Page) {
-        let last = &self.health.last_verdict;
-        let verdict = last.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let verdict = self.last_verdict().clone();
         let passing = Check::ALL.iter().map(|check| (check.name(), 0));
         let mut levels: BTreeMap<&str, u64> = passing.collect();
         for finding in verdict.problems.iter().map(|problem| &problem.finding) {
@@ -78,6 +107,23 @@ impl ClusterManager {
         for (check, level) in levels {
             page.count(catalog::HEALTH_CHECK_SEVERITY, [check], level);
         }
+        let members = self.backend.cluster.members();
+        for (key, (severity, _)) in verdict.incidents() {
+            let node = members.iter().find(|member| Some(member.id) == key.node);
+            // A node that was just removed has no name any more.
+            if key.node.is_none() || node.is_some() {
+                page.count(
+                    catalog::HEALTH_FINDING_SEVERITY,
+                    [&key.check, node.map_or("", |member| &member.name)],
+                    severity as u64,
+                );
+            }
+        }
+        page.value(
+            catalog::LOG_FLUSH_DELAY_SECONDS,
+            [],
+            self.backend.cluster.flush_delay().as_secs_f64(),
+        );
         let (workers, now) = (self.backend.workers().statuses(), Timestamp::now());
         for worker in &workers {
             let seconds = worker.last_run.map_or(0, |at| at.since_epoch().as_secs());

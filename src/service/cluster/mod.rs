@@ -5,6 +5,8 @@
 //! diagnostics     what a bug report needs, without secrets
 //! health          liveness and readiness probes
 //! health_checks   health checks for operators
+//! limits          health checks for limits that an installation reaches with age
+//! notifications   tells operators about incidents
 //! metrics         Prometheus metrics
 //! nodes           cluster status in the terms of Openfire's API
 //! ```
@@ -12,9 +14,11 @@
 pub mod diagnostics;
 pub mod health;
 mod health_checks;
+mod limits;
 pub mod listeners;
 mod metrics;
 pub mod nodes;
+pub mod notifications;
 
 use std::sync::Arc;
 
@@ -32,10 +36,12 @@ use hearth_state::audit::Command as Audit;
 
 use self::health::Health;
 use self::history::{NodeHistory, Recording, Window};
+use self::notifications::{Delivery, Notifier};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
 use crate::feed::Feed;
+use crate::messages::MessageManager;
 
 impl From<AdminError> for ServiceError {
     fn from(error: AdminError) -> Self {
@@ -51,15 +57,21 @@ pub struct ClusterManager {
     backend: Arc<Backend>,
     feed: Arc<Feed>,
     health: Health,
+    notifier: Arc<Notifier>,
     startup_state: Arc<State>,
 }
 
 impl ClusterManager {
-    pub(crate) fn new(backend: &Arc<Backend>, feed: &Arc<Feed>) -> Arc<Self> {
+    pub(crate) fn new(
+        backend: &Arc<Backend>,
+        feed: &Arc<Feed>,
+        messages: &Arc<MessageManager>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
             feed: Arc::clone(feed),
             health: Health::default(),
+            notifier: Notifier::new(backend, messages),
             startup_state: backend.local(),
         })
     }
@@ -69,6 +81,54 @@ impl ClusterManager {
     pub async fn overview(&self, checksums: bool) -> Overview {
         self.check_pending_restart();
         self.backend.cluster.overview(checksums).await
+    }
+
+    /// The member with this id, name, address or UUID. Any number counts as an id.
+    ///
+    /// # Errors
+    /// [`Invalid::Cluster`] lists the names if there is no such member.
+    pub fn find_node(&self, text: &str) -> Result<NodeId, ServiceError> {
+        let members = self.backend.cluster.members();
+        let named = members.iter().find(|member| {
+            member.name.eq_ignore_ascii_case(text)
+                || member.address.as_deref() == Some(text)
+                || text.parse() == Ok(member.uuid)
+        });
+        text.parse()
+            .ok()
+            .or(named.map(|member| member.id))
+            .ok_or_else(|| {
+                let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
+                Invalid::Cluster(format!(
+                    "there is no node of that name; the nodes are {}",
+                    names.join(", ")
+                ))
+                .into()
+            })
+    }
+
+    /// The display name of a member.
+    pub fn node_name(&self, node: NodeId) -> String {
+        let member = self
+            .backend
+            .cluster
+            .members()
+            .into_iter()
+            .find(|member| member.id == node);
+        member.map_or_else(|| format!("node {node}"), |member| member.name)
+    }
+
+    /// Sends a test notification from this node to each of its recipients.
+    ///
+    /// # Errors
+    /// [`Invalid::Cluster`] if it has none.
+    pub async fn test_notifications(&self) -> Result<Vec<Delivery>, ServiceError> {
+        let deliveries = self.notifier.test().await;
+        let unset = "this node has no recipients; set webhook_url or xmpp under [notifications] in its configuration";
+        match deliveries.is_empty() {
+            true => Err(Invalid::Cluster(unset.to_owned()).into()),
+            false => Ok(deliveries),
+        }
     }
 
     /// A node's recent warnings, oldest first; `None` if it does not respond.

@@ -1,11 +1,15 @@
-//! Runs a sync, and remembers how the last one on this node ended.
+//! Runs a sync, and reports how the last one on this node ended.
 
 use std::sync::PoisonError;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::Check;
 
 use super::{LdapManager, Summary};
 use crate::{Caller, ServiceError};
+
+/// Begins the finding about a sync that waits for confirmation.
+pub const SYNC_IS_HELD: &str = "LDAP sync is held";
 
 /// How a sync ended.
 #[derive(Clone, Debug)]
@@ -25,7 +29,17 @@ impl LdapManager {
         is_confirmed: bool,
     ) -> Result<Summary, ServiceError> {
         let outcome = self.sync_with_failover(caller, is_confirmed).await;
-        if !caller.is_some_and(Caller::is_dry_run) {
+        if !caller.is_some_and(Caller::is_dry_run)
+            && self.backend.local().properties.has_directory()
+        {
+            let problem = match &outcome {
+                Ok(summary) => (!summary.held.is_empty())
+                    .then(|| format!("{SYNC_IS_HELD}: {}", summary.held.join("; "))),
+                Err(error) => Some(format!("LDAP sync failed: {error}")),
+            };
+            self.backend
+                .findings()
+                .set_warning(Check::LdapSync, problem);
             let attempt = SyncAttempt {
                 at: Timestamp::now(),
                 error: outcome.as_ref().err().map(ToString::to_string),

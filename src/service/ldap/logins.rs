@@ -78,10 +78,15 @@ impl LdapManager {
                 Ok(verdict)
             }
             (Err(error), Some(entry)) => {
-                tracing::warn!(%error, "the directory is unavailable; using cached credentials for a login");
                 let is_correct = self
                     .verify_cached_password(state, &name, entry, password)
                     .await?;
+                let outcome = match is_correct {
+                    Some(true) => "accepted a login with cached credentials",
+                    Some(false) => "refused a login that does not match the cached credentials",
+                    None => "refused a login without cached credentials",
+                };
+                tracing::warn!(user = %name, %error, "the LDAP directory is unavailable; {outcome}");
                 is_correct
                     .map(|is_correct| Some(is_correct.into()))
                     .ok_or_else(|| error.into())

@@ -38,7 +38,7 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-pub use attempt::SyncAttempt;
+pub use attempt::{SYNC_IS_HELD, SyncAttempt};
 pub use bind::Verdict;
 pub use check::Check;
 pub use draft::{DraftError, DraftTest, Preview, change_exposes_password};
@@ -168,7 +168,7 @@ fn no_servers() -> DirectoryError {
 
 impl From<DirectoryError> for ServiceError {
     fn from(error: DirectoryError) -> Self {
-        Self::Temporary(format!("the directory cannot be asked: {error}"))
+        Self::Temporary(format!("the LDAP directory is unavailable: {error}"))
     }
 }
 

@@ -1,15 +1,16 @@
-//! Schedules the LDAP sync on the leader, and reports a sync that fails or is held.
+//! Schedules the LDAP sync on the leader, and repeats a manual one that has failed or is held.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hearth_base::telemetry::health::{Check, Severity};
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::DirectorySyncResult;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::State;
 use sha2::{Digest, Sha256};
 
-use super::LdapManager;
+use super::{LdapManager, SyncAttempt};
 use crate::properties::LDAP_SYNC_MINUTES;
 
 /// The name of the worker in the status of a node.
@@ -27,6 +28,23 @@ pub(crate) fn start_sync(manager: &Arc<LdapManager>) {
     };
     let worker = Worker::leader_only(SYNC_WORKER).every(POLL_INTERVAL);
     manager.backend.workers().spawn(worker, task);
+    let worker = Worker::per_node("ldap-retry").every(POLL_INTERVAL);
+    manager.backend.spawn_worker(worker, manager, retry);
+}
+
+/// Keeps the finding of a manual sync current. The leader's own retries come sooner.
+async fn retry(manager: Arc<LdapManager>) -> RunResult {
+    let findings = manager.backend.findings();
+    if !manager.backend.local().properties.has_directory() {
+        findings.clear(Check::LdapSync);
+    }
+    let is_due =
+        |last: SyncAttempt| last.at.later(RETRY_INTERVAL + 2 * POLL_INTERVAL) <= Timestamp::now();
+    if !findings.has(Check::LdapSync) || !manager.last_attempt().is_some_and(is_due) {
+        return Ok(Next::Skipped);
+    }
+    let _ = manager.sync(None, false).await; // the finding has the error
+    Ok(Next::Idle)
 }
 
 struct LdapSync {
@@ -59,24 +77,14 @@ impl Task for LdapSync {
         }
         let result = self.manager.sync(None, false).await;
         self.due = Instant::now() + RETRY_INTERVAL;
-        let findings = self.manager.backend.findings();
         match result {
             Ok(summary) if summary.held.is_empty() => {
                 DirectorySyncResult::Success.count();
-                findings.clear(Check::LdapSync);
                 self.due = Instant::now() + sync_interval(&state);
             }
-            Ok(summary) => {
-                DirectorySyncResult::Held.count();
-                let message = format!("LDAP sync is held: {}", summary.held.join("; "));
-                tracing::warn!("{message}");
-                findings.report(Check::LdapSync, Severity::Warning, message);
-            }
+            Ok(_) => DirectorySyncResult::Held.count(),
             Err(error) => {
                 DirectorySyncResult::Failed.count();
-                let message = format!("LDAP sync failed: {error}");
-                tracing::warn!("{message}");
-                findings.report(Check::LdapSync, Severity::Warning, message);
                 return Err(error.into());
             }
         }

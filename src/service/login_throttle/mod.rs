@@ -140,7 +140,14 @@ impl LoginThrottle {
             Bound::Logins.hit();
             return Some(seconds);
         }
-        tracing::warn!(%address, via, reason, "a login failed");
+        // A name that is no account's may be a password in the wrong field.
+        let user = name.filter(|name| self.backend.local().users.contains(name));
+        let cause = reason.unwrap_or(match (name, user) {
+            (None, _) => "wrong secret or key",
+            (_, None) => "no such account",
+            _ => "the credentials were not accepted",
+        });
+        tracing::warn!(%address, via, user, reason = cause, "a login failed");
         if let Some(omitted) = self.failed_logins.count(address, name) {
             let name = name.unwrap_or(reason.map_or(SECRET_HOLDER, |_| UNIDENTIFIED));
             let audited = self.audit(name, address, via, omitted, reason).await;

@@ -179,6 +179,11 @@ impl MessageManager {
         self.backend.cluster.send(node, content)
     }
 
+    /// Whether another node is up and answers this one.
+    pub fn can_reach(&self, node: Uuid) -> bool {
+        self.backend.cluster.can_reach(node)
+    }
+
     /// Waits briefly while the queue of [`Self::send_to_node`] is long.
     pub async fn wait_for_relay(&self, node: Uuid) {
         self.backend.cluster.wait_for_relay(node).await;

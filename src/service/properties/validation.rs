@@ -1,7 +1,11 @@
 //! Validates property values: before each write, and those that earlier releases stored.
 
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
 use hearth_base::jid::Domain;
 use hearth_state::State;
+use hearth_state::properties::canonical_key;
 
 use super::catalog::{ALL, DOMAIN};
 use super::property::AnyProperty;
@@ -23,6 +27,56 @@ fn check(property: &dyn AnyProperty, value: &str) -> Result<(), Invalid> {
     property.validate(value).map_err(invalid)
 }
 
+/// A key within this many edits of a real one is probably a mistake.
+const MAX_EDITS: usize = 2;
+/// The first words of the properties of Openfire's plugins and providers, which the registry does not list.
+const OPENFIRE_PREFIXES: [&str; 6] = [
+    "conversation",
+    "jdbcAuthProvider",
+    "jdbcProvider",
+    "jdbcUserProvider",
+    "monitoring",
+    "offline",
+];
+
+/// Why setting this property is probably a mistake. `None` for those that Hearth acts on, and for an application's own.
+pub fn warning(key: &str) -> Option<String> {
+    let key = canonical_key(key);
+    let ignored = || format!("{key} is an Openfire property that has no effect in Hearth");
+    if let Some(known) = registry::find(key) {
+        return known.declared.is_none().then(ignored);
+    }
+    let first = key.split('.').next().unwrap_or_default();
+    if OPENFIRE_PREFIXES.contains(&first) {
+        return Some(ignored());
+    }
+    // Applications set their own properties at a high rate, and comparing with every key is slow.
+    let distance =
+        |one: &str, other: &str| strsim::osa_distance(&one.to_lowercase(), &other.to_lowercase());
+    let starts_alike = |real: &str| {
+        real.get(..1)
+            .zip(first.get(..1))
+            .is_some_and(|(one, other)| one.eq_ignore_ascii_case(other))
+    };
+    let keys = ALL.iter().map(|property| property.key());
+    let similar =
+        keys.filter(|real| real.len().abs_diff(key.len()) <= MAX_EDITS && starts_alike(real));
+    match similar.map(|real| (distance(key, real), real)).min() {
+        Some((..=MAX_EDITS, real)) => Some(format!("{key} has no effect; did you mean {real}?")),
+        _ => PREFIXES
+            .contains(first)
+            .then(|| format!("{key} is not a property that Hearth knows, so it has no effect")),
+    }
+}
+
+/// The first words of all known properties.
+static PREFIXES: LazyLock<HashSet<&str>> = LazyLock::new(|| {
+    registry::REGISTRY
+        .keys()
+        .filter_map(|key| key.split('.').next())
+        .collect()
+});
+
 /// The stored values that would fail validation, by key.
 pub fn invalid_values(state: &State) -> impl Iterator<Item = (&'static str, Invalid)> {
     ALL.iter().filter_map(move |property| {
@@ -40,5 +94,31 @@ pub fn warn_about_invalid_values(state: &State) {
             in_effect,
             "invalid system property: {error}; fix it with `hearth property set` or `hearth property delete`"
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_properties_that_look_effective_and_are_not_cause_a_warning() {
+        for (key, words) in [
+            ("xmpp.client.idel", "did you mean xmpp.client.idle?"),
+            ("LDAP.basedn", "did you mean ldap.baseDN?"),
+            ("conversation.messageArchiving", "an Openfire property"),
+            ("xmpp.jmx.port", "an Openfire property"),
+            ("xmpp.something.else", "not a property that Hearth knows"),
+        ] {
+            assert!(
+                warning(key).is_some_and(|text| text.contains(words)),
+                "{key}"
+            );
+        }
+        let mut effective = ALL
+            .iter()
+            .map(|property| property.key())
+            .chain(["billing.rate"]);
+        assert_eq!(effective.find_map(warning), None);
     }
 }

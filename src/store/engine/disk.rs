@@ -209,6 +209,10 @@ impl LogEngine for DiskEngine {
         self.sled.sync()
     }
 
+    fn probe(&mut self) -> io::Result<()> {
+        self.sled.probe()
+    }
+
     fn bytes_until_sync(&self) -> usize {
         self.sled.bytes_until_sync()
     }

@@ -227,6 +227,14 @@ pub trait LogEngine: Send + 'static {
     /// The disk failed.
     fn sync(&mut self) -> io::Result<()>;
 
+    /// Writes and syncs something that changes no data, so that an idle node notices a stalled disk.
+    ///
+    /// # Errors
+    /// The disk failed.
+    fn probe(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// How many bytes the next batch can have without needing a sync of its own.
     fn bytes_until_sync(&self) -> usize {
         usize::MAX
@@ -250,6 +258,10 @@ impl LogEngine for Box<dyn LogEngine> {
 
     fn sync(&mut self) -> io::Result<()> {
         (**self).sync()
+    }
+
+    fn probe(&mut self) -> io::Result<()> {
+        (**self).probe()
     }
 
     fn bytes_until_sync(&self) -> usize {

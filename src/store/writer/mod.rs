@@ -11,16 +11,18 @@
 //! The first error is final, because after a failed sync the disk's content is unknown. All later
 //! jobs fail with it.
 
+mod delay;
 mod queue;
 
 use std::io;
 use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use hearth_base::telemetry::metrics::{Bound, FLUSH_JOBS, FLUSH_TIME};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 
+use self::delay::FlushDelay;
 use self::queue::{ClosingQueue, Queue, QueuedJob};
 use super::engine::{Batch, LogEngine, Op};
 
@@ -29,6 +31,9 @@ const QUEUE_JOBS: u32 = 4096;
 
 /// The queue's capacity in bytes.
 const QUEUE_BYTES: u32 = 64 * 1024 * 1024;
+
+/// An idle writer probes the disk this often.
+const PROBE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Runs on the writer's thread and must not block.
 pub type Hook = Box<dyn FnOnce() + Send>;
@@ -56,6 +61,7 @@ pub struct Writer {
     /// The queue's remaining capacity in bytes.
     capacity: Arc<Semaphore>,
     failure: Arc<OnceLock<Failure>>,
+    delay: Arc<FlushDelay>,
     thread: Arc<Mutex<Option<JoinHandle<()>>>>,
 }
 
@@ -80,7 +86,9 @@ impl Writer {
     pub fn start(engine: impl LogEngine) -> io::Result<Self> {
         let queue = Arc::new(ClosingQueue::default());
         let failure = Arc::new(OnceLock::new());
+        let delay = Arc::new(FlushDelay::default());
         let thread = WriterThread {
+            delay: Arc::clone(&delay),
             engine,
             queue: Arc::clone(&queue.0),
             failure: Arc::clone(&failure),
@@ -94,6 +102,7 @@ impl Writer {
             queue,
             capacity: Arc::new(Semaphore::new(QUEUE_BYTES as usize)),
             failure,
+            delay,
             thread,
         })
     }
@@ -186,6 +195,11 @@ impl Writer {
         self.write(Vec::new()).await
     }
 
+    /// The age of the unfinished flush, or the duration of the last one if that is longer.
+    pub fn flush_delay(&self) -> Duration {
+        self.delay.get()
+    }
+
     /// Checks that the writer has not failed.
     ///
     /// # Errors
@@ -221,14 +235,24 @@ struct WriterThread<E> {
     engine: E,
     queue: Arc<Queue>,
     failure: Arc<OnceLock<Failure>>,
+    delay: Arc<FlushDelay>,
     /// Whether something was written since the last sync.
     is_dirty: bool,
 }
 
 impl<E: LogEngine> WriterThread<E> {
     fn run(mut self) {
-        while let Some(jobs) = self.queue.take(self.engine.bytes_until_sync()) {
-            self.commit(jobs);
+        while let Some(jobs) = self
+            .queue
+            .take(self.engine.bytes_until_sync(), PROBE_INTERVAL)
+        {
+            self.delay.begin();
+            let has_synced = jobs.is_empty() || jobs.iter().any(|queued| queued.job.durable);
+            match jobs.is_empty() {
+                true => self.probe(),
+                false => self.commit(jobs),
+            }
+            self.delay.end(has_synced);
         }
         self.sync();
         self.engine.close();
@@ -278,6 +302,13 @@ impl<E: LogEngine> WriterThread<E> {
         if self.failure.get().is_none() && self.is_dirty {
             let result = self.engine.sync();
             self.is_dirty = false;
+            self.record_failure(result);
+        }
+    }
+
+    fn probe(&mut self) {
+        if self.failure.get().is_none() {
+            let result = self.engine.probe();
             self.record_failure(result);
         }
     }

@@ -110,9 +110,9 @@ impl Queue {
         self.release(state, true);
     }
 
-    /// Waits for the next batch of up to `max_bytes`, or a single larger job. `None` once the queue
-    /// is closed and empty.
-    pub(crate) fn take(&self, max_bytes: usize) -> Option<Vec<QueuedJob>> {
+    /// Waits for the next batch of up to `max_bytes`, or a single larger job. It is empty after `max_idle`
+    /// without a job, and `None` once the queue is closed and empty.
+    pub(crate) fn take(&self, max_bytes: usize, max_idle: Duration) -> Option<Vec<QueuedJob>> {
         let mut state = self.state();
         let mut until = Instant::now() + LINGER;
         loop {
@@ -130,10 +130,15 @@ impl Queue {
                     .0;
             } else if state.jobs.is_empty() {
                 state.thread = ThreadState::Idle;
-                state = self
+                let waited;
+                (state, waited) = self
                     .arrived
-                    .wait(state)
+                    .wait_timeout(state, max_idle)
                     .unwrap_or_else(PoisonError::into_inner);
+                if waited.timed_out() && state.jobs.is_empty() {
+                    state.thread = ThreadState::Running;
+                    return Some(Vec::new());
+                }
                 until = Instant::now() + LINGER;
             } else {
                 return Some(state.take(max_bytes));
@@ -220,7 +225,7 @@ mod tests {
             assert!(queue.push(queued(true, 2 * bound)));
             let batch = || {
                 queue
-                    .take(max_bytes)
+                    .take(max_bytes, Duration::MAX)
                     .map(|batch| batch.iter().map(|queued| queued.bytes).collect())
             };
             let sizes: Vec<Vec<usize>> = std::iter::from_fn(batch).take(4).collect();
@@ -242,8 +247,11 @@ mod tests {
         queue.push(queued(false, 10));
         queue.close();
         assert!(!queue.push(queued(true, 10)));
-        assert_eq!(queue.take(1000).map(|batch| batch.len()), Some(1));
-        assert!(queue.take(1000).is_none());
+        assert_eq!(
+            queue.take(1000, Duration::MAX).map(|batch| batch.len()),
+            Some(1)
+        );
+        assert!(queue.take(1000, Duration::MAX).is_none());
     }
 
     #[test]
@@ -251,7 +259,10 @@ mod tests {
         let queue = Queue::default();
         queue.push(queued(false, 10));
         let begin = Instant::now();
-        assert_eq!(queue.take(1000).map(|batch| batch.len()), Some(1));
+        assert_eq!(
+            queue.take(1000, Duration::MAX).map(|batch| batch.len()),
+            Some(1)
+        );
         assert!(begin.elapsed() >= LINGER);
     }
 }

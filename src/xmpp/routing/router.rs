@@ -12,6 +12,7 @@ use super::barrier::Barriers;
 use super::components::ComponentLinks;
 use super::directed::DirectedPresence;
 use super::links::Links;
+use super::relayed::RelayedIqs;
 use super::requests::Requests;
 use crate::local_node::LocalNode;
 use crate::session::clients::{Client, Clients};
@@ -27,6 +28,7 @@ pub(crate) struct Router {
     pub is_gateway: bool,
     pub(super) requests: Requests,
     pub(super) barriers: Barriers,
+    pub(super) relayed: RelayedIqs,
 }
 
 impl Router {
@@ -41,6 +43,7 @@ impl Router {
             is_gateway,
             requests: Requests::default(),
             barriers: Barriers::default(),
+            relayed: RelayedIqs::default(),
         }
     }
 

@@ -152,7 +152,7 @@ impl Router {
         let content = postcard::to_allocvec(&routed).map(Bytes::from);
         let sent = content.map(|content| self.service.messages.send_to_node(node, content));
         match sent {
-            Ok(Ok(())) => {}
+            Ok(Ok(())) => self.relayed.record(Some(node), &outgoing.stanza),
             Ok(Err(RelayError::Full)) => {
                 self.refuse_if_awaited(&outgoing.stanza);
             }
@@ -165,6 +165,7 @@ impl Router {
             is_addressed: routed.is_addressed,
             ..Outgoing::new(StanzaText::from_serialized(routed.stanza).into())
         };
+        self.relayed.record(None, &outgoing.stanza);
         let (streams, directed) = (routed.streams.iter(), routed.directed.as_ref());
         let delivered = streams.filter(|one| self.enqueue_or_forward(**one, &outgoing, directed));
         if delivered.count() == 0 {

@@ -20,6 +20,7 @@ use crate::server::Server;
 /// How often sessions are checked. The API shows their last activity with up to this delay.
 const SESSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const ORPHAN_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const RELAY_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of sessions in one log entry.
 const ACTIVITY_BATCH_SIZE: usize = 1000;
 
@@ -37,6 +38,14 @@ pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
     workers.spawn(
         Worker::per_node("xmpp-orphans").every(ORPHAN_CHECK_INTERVAL),
         orphans,
+    );
+    let router = Arc::clone(&server.router);
+    workers.spawn(
+        Worker::per_node("xmpp-relay").every(RELAY_CHECK_INTERVAL),
+        move || {
+            router.bounce_unanswered_requests();
+            std::future::ready(Ok(Next::Idle))
+        },
     );
     runtime.spawn(report_acknowledgements(Arc::clone(server)));
 }

@@ -98,6 +98,9 @@ metrics! {
     /// The worst finding of each health check in the whole cluster, at most a few seconds old: 0
     /// none, 1 warning, 2 degraded, 3 critical.
     HEALTH_CHECK_SEVERITY: Gauge = "hearth_health_check_severity" [check];
+    /// The severity of each current finding in the whole cluster, with the name of the node that it is about. The name is
+    /// empty for a finding about the cluster.
+    HEALTH_FINDING_SEVERITY: Gauge = "hearth_health_finding_severity" [check, node];
     /// When a background task last finished a run on this node, as a Unix timestamp, or 0.
     WORKER_LAST_RUN_TIME_SECONDS: Gauge = "hearth_worker_last_run_time_seconds" [worker];
     /// 1 while a background task on this node has been failing for 10 seconds or more, else 0.
@@ -118,6 +121,8 @@ metrics! {
     TRACE_SPANS_DROPPED_TOTAL: Counter = "hearth_trace_spans_dropped_total" [reason];
     /// Time to write one batch to the log and sync it.
     LOG_FLUSH_SECONDS: Histogram(Durations) = "hearth_log_flush_seconds";
+    /// The age of the log's unfinished flush, or the duration of the last one if that is longer.
+    LOG_FLUSH_DELAY_SECONDS: Gauge = "hearth_log_flush_delay_seconds";
     /// Writes per synced batch.
     LOG_FLUSH_JOBS: Histogram(Counts) = "hearth_log_flush_jobs";
     /// Time to apply one batch of entries.

@@ -167,6 +167,7 @@ impl World {
         };
         self.checker.trace(format!("{host} starts"));
         let own = LocalNode {
+            is_stalled: std::sync::Arc::default(),
             data_dir: std::path::PathBuf::new(),
             uuid: me.uuid,
             host: format!("h{host}"),

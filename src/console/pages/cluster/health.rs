@@ -25,7 +25,7 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
             @for problem in &verdict.problems {
                 @let (severity, link) = (problem.finding.severity, details(problem));
                 p class={ "notice" @if severity == Severity::Critical { " bad" } } { span {
-                    b { (label(severity)) } " " (problem.text()) ". "
+                    b { (severity.label()) ":" } " " (problem.text()) ". "
                     @if call.may_open(&link) { a href=(link) { "Details" } }
                 } }
             }
@@ -41,35 +41,32 @@ fn class(severity: Option<Severity>) -> &'static str {
     }
 }
 
-fn label(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Warning => "Warning:",
-        Severity::Degraded => "Degraded:",
-        Severity::Critical => "Critical:",
-    }
-}
-
 fn details(problem: &Problem) -> String {
     let is = |check| problem.finding.is(check);
-    match &problem.node {
+    match problem.subjects().first() {
         _ if is(Check::Webhooks) => "webhooks".into(),
         _ if is(Check::Components) => "components".into(),
         _ if is(Check::Federation) || is(Check::Push) => "federation".into(),
         _ if is(Check::LdapSync) => "directory".into(),
-        _ if is(Check::PendingRestart) => "settings".into(),
+        _ if is(Check::PendingRestart) || is(Check::UploadSpace) => "settings".into(),
+        _ if is(Check::Members) => "cluster".into(),
         Some((id, _)) => format!("node?id={id}"),
         None => "cluster".into(),
     }
 }
 
 /// The node that can be restarted next, or why none can.
-pub(crate) fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
+pub(crate) fn next_to_restart<'o>(
+    call: &Call,
+    overview: &'o Overview,
+) -> Result<&'o MemberStatus, String> {
     let members = &overview.members;
     if members.len() <= 1 {
         return Err(
             "This is the only node, so the service is unavailable while it restarts.".into(),
         );
     }
+    let verdict = call.service().cluster.verdict(overview);
     let candidate = |member: &MemberStatus| Candidate {
         seniority: member
             .seniority
@@ -78,11 +75,7 @@ pub(crate) fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, Stri
         reachable: member.report.is_some(),
         draining: member.report.as_ref().is_some_and(|own| own.draining),
         lag: member.report.as_ref().map_or(0, |own| own.lag),
-        awaits_files: member
-            .report
-            .iter()
-            .flat_map(|own| &own.findings)
-            .any(|finding| restart::awaits_files(&finding.check, finding.severity.name())),
+        is_impaired: verdict.impairs(member.id),
     };
     let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
     match restart::next(&candidates, overview.leader.is_some()) {

@@ -125,14 +125,6 @@ fn pickers(overview: &Overview, range: Range, node: Option<NodeId>) -> Markup {
     }
 }
 
-/// Replaces the id in `Node 7 became the leader` with the name of that node, if it is a member.
-fn with_node_name(text: &str, overview: &Overview) -> Option<String> {
-    let (id, rest) = text.strip_prefix("Node ")?.split_once(' ')?;
-    let id: NodeId = id.parse().ok()?;
-    let member = overview.members.iter().find(|member| member.id == id)?;
-    Some(format!("{} {rest}", display_name(member)))
-}
-
 /// The name of a kind of event in the key. A node's first start is recorded as a restart too.
 fn kind_label(kind: &str) -> String {
     match kind {
@@ -159,8 +151,7 @@ impl View {
         histories.sort_by_key(|history| history.id);
         let describe = |history: NodeHistory| {
             let id = history.id;
-            let member = overview.members.iter().find(|member| member.id == id);
-            let name = member.map_or_else(|| format!("node {id}"), display_name);
+            let name = history.name.clone();
             let older = overview.members.iter().filter(|member| member.id < id);
             (name, older.count(), history)
         };
@@ -176,11 +167,6 @@ impl View {
         events.retain(|(_, event)| {
             event.kind != Event::ELECTION || elections.insert(event.text.clone())
         });
-        for (_, event) in &mut events {
-            if let Some(text) = with_node_name(&event.text, overview) {
-                event.text = text;
-            }
-        }
         let omitted_events = events.len().saturating_sub(MAX_EVENTS);
         Ok(Self {
             range,

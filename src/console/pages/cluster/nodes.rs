@@ -23,7 +23,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (call.block("facts", raft_summary(&overview)))
         p { a href="history" { "History: charts and events of the last 30 days" } }
         h2 id="next" { "Next node to restart" }
-        (call.block("restart", restart_advice(&overview)))
+        (call.block("restart", restart_advice(call, &overview)))
         h2 { "Consistency check" }
         p { "Each node computes a checksum of its state at the same log entry. With many accounts this takes a few seconds." }
         (call.action_button("cluster", "compare", &[], "Run the check"))
@@ -64,9 +64,9 @@ fn next_format(overview: &Overview) -> Markup {
     }
 }
 
-fn restart_advice(overview: &Overview) -> Markup {
+fn restart_advice(call: &Call, overview: &Overview) -> Markup {
     html! {
-        @match next_to_restart(overview) {
+        @match next_to_restart(call, overview) {
             Ok(member) => p { b { a href={ "node?id=" (member.id) } { (display_name(member)) } } ". Drain it first, so that load balancers send new requests elsewhere." },
             Err(reason) => p { (reason) },
         }

@@ -1,7 +1,7 @@
 //! The time and result of the last directory sync that this node knows of.
 
 use hearth_base::telemetry::health::{Check, Finding};
-use hearth_service::ldap::{SYNC_WORKER, SyncAttempt};
+use hearth_service::ldap::{SYNC_IS_HELD, SYNC_WORKER, SyncAttempt};
 use maud::{Markup, html};
 
 use super::wording::for_form;
@@ -22,7 +22,9 @@ pub(super) async fn status(call: &Call) -> Markup {
         let error = failure.map(|(_, error)| error.clone());
         if error.is_none() {
             let findings = report.findings.iter();
-            held.extend(findings.filter(|finding| finding.is(Check::LdapSync)));
+            held.extend(findings.filter(|finding| {
+                finding.is(Check::LdapSync) && finding.message.starts_with(SYNC_IS_HELD)
+            }));
         }
         attempts.extend(worker.last_run.map(|at| SyncAttempt { at, error }));
     }

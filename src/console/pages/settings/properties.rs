@@ -226,7 +226,12 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             properties
                 .set_property(&caller, key, value.to_owned())
                 .await?;
-            let done = FormOutcome::flash(page, format!("{key} was saved."));
+            let warning =
+                hearth_service::properties::warning(key).map(|text| format!(" Note: {text}"));
+            let done = FormOutcome::flash(
+                page,
+                format!("{key} was saved.{}", warning.unwrap_or_default()),
+            );
             Ok(match old {
                 Some(old) if !is_hidden => {
                     done.with_undo("Undo", "setting", "set", &[("key", key), ("value", &old)])

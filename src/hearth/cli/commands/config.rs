@@ -1,14 +1,16 @@
 //! `hearth config`: checks configuration files.
 
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
 
 use clap::Subcommand;
 use hearth_base::config::Config;
 use hearth_http::tls::{self, CertificateProblem};
 use hearth_http::{local, trust};
+use serde_json::json;
 
+use super::serve::NodeSettings;
 use crate::cli::{Failure, print_stdout};
+use crate::node::cluster_credentials;
 
 /// The annotated example file: every key with its default. It is embedded here because every other
 /// crate would be rebuilt with `base`.
@@ -16,13 +18,16 @@ const EXAMPLE: &str = include_str!("../../../base/config/hearth.example.toml");
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Validate a configuration file and its certificates. Errors name the line and the key.
+    /// Validate a configuration as `serve` does, with the same options. Errors name the line and the key.
     ///
     /// Run it as the service user, so that it detects files which that user cannot read.
+    #[command(mut_arg("config", |arg| arg.required(true)))]
     Check {
-        /// Configuration file (TOML).
-        #[arg(long, value_name = "FILE")]
-        config: PathBuf,
+        #[command(flatten)]
+        settings: Box<NodeSettings>,
+        /// Print the result as JSON.
+        #[arg(long)]
+        json: bool,
     },
     /// Print an example with every key and its default.
     Example,
@@ -31,31 +36,58 @@ pub(crate) enum Command {
 impl Command {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match self {
-            Self::Check { config } => {
-                let checked = Config::load(&config)?;
-                for problem in tls::check(&checked)? {
-                    match problem {
-                        CertificateProblem::Expired(..) => return Err(problem.into()),
-                        _ => eprintln!("hearth: {problem}"),
-                    }
+            Self::Check { settings, json } => {
+                let (file, mut warnings) = (settings.file().unwrap_or_default(), Vec::new());
+                let checked = check(*settings, &mut warnings);
+                if json {
+                    let error = checked.as_ref().err().map(ToString::to_string);
+                    print_stdout(&format!(
+                        "{}\n",
+                        json!({ "valid": error.is_none(), "error": error, "warnings": warnings })
+                    ))?;
+                    return checked;
                 }
-                check_trusted_certificates(&checked)?;
-                if let Some(user) = service_user(&checked) {
-                    eprintln!(
-                        "hearth: the data directory is owned by {user}, who may not be able to read every file that root can; repeat the check with `sudo -u {user} hearth config check …`"
-                    );
-                }
-                print_stdout(&format!("{}: valid\n", config.display()))
+                warnings
+                    .iter()
+                    .for_each(|warning| eprintln!("hearth: {warning}"));
+                checked?;
+                print_stdout(&format!("{}: valid\n", file.display()))
             }
             Self::Example => print_stdout(EXAMPLE),
         }
     }
 }
 
+fn check(settings: NodeSettings, warnings: &mut Vec<String>) -> Result<(), Failure> {
+    let (config, options) = settings.load()?;
+    for problem in tls::check(&config)? {
+        match problem {
+            CertificateProblem::Expired(..) => return Err(problem.into()),
+            _ => warnings.push(problem.to_string()),
+        }
+    }
+    check_trusted_certificates(&config)?;
+    if config.cluster.listen.is_some() {
+        match options.cluster_secret.is_some() || config.cluster.secret_file.is_some() {
+            true => drop(cluster_credentials(&config, &options)?),
+            // The packaged unit passes it in.
+            false => warnings.push("the cluster secret was not checked: the node needs HEARTH_CLUSTER_SECRET, cluster.secret_file or systemd's credential".to_owned()),
+        }
+    }
+    warnings.extend(service_user(&config).map(|user| {
+        format!("the data directory is owned by {user}, who may not be able to read every file that root can; repeat the check with `sudo -u {user} hearth config check …`")
+    }));
+    Ok(())
+}
+
 /// Loads the CA files that the configuration names, as a node does when it connects to a server.
 fn check_trusted_certificates(config: &Config) -> Result<(), String> {
     if let Some(file) = &config.webhooks.ca {
         trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
+    }
+    if let Some(file) = &config.notifications.webhook_ca {
+        trust::certificates(Some(file))
+            .map_err(|error| format!("notifications.webhook_ca: {error}"))?;
     }
     if let Some(file) = &config.oidc.ca {
         trust::certificates(Some(file)).map_err(|error| format!("oidc.ca: {error}"))?;
@@ -69,10 +101,12 @@ fn check_trusted_certificates(config: &Config) -> Result<(), String> {
     Ok(())
 }
 
-/// The service user, if root runs the check and the configuration names a private key file.
+/// The service user, if root runs the check and the configuration names a file with a private key or a secret.
 fn service_user(config: &Config) -> Option<String> {
     let xmpp_key = config.xmpp.key.as_ref().filter(|_| config.xmpp.enabled);
-    xmpp_key.or(config.rest.key.as_ref())?;
+    xmpp_key
+        .or(config.rest.key.as_ref())
+        .or(config.cluster.secret_file.as_ref())?;
     let owner = std::fs::metadata(&config.data_dir).ok()?.uid();
     let is_other = rustix::process::geteuid().is_root() && owner != 0;
     is_other.then(|| local::name(owner))

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use hearth_rest::routes::Base;
+use serde_json::json;
 use ureq::http::Method;
 
 use crate::cli::client::{Address, ApiRequest, ApiResponse, Client};
-use crate::cli::{Failure, connect_options};
+use crate::cli::{Failure, connect_options, print_stdout};
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -22,6 +23,9 @@ pub(crate) struct Health {
     /// Check only this part.
     #[arg(long, value_enum, conflicts_with = "ready", value_name = "PART")]
     part: Option<Part>,
+    /// Print the result as JSON.
+    #[arg(long)]
+    json: bool,
 }
 
 /// An individual liveness or readiness check.
@@ -78,7 +82,16 @@ impl Health {
             },
         };
         // Container probes expect only the exit statuses 0 and 1.
-        let checked = response.and_then(ApiResponse::success);
-        checked.map(drop).map_err(|error| error.to_string().into())
+        let checked = response
+            .and_then(ApiResponse::success)
+            .map(drop)
+            .map_err(|error| error.to_string());
+        if self.json {
+            print_stdout(&format!(
+                "{}\n",
+                json!({ "healthy": checked.is_ok(), "error": checked.as_ref().err() })
+            ))?;
+        }
+        Ok(checked?)
     }
 }

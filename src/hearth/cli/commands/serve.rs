@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use clap::Args;
-use hearth_base::config::Cluster;
+use hearth_base::config::{Cluster, Config};
 use hearth_base::secrets::Secret;
 use hearth_base::telemetry;
 use tokio::signal::unix::{SignalKind, signal};
@@ -20,14 +20,44 @@ use crate::node::{Node, StartError, StartOptions};
 #[derive(Args, Debug)]
 pub(crate) struct Serve {
     #[command(flatten)]
-    settings: Settings,
-    #[command(flatten)]
-    cluster: ClusterSettings,
+    settings: NodeSettings,
+    /// Refuse to create a store without a domain, instead of using localhost.
+    #[arg(long)]
+    require_domain: bool,
     /// Restore API access after a misconfiguration has locked everyone out: enable the API, remove
     /// plugin.restapi.allowedIPs and plugin.restapi.httpAuth, and set the API secret to
     /// HEARTH_API_SECRET. Use it for one start of one node.
     #[arg(long)]
     restore_access: bool,
+}
+
+/// What `serve` starts with, and `config check` validates.
+#[derive(Args, Debug)]
+pub(crate) struct NodeSettings {
+    #[command(flatten)]
+    general: Settings,
+    #[command(flatten)]
+    cluster: ClusterSettings,
+}
+
+impl NodeSettings {
+    pub(super) fn file(&self) -> Option<PathBuf> {
+        self.general.config.clone()
+    }
+
+    /// The configuration, and the secrets from the environment.
+    pub(super) fn load(self) -> Result<(Config, StartOptions), Failure> {
+        let Self { general, cluster } = self;
+        let config = general.load_with(|config| cluster.apply_to(&mut config.cluster))?;
+        let options = StartOptions {
+            admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
+            api_secret: secret("HEARTH_API_SECRET")?,
+            cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
+            accepted_secret: secret("HEARTH_CLUSTER_ACCEPTED_SECRET")?,
+            ..StartOptions::default()
+        };
+        Ok((config, options))
+    }
 }
 
 /// Cluster options, which are the same on every start.
@@ -71,23 +101,13 @@ impl ClusterSettings {
 
 impl Serve {
     pub(crate) fn run(self) -> Result<(), Failure> {
-        let Self {
-            settings,
-            cluster,
-            restore_access,
-        } = self;
-        let mut config = settings.load_with(|config| cluster.apply_to(&mut config.cluster))?;
+        let (mut config, mut options) = self.settings.load()?;
+        (options.restore_access, options.requires_domain) =
+            (self.restore_access, self.require_domain);
         telemetry::start(&config.log)?;
         telemetry::trace::set_enabled(config.telemetry.tracing);
         let _exporter = crate::otlp::Exporter::start(&config)?;
         open_files::raise_limit(&mut config);
-        let options = StartOptions {
-            admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
-            api_secret: secret("HEARTH_API_SECRET")?,
-            cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
-            accepted_secret: secret("HEARTH_CLUSTER_ACCEPTED_SECRET")?,
-            restore_access,
-        };
         #[cfg(target_os = "linux")]
         scheduling::use_batch_policy();
         let runtime = tokio::runtime::Builder::new_multi_thread()

@@ -43,6 +43,24 @@ pub(crate) struct Output {
 }
 
 impl Output {
+    /// Rejects a field of `--json` that is neither one of `columns` nor in any response of the API. A response cannot
+    /// show that, because it omits the fields without a value.
+    pub(crate) fn check_fields(&self, columns: &[Column]) -> Result<(), Failure> {
+        let is_column = |name: &str| {
+            columns
+                .iter()
+                .any(|(_, field)| field.split('.').next() == Some(name))
+        };
+        let mut names = self.json.iter().flatten().filter(|name| !name.is_empty());
+        match names.find(|name| !is_column(name) && !hearth_rest::has_field(name)) {
+            Some(name) => Err(super::refusal(
+                super::Status::Usage,
+                format!("there is no field {name:?}; --json alone prints all fields"),
+            )),
+            None => Ok(()),
+        }
+    }
+
     /// Whether `--quiet` is set.
     pub(crate) const fn is_quiet(&self) -> bool {
         self.quiet
@@ -118,6 +136,15 @@ impl Output {
     /// # Errors
     /// The response is not JSON, or standard output is closed.
     pub(crate) fn record(&self, document: impl Read) -> Result<(), Failure> {
+        self.labelled_record(document, &[])
+    }
+
+    /// Like [`Self::record`], with other labels than their names for some fields.
+    pub(crate) fn labelled_record(
+        &self,
+        document: impl Read,
+        labels: &[Column],
+    ) -> Result<(), Failure> {
         let mut out = stdout();
         let fields = match &self.json {
             Some(fields) if is_all(fields) => return self.copy_json(document),
@@ -140,6 +167,10 @@ impl Output {
                 .unwrap_or(0);
             for (key, value) in &record_fields {
                 let value = text(key, value);
+                let key = labels
+                    .iter()
+                    .find(|(_, field)| field == key)
+                    .map_or(key.as_str(), |(label, _)| label);
                 match destination() {
                     Destination::Terminal { .. } => writeln!(out, "{key:<width$}  {value}")?,
                     Destination::Pipe => writeln!(out, "{key}\t{value}")?,

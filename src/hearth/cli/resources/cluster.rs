@@ -4,11 +4,11 @@ use clap::ArgMatches;
 use serde_json::Value;
 
 use super::{Resource, next, report, status};
-use crate::cli::Failure;
 use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
+use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static CLUSTER: Resource = Resource {
     name: "cluster",
@@ -58,6 +58,9 @@ static VERBS: &[Verb] = &[
     )
     .more(report::arguments)
     .run(report::run),
+    verb("test-notification", "Send a test notification to the recipients that the node has in its configuration", post("/cluster/notifications/test").own())
+    .columns(&[("RECIPIENT", "recipient"), ("ERROR", "error")])
+    .run(test_notification),
     verb(
         "transfer",
         "Transfer leadership to another voter",
@@ -96,7 +99,36 @@ const NODES: &[Column] = &[
     ("VERSION", "version"),
     ("ADDRESS", "address"),
     ("UUID", "uuid"),
+    ("NAME", "name"),
 ];
+
+/// The name in an object about a node. An older release sends only the id, in the field `id`.
+pub(super) fn node_name(node: &Value, id: &str) -> String {
+    node["name"]
+        .as_str()
+        .map_or_else(|| format!("node {}", node[id]), str::to_owned)
+}
+
+fn test_notification(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
+    let response: Value = request::fetch(shell, verb, matches)?.json()?;
+    match shell.output.is_human_readable() {
+        true => shell
+            .output
+            .list(response["recipients"].to_string().as_bytes(), verb.columns)?,
+        false => shell.output.record(response.to_string().as_bytes())?,
+    }
+    match response["delivered"] == true {
+        true => Ok(()),
+        false => Err(refusal(
+            Status::Unhealthy,
+            "the notification was not delivered to every recipient",
+        )),
+    }
+}
 
 fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let response = request::fetch(shell, verb, matches)?;
@@ -104,7 +136,7 @@ fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result
         return shell.output.record(response.reader());
     }
     let response: Value = response.json()?;
-    let message = format!("node {} is the leader", text("", &response["leader"]));
+    let message = format!("{} is the leader", node_name(&response, "leader"));
     shell.output.copy(message.as_bytes())
 }
 
@@ -119,9 +151,9 @@ fn compact(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<
     }
     let mut lines = vec!["all nodes are compacted".to_owned()];
     for one in response["setAside"].as_array().into_iter().flatten() {
-        let (node, path) = (text("", &one["node"]), text("", &one["path"]));
+        let (node, path) = (node_name(one, "node"), text("", &one["path"]));
         lines.push(format!(
-            "node {node} has set aside {path}, which may still hold deleted data"
+            "{node} has set aside {path}, which may still hold deleted data"
         ));
     }
     shell.output.copy(lines.join("\n").as_bytes())

@@ -7,6 +7,7 @@ use clap::{Arg, ArgMatches, value_parser};
 use serde_json::{Value, json};
 
 use super::Resource;
+use crate::cli::output::Column;
 use crate::cli::request::{build_request, path, query, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, post, verb};
@@ -34,6 +35,16 @@ static VERBS: &[Verb] = &[
     )
     .aliases(&["renew"])
     .run(sync),
+];
+
+/// The labels of those fields of a sync's result whose names in the API are unclear.
+const LABELS: &[Column] = &[
+    ("users", "people"),
+    ("created", "came"),
+    ("updated", "changed"),
+    ("locked", "left"),
+    ("deleted", "removed"),
+    ("skipped", "leftOut"),
 ];
 
 const LOGIN: &str = "login";
@@ -99,7 +110,9 @@ fn format_steps(steps: &Value) -> String {
 fn sync(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)? + &query(verb.target, matches)?;
     let request = build_request(verb.target, &path)?.with_extra_time(SYNC_TIMEOUT);
-    shell
-        .output
-        .record(shell.client.execute(&request)?.reader())
+    let response = shell.client.execute(&request)?;
+    match shell.output.is_human_readable() {
+        true => shell.output.labelled_record(response.reader(), LABELS),
+        false => shell.output.record(response.reader()),
+    }
 }

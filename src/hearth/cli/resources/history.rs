@@ -3,6 +3,7 @@
 use clap::{Arg, ArgAction, ArgMatches};
 use serde_json::{Value, json};
 
+use super::cluster::node_name;
 use crate::cli::failure::Refusal;
 use crate::cli::output::{Column, text};
 use crate::cli::request;
@@ -20,7 +21,7 @@ pub(super) const VERB: Verb = verb(
 
 const SERIES_COLUMNS: &[Column] = &[
     ("SERIES", "series"),
-    ("NODE", "node"),
+    ("NODE", "nodeName"),
     ("LAST", "last"),
     ("MEAN", "mean"),
     ("MAX", "max"),
@@ -29,14 +30,18 @@ const SERIES_COLUMNS: &[Column] = &[
 
 const EVENT_COLUMNS: &[Column] = &[
     ("TIME", "eventDate"),
-    ("NODE", "node"),
+    ("NODE", "nodeName"),
     ("KIND", "kind"),
     ("EVENT", "text"),
 ];
 
 fn arguments() -> Vec<Arg> {
     let events = Arg::new("events").long("events").action(ArgAction::SetTrue);
-    vec![events.help("List the elections, losses of the quorum, restarts and upgrades instead")]
+    vec![
+        events.help(
+            "List the findings, elections, losses of the quorum, restarts and upgrades instead",
+        ),
+    ]
 }
 
 fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
@@ -89,6 +94,7 @@ fn events(history: &Value) -> Vec<Value> {
             json!({
                 "eventDate": event["eventDate"],
                 "node": node["id"],
+            "nodeName": node_name(node, "id"),
                 "kind": event["kind"],
                 "text": event["text"],
             })
@@ -116,6 +122,7 @@ fn summaries(history: &Value) -> Vec<Value> {
             rows.push(json!({
                 "series": series["name"],
                 "node": node["id"],
+            "nodeName": node_name(node, "id"),
                 "last": means.last().map(|last| quantity(*last, unit)),
                 "mean": mean.map(|mean| quantity(mean, unit)),
                 "max": peak.map(|(_, max)| quantity(max, unit)),
@@ -162,6 +169,7 @@ mod tests {
         let row = json!({
             "series": "fsync_time",
             "node": 2,
+            "nodeName": "node 2",
             "last": "3.00 ms",
             "mean": "2.00 ms",
             "max": "500.00 ms",

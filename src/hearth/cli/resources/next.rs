@@ -8,6 +8,7 @@ use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use serde_json::Value;
 
+use super::cluster::node_name;
 use crate::cli::output::Column;
 use crate::cli::request::{build_request, path};
 use crate::cli::shell::CommandContext;
@@ -19,7 +20,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const WAIT: &str = "wait";
 const BEFORE: &str = "before";
 
-pub(crate) const COLUMNS: &[Column] = &[("ID", "id"), ("HOST", "host"), ("ADDRESS", "address")];
+pub(crate) const COLUMNS: &[Column] = &[
+    ("ID", "id"),
+    ("HOST", "host"),
+    ("ADDRESS", "address"),
+    ("NAME", "name"),
+];
 
 pub(crate) fn arguments() -> Vec<Arg> {
     let wait = Arg::new(WAIT)
@@ -96,10 +102,10 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
         return Choice::AllDone;
     }
     let findings = overview["health"]["findings"].as_array();
-    let awaits_files = |node: &Value| {
+    let is_impaired = |node: &Value| {
         findings.into_iter().flatten().any(|finding| {
             let text = |name: &str| finding[name].as_str().unwrap_or_default();
-            finding["node"] == node["id"] && restart::awaits_files(text("check"), text("severity"))
+            finding["node"] == node["id"] && restart::is_impairment(text("check"), text("severity"))
         })
     };
     let candidate = |node: &Value| Candidate {
@@ -108,15 +114,15 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
         reachable: node["reachable"] == true,
         draining: node["draining"] == true,
         lag: node["lag"].as_u64().unwrap_or(0),
-        awaits_files: awaits_files(node),
+        is_impaired: is_impaired(node),
     };
     let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
     match restart::next(&candidates, !overview["leader"].is_null()) {
         Ok(at) => Choice::Node(nodes[at].clone()),
         Err(RestartBlocker::NoLeader) => Choice::NotNow("the cluster has no leader".into()),
         Err(RestartBlocker::Node(at, reason)) => Choice::NotNow(format!(
-            "no node can be restarted now: node {} {reason}",
-            nodes[at]["id"]
+            "no node can be restarted now: {} {reason}",
+            node_name(&nodes[at], "id")
         )),
         Err(RestartBlocker::TooFewVoters(voters)) => Choice::NotNow(format!(
             "any restart causes downtime: a rolling restart needs 3 voters, and the cluster has {voters}"

@@ -63,9 +63,15 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
         value => value,
     };
     let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
-    shell
+    let response = shell
         .client
         .execute(&request.json(&json!({ "key": key, "value": value })))?;
+    if let Some(warning) = response.header(ureq::http::header::WARNING) {
+        eprintln!(
+            "hearth: warning: {}",
+            warning.split('"').nth(1).unwrap_or(&warning)
+        );
+    }
     shell.done(verb.name, &key);
     Ok(())
 }

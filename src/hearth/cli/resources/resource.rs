@@ -65,6 +65,7 @@ impl Resource {
                 .with_dry_run(is_dry_run),
             output: Output::from_arg_matches(sub_matches)?,
         };
+        shell.output.check_fields(verb.columns)?;
         match verb.run {
             Some(run) => run(&shell, verb, sub_matches),
             None => request::run(&shell, verb, sub_matches),

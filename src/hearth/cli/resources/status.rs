@@ -5,6 +5,7 @@ use hearth_cluster::checksums::{Comparison, compare};
 use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use serde_json::Value;
 
+use super::cluster::node_name;
 use crate::cli::output::{Column, text};
 use crate::cli::request::{build_request, path};
 use crate::cli::shell::CommandContext;
@@ -31,7 +32,7 @@ pub(crate) fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result
 
 pub(crate) const WORKER_COLUMNS: &[Column] = &[
     ("NAME", "name"),
-    ("NODE", "node"),
+    ("NODE", "nodeName"),
     ("LEADER ONLY", "leaderOnly"),
     ("LAST RUN", "lastRunDate"),
     ("FAILING SINCE", "failingSinceDate"),
@@ -43,10 +44,19 @@ pub(crate) const WORKER_COLUMNS: &[Column] = &[
 pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)?;
     let response = shell.client.execute(&build_request(verb.target, &path)?)?;
-    let overview: Value = serde_json::from_str(&response.text()?)?;
-    let Some(workers) = overview.get("workers") else {
+    let mut overview: Value = serde_json::from_str(&response.text()?)?;
+    let Some(workers) = overview.get_mut("workers") else {
         return Err("this node runs an older release that does not report its workers".into());
     };
+    for worker in workers
+        .as_array_mut()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_object_mut)
+    {
+        let id = worker.get("node").cloned().unwrap_or_default();
+        worker.entry("nodeName").or_insert(id);
+    }
     shell
         .output
         .list(workers.to_string().as_bytes(), verb.columns)
@@ -74,6 +84,8 @@ fn verdict_for_older_release(overview: &Value) -> Verdict {
     let nodes = nodes.map(Vec::as_slice).unwrap_or_default();
     let names = health_report::display_names(&nodes.iter().map(location).collect::<Vec<_>>());
     let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
+        id: node["id"].as_u64().unwrap_or_default(),
+        obstacle: None,
         name,
         voter: node["voter"] == true,
         reachable: node["reachable"] == true,
@@ -95,12 +107,21 @@ fn show(
     summary: &str,
 ) -> Result<(), Failure> {
     let field = |name: &str| text("", &overview[name]);
-    let leader = format!("{} in term {}", field("leader"), field("term"));
+    let names = |ids: &Value| {
+        let ids = ids
+            .as_array()
+            .map_or(std::slice::from_ref(ids), Vec::as_slice);
+        ids.iter()
+            .filter_map(|id| name_of(overview, id))
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let leader = format!("{} in term {}", names(&overview["leader"]), field("term"));
     let lines = [
         ("cluster", field("clusterId")),
         ("leader", leader),
-        ("voters", field("voters")),
-        ("learners", field("learners")),
+        ("voters", names(&overview["voters"])),
+        ("learners", names(&overview["learners"])),
         ("committed", field("committed")),
         ("format", format_line(overview)),
         ("state", compare_checksums(&overview["nodes"])),
@@ -114,6 +135,14 @@ fn show(
         .list(overview["nodes"].to_string().as_bytes(), verb.columns)
 }
 
+fn name_of(overview: &Value, id: &Value) -> Option<String> {
+    let node = overview["nodes"]
+        .as_array()?
+        .iter()
+        .find(|node| node["id"] == *id)?;
+    Some(node_name(node, "id"))
+}
+
 /// The current storage format, and what blocks the upgrade to the next.
 fn format_line(overview: &Value) -> String {
     let (current, next) = (text("", &overview["format"]), &overview["nextFormat"]);
@@ -122,7 +151,13 @@ fn format_line(overview: &Value) -> String {
     };
     let waits_for = next["waitsFor"].as_array().into_iter().flatten();
     let nodes: Vec<String> = waits_for
-        .map(|node| format!("node {} ({})", node["id"], text("", &node["why"])))
+        .map(|node| {
+            format!(
+                "{} ({})",
+                name_of(overview, &node["id"]).unwrap_or_default(),
+                text("", &node["why"])
+            )
+        })
         .collect();
     match nodes.is_empty() {
         true => format!("{current}; the upgrade to {format} is about to start"),

@@ -1,20 +1,20 @@
 //! Bootstraps a new data directory with an administrator, the API secret and the domain.
 //!
-//! Secrets that were not provided are generated, printed once, and stored in a file that only the
+//! Secrets that were not provided are generated, printed once on a terminal, and stored in a file that only the
 //! process owner can read. That file is written first, so a crash cannot lose them.
 
 pub(crate) mod domain;
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::config::Config;
 use hearth_base::ids;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret};
-use hearth_base::telemetry::journal;
 use hearth_service::rooms::services;
 use hearth_service::{Backend, ServiceError, properties};
 use hearth_state::users::{Command as User, NewUser};
@@ -38,6 +38,18 @@ pub(crate) struct StartOptions {
     pub accepted_secret: Option<Secret>,
     /// See [`super::restore_access`].
     pub restore_access: bool,
+    /// Whether a new store needs a configured domain.
+    pub requires_domain: bool,
+}
+
+impl StartOptions {
+    /// Call before the first store of a cluster is created.
+    pub(super) fn check_domain(&self, config: &Config) -> Result<(), StartError> {
+        match self.requires_domain && config.domain.is_none() {
+            true => Err(StartError::NoDomain),
+            false => Ok(()),
+        }
+    }
 }
 
 /// Generated secrets.
@@ -162,13 +174,13 @@ fn load_or_generate_secrets(dir: &Path, options: &StartOptions) -> io::Result<Ge
     Ok(generated)
 }
 
-/// Prints the secrets to standard output. They are never logged, so the systemd journal gets only
-/// the file name.
+/// Prints the secrets to standard output. Unless that is a terminal, it is probably a log,
+/// and gets only the file name.
 fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
-    let journal = journal::is_journal_fd(1);
+    let is_log = !io::stdout().is_terminal();
     let mut out = io::stdout().lock();
     let mut line = |what: &str, secret: &Option<String>| {
-        if let Some(secret) = secret.as_ref().filter(|_| !journal) {
+        if let Some(secret) = secret.as_ref().filter(|_| !is_log) {
             let _ = writeln!(out, "{what}: {secret}");
         }
     };
@@ -178,7 +190,7 @@ fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
     );
     line("API secret", &generated.api_secret);
     if generated.admin_password.is_some() || generated.api_secret.is_some() {
-        let shown = if journal {
+        let shown = if is_log {
             "Generated secrets"
         } else {
             "Shown once"

@@ -67,7 +67,7 @@ pub(crate) async fn open(
         .as_ref()
         .map_or_else(random_uuid, |known| Ok(known.uuid))
         .map_err(|error| StartError::Join(error.to_string()))?;
-    let credentials = credentials(config, options).await?;
+    let credentials = tokio::task::block_in_place(|| cluster_credentials(config, options))?;
     let advertise = config.cluster.advertised().unwrap_or_default();
     let dialer = Dialer::new(
         &credentials,
@@ -90,6 +90,9 @@ pub(crate) async fn open(
         }
         None => form(&joining_node, &dialer).await?,
     };
+    if joined.is_none() && known.is_none() {
+        options.check_domain(config)?;
+    }
     if let Some(identity) = joined.as_ref().or(known.as_ref()) {
         rpc_server.publish_identity(&credentials, identity)?;
     }
@@ -153,8 +156,8 @@ fn secret(given: Option<&Secret>, file: Option<&Path>) -> Result<Option<Secret>,
     Ok(Some(Secret::new(text.trim().to_owned())))
 }
 
-/// Derives the cluster's TLS credentials on a blocking thread, since that is CPU-intensive.
-async fn credentials(
+/// Derives the cluster's TLS credentials, which is CPU-intensive. Blocks.
+pub(crate) fn cluster_credentials(
     config: &Config,
     options: &StartOptions,
 ) -> Result<Arc<Credentials>, StartError> {
@@ -169,10 +172,7 @@ async fn credentials(
         options.accepted_secret.as_ref(),
         config.cluster.accepted_secret_file.as_deref(),
     )?;
-    let derive = move || Credentials::derive_accepting(&own, accepted.as_ref());
-    let derived = tokio::task::spawn_blocking(derive).await;
-    derived
-        .map_err(|error| StartError::Secret(error.to_string()))?
+    Credentials::derive_accepting(&own, accepted.as_ref())
         .map_err(|error| StartError::Secret(error.to_string()))
 }
 

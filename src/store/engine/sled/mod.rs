@@ -268,6 +268,14 @@ impl LogEngine for SledEngine {
         self.watermark.set(self.commit.batch)
     }
 
+    fn probe(&mut self) -> io::Result<()> {
+        if !self.is_active {
+            return Ok(());
+        }
+        self.watermark.set(self.watermark.batches())?;
+        self.watermark.sync()
+    }
+
     fn bytes_until_sync(&self) -> usize {
         self.db.bytes_until_sync()
     }

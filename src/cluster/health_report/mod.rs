@@ -5,7 +5,8 @@
 //! follow from the statuses of all members.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::health::{Check, Finding, Severity, expires_soon};
@@ -13,9 +14,12 @@ use hearth_base::version;
 use hearth_raft::NodeId;
 
 use super::checksums::{Comparison, compare};
-use super::restart::MAX_LAG;
+use super::incidents::IncidentKey;
+use super::restart::{self, MAX_LAG};
 use super::status::{MemberStatus, NodeReport, Overview};
 
+/// A disk has stalled when a flush of the log takes this long.
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// A disk is low on space when less than this percentage is free.
 const DISK_LOW_PERCENT: u64 = 10;
 /// A disk is critically full when its free space is below both this percentage and this many bytes.
@@ -27,6 +31,8 @@ pub struct Problem {
     pub finding: Finding,
     /// The node's id and name; `None` for a cluster-wide problem.
     pub node: Option<(NodeId, String)>,
+    /// The ids and names of the nodes that the message itself names.
+    pub named: Vec<(NodeId, String)>,
 }
 
 impl Problem {
@@ -34,7 +40,22 @@ impl Problem {
         Self {
             finding: Finding::new(check, severity, message),
             node: None,
+            named: Vec::new(),
         }
+    }
+
+    fn naming(mut self, members: &[&MemberView]) -> Self {
+        self.named = members
+            .iter()
+            .map(|member| (member.id, member.name.clone()))
+            .collect();
+        self
+    }
+
+    /// The nodes that it is about. There are none if it is about the cluster.
+    pub fn subjects(&self) -> Vec<&(NodeId, String)> {
+        let reporter = self.node.iter().filter(|_| !self.finding.is_cluster_wide());
+        reporter.chain(&self.named).collect()
     }
 
     /// The message, prefixed with the node's name.
@@ -61,6 +82,7 @@ pub struct Verdict {
 /// A member's input to the quorum, membership, lag and divergence checks.
 #[derive(Clone, Debug)]
 pub struct MemberView {
+    pub id: NodeId,
     pub name: String,
     pub voter: bool,
     pub reachable: bool,
@@ -68,17 +90,56 @@ pub struct MemberView {
     pub lag: u64,
     /// The checksum of its whole state, if one was requested.
     pub checksum: Option<Vec<u8>>,
+    /// Why it stores no new entries, although it answers.
+    pub obstacle: Option<Obstacle>,
+}
+
+/// Why a member that answers stores no new entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// A flush takes this long.
+    StalledDisk(Duration),
+    NoLeader,
+    NotAcknowledging,
+}
+
+impl Obstacle {
+    fn check(self) -> Check {
+        match self {
+            Self::StalledDisk(_) => Check::DiskStall,
+            Self::NoLeader => Check::Connectivity,
+            Self::NotAcknowledging => Check::ReplicationLag,
+        }
+    }
+
+    fn describe(self, name: &str) -> String {
+        match self {
+            Self::StalledDisk(delay) => format!(
+                "the disk of {name} has stalled (a sync takes {} s or more)",
+                delay.as_secs()
+            ),
+            Self::NoLeader => format!("{name} has no contact with a leader"),
+            Self::NotAcknowledging => format!("{name} does not acknowledge new log entries"),
+        }
+    }
 }
 
 impl Verdict {
     /// Runs all checks. `has_quorum` is false if the queried node knows that it has none.
     pub fn of(overview: &Overview, has_quorum: bool, now: Timestamp) -> Self {
         let members = &overview.members;
-        let display_names = overview.names();
-        let views: Vec<MemberView> = members.iter().zip(&display_names).map(view).collect();
-        let mut verdict = Self::of_replication(&views, has_quorum);
+        let views: Vec<MemberView> = members
+            .iter()
+            .map(|member| view(member, overview))
+            .collect();
+        let in_contact = members
+            .iter()
+            .flat_map(|member| &member.report)
+            .any(|report| report.in_contact == Some(true));
+        let mut verdict = Self::of_replication(&views, has_quorum || in_contact);
+        verdict.problems.extend(cut_links(members, &views));
         let mut versions = BTreeSet::new();
-        for (member, name) in members.iter().zip(display_names) {
+        for member in members {
             let Some(report) = &member.report else {
                 continue;
             };
@@ -86,7 +147,8 @@ impl Verdict {
             let findings = node_findings(report, now).chain(catching_up(member, report));
             let problems = findings.map(|finding| Problem {
                 finding,
-                node: Some((member.id, name.clone())),
+                node: Some((member.id, member.name.clone())),
+                named: Vec::new(),
             });
             verdict.problems.extend(problems);
         }
@@ -108,64 +170,143 @@ impl Verdict {
         verdict.sorted()
     }
 
-    /// Runs only the checks of quorum, members, lag and checksums.
+    /// Runs only the checks of quorum, progress, members, lag and checksums.
     pub fn of_replication(members: &[MemberView], has_quorum: bool) -> Self {
-        let named = |matches: fn(&MemberView) -> bool| {
-            let matching = members.iter().filter(|member| matches(member));
-            matching
-                .map(|member| member.name.as_str())
+        let matching = |matches: fn(&MemberView) -> bool| {
+            members
+                .iter()
+                .filter(|member| matches(member))
                 .collect::<Vec<_>>()
         };
-        let voters = named(|member| member.voter).len();
-        let lost_voters = named(|member| member.voter && !member.reachable);
-        let lost_learners = named(|member| !member.voter && !member.reachable);
-        let lagging = named(|member| member.lag > MAX_LAG);
+        let voters = matching(|member| member.voter).len();
+        let lost_voters = matching(|member| member.voter && !member.reachable);
+        let writing =
+            matching(|member| member.voter && member.reachable && member.obstacle.is_none());
+        let current = writing
+            .iter()
+            .filter(|member| member.lag <= MAX_LAG)
+            .count();
         let (up, quorum) = (voters - lost_voters.len(), voters / 2 + 1);
         let mut verdict = Self {
             problems: Vec::new(),
             members: members.len(),
-            reachable: named(|member| member.reachable).len(),
-            tolerated_failures: up.saturating_sub(quorum),
+            reachable: matching(|member| member.reachable).len(),
+            tolerated_failures: current.saturating_sub(quorum),
         };
-        let mut add = |check, severity, message: String| {
-            let problem = Problem::of_cluster(check, severity, message);
-            verdict.problems.push(problem);
+        let mut add = |check, severity, message: String, named: &[&MemberView]| {
+            verdict
+                .problems
+                .push(Problem::of_cluster(check, severity, message).naming(named));
         };
         // A node without a quorum cannot tell whether the others are down or it is partitioned.
         if up < quorum {
             let message = format!("no quorum, this node reaches {up} of {voters} voters");
-            add(Check::Quorum, Severity::Critical, message);
+            add(Check::Quorum, Severity::Critical, message, &[]);
             return verdict;
         }
-        if !has_quorum {
+        // Without a leader, only a stalled disk is a cause and not a consequence.
+        let is_cause =
+            |obstacle: &Obstacle| has_quorum || matches!(obstacle, Obstacle::StalledDisk(_));
+        let obstacles: Vec<_> = members
+            .iter()
+            .filter_map(|member| Some((member, member.obstacle.filter(is_cause)?)))
+            .collect();
+        let of_voters = obstacles.iter().filter(|(member, _)| member.voter);
+        let mut causes: Vec<_> = of_voters
+            .map(|(member, obstacle)| obstacle.describe(&member.name))
+            .collect();
+        if up - causes.len() < quorum {
+            causes.extend(
+                (!lost_voters.is_empty()).then(|| describe_nodes(&lost_voters, "unreachable")),
+            );
+            let message = format!("writes cannot be committed: {}", causes.join("; "));
+            add(Check::Progress, Severity::Critical, message, &[]);
+        } else if !has_quorum {
             let message = "no quorum, this node has no contact with a leader".to_owned();
-            add(Check::Quorum, Severity::Critical, message);
+            add(Check::Quorum, Severity::Critical, message, &[]);
         }
         let checksums = members.iter().map(|member| member.checksum.as_ref());
         if matches!(compare(checksums), Comparison::Different(_)) {
             let message = "the nodes have diverged, their state checksums differ".to_owned();
-            add(Check::Divergence, Severity::Critical, message);
+            add(Check::Divergence, Severity::Critical, message, &[]);
         }
+        let of_lost_voter = match writing.len() <= quorum {
+            true => Severity::Critical,
+            false => Severity::Degraded,
+        };
         if !lost_voters.is_empty() {
-            let severity = match up == quorum {
-                true => Severity::Critical,
-                false => Severity::Degraded,
-            };
             add(
                 Check::Members,
-                severity,
+                of_lost_voter,
                 describe_nodes(&lost_voters, "unreachable"),
+                &lost_voters,
             );
         }
+        for (member, obstacle) in obstacles {
+            let severity = match (member.voter, obstacle) {
+                (false, _) => Severity::Warning,
+                (true, Obstacle::StalledDisk(_)) => of_lost_voter,
+                (true, _) => Severity::Degraded,
+            };
+            add(
+                obstacle.check(),
+                severity,
+                obstacle.describe(&member.name),
+                &[member],
+            );
+        }
+        let lost_learners = matching(|member| !member.voter && !member.reachable);
         if !lost_learners.is_empty() {
             let message = describe_nodes(&lost_learners, "unreachable (non-voting)");
-            add(Check::Members, Severity::Warning, message);
+            add(Check::Members, Severity::Warning, message, &lost_learners);
         }
+        let lagging = matching(|member| member.lag > MAX_LAG);
         if !lagging.is_empty() && members.len() > 1 {
             let message = describe_nodes(&lagging, &format!("more than {MAX_LAG} entries behind"));
-            add(Check::ReplicationLag, Severity::Degraded, message);
+            add(Check::ReplicationLag, Severity::Degraded, message, &lagging);
         }
         verdict.sorted()
+    }
+
+    pub fn has(&self, check: Check) -> bool {
+        self.problems
+            .iter()
+            .any(|problem| problem.finding.is(check))
+    }
+
+    /// Whether a problem keeps this node from counting as redundancy, although it answers.
+    pub fn impairs(&self, node: NodeId) -> bool {
+        let mut problems = self.problems.iter();
+        problems.any(|problem| {
+            restart::is_impairment(&problem.finding.check, problem.finding.severity.name())
+                && problem.subjects().iter().any(|(id, _)| *id == node)
+        })
+    }
+
+    /// The severity and the message of the worst problem for each check and node.
+    pub fn incidents(&self) -> BTreeMap<IncidentKey, (Severity, String)> {
+        let mut incidents = BTreeMap::new();
+        for problem in &self.problems {
+            let nodes: Vec<_> = problem
+                .subjects()
+                .into_iter()
+                .map(|(id, _)| Some(*id))
+                .collect();
+            let (nodes, message) = match nodes.is_empty() {
+                true => (vec![None], problem.finding.message.clone()),
+                false => (nodes, problem.text()),
+            };
+            for node in nodes {
+                let key = IncidentKey {
+                    check: problem.finding.check.clone(),
+                    node,
+                };
+                incidents
+                    .entry(key)
+                    .or_insert_with(|| (problem.finding.severity, message.clone()));
+            }
+        }
+        incidents
     }
 
     fn sorted(mut self) -> Self {
@@ -192,11 +333,8 @@ impl Verdict {
             failures => format!("Tolerates {failures} failures."),
         };
         if let Some(worst) = self.problems.first().filter(|_| !self.is_healthy()) {
-            let line = match worst.finding.severity {
-                Severity::Critical => format!("Critical: {}.", worst.text()),
-                _ => format!("Degraded: {}.", worst.text()),
-            };
-            return match worst.finding.is(Check::Members) {
+            let line = format!("{}: {}.", worst.finding.severity.label(), worst.text());
+            return match worst.finding.is(Check::Members) || worst.finding.is(Check::DiskStall) {
                 true => format!("{line} {tolerance}"),
                 false => line,
             };
@@ -213,20 +351,61 @@ impl Verdict {
     }
 }
 
-fn describe_nodes(display_names: &[&str], what: &str) -> String {
-    let verb = if display_names.len() == 1 {
-        "is"
-    } else {
-        "are"
-    };
-    format!("{} {verb} {what}", display_names.join(", "))
+fn describe_nodes(members: &[&MemberView], what: &str) -> String {
+    let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
+    let verb = if names.len() == 1 { "is" } else { "are" };
+    format!("{} {verb} {what}", names.join(", "))
 }
 
-fn view((member, name): (&MemberStatus, &String)) -> MemberView {
+/// The pairs of members that run, but of which one does not get answers from the other.
+fn cut_links(members: &[MemberStatus], views: &[MemberView]) -> Vec<Problem> {
+    let misses = |from: &MemberStatus, to: &MemberStatus| {
+        to.report.is_some()
+            && from
+                .report
+                .as_ref()
+                .is_some_and(|report| report.unreachable.contains(&to.id))
+    };
+    let mut problems = Vec::new();
+    for (one, one_view) in members.iter().zip(views) {
+        for other in members.iter().filter(|other| misses(one, other)) {
+            let message = match misses(other, one) {
+                true if other.id < one.id => continue,
+                true => format!("{} and {} cannot reach each other", one.name, other.name),
+                false => format!("{} cannot reach {}", one.name, other.name),
+            };
+            problems.push(
+                Problem::of_cluster(Check::Connectivity, Severity::Degraded, message)
+                    .naming(&[one_view]),
+            );
+        }
+    }
+    problems
+}
+
+fn obstacle(member: &MemberStatus, overview: &Overview) -> Option<Obstacle> {
+    let report = member.report.as_ref()?;
+    let leaders = overview.members.iter().flat_map(|other| &other.report);
+    let mut leaders = leaders.filter(|other| other.in_contact == Some(true));
+    if report.is_stalled() {
+        Some(Obstacle::StalledDisk(report.flush_delay))
+    } else if report.in_contact == Some(false) {
+        Some(Obstacle::NoLeader)
+    } else {
+        // A larger lag has a finding of its own.
+        let is_late = report.lag <= MAX_LAG
+            && leaders.any(|leader| leader.not_acknowledging.contains(&member.id));
+        is_late.then_some(Obstacle::NotAcknowledging)
+    }
+}
+
+fn view(member: &MemberStatus, overview: &Overview) -> MemberView {
     let report = member.report.as_ref();
     let checksum = report.and_then(|report| report.checksum.as_ref());
     MemberView {
-        name: name.clone(),
+        id: member.id,
+        obstacle: obstacle(member, overview),
+        name: member.name.clone(),
         voter: member.voter,
         reachable: report.is_some(),
         lag: report.map_or(0, |report| report.lag),
@@ -308,16 +487,6 @@ fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<F
     expires_soon(None, end, now).then(|| Finding::new(Check::Certificate, severity, message))
 }
 
-impl Overview {
-    /// The display names of the members, in order.
-    pub fn names(&self) -> Vec<String> {
-        let members = self.members.iter();
-        let nodes =
-            members.map(|member| (member.host.as_deref(), member.address.as_deref(), member.id));
-        display_names(&nodes.collect::<Vec<_>>())
-    }
-}
-
 /// The host, the address and the id of a node.
 pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
 
@@ -342,180 +511,4 @@ pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
-mod tests {
-    use std::time::Duration;
-
-    use hearth_base::clock::DAY;
-    use hearth_base::worker::WorkerStatus;
-    use uuid::Uuid;
-
-    use super::*;
-
-    const NOW: Timestamp = Timestamp(1_800_000_000_000);
-
-    type Change = fn(&mut Vec<MemberStatus>);
-
-    #[test]
-    fn nodes_on_one_host_have_distinct_names() {
-        let addresses = ["10.0.0.1:5275", "10.0.0.2:5275", "10.0.0.2:5276"];
-        let mut nodes = addresses.map(|one| (Some("vm"), Some(one), 1)).to_vec();
-        nodes.push((Some("other"), Some("10.0.0.3:5275"), 4));
-        let names = ["10.0.0.1:5275", "10.0.0.2:5275", "vm:5276", "other"];
-        assert_eq!(display_names(&nodes), names);
-    }
-
-    fn verdict(count: u64, change: Change) -> Verdict {
-        let member = |id: u64| MemberStatus {
-            id,
-            uuid: Uuid::nil(),
-            address: None,
-            host: Some(format!("n{id}")),
-            seniority: None,
-            incarnation: Some(id),
-            joined: None,
-            voter: true,
-            report: Some(NodeReport {
-                checksum: Some((1, vec![7].into())),
-                disk: [50 << 30, 100 << 30],
-                ..NodeReport::default()
-            }),
-        };
-        let mut members = (1..=count).map(member).collect();
-        change(&mut members);
-        let overview = Overview {
-            cluster: Uuid::nil(),
-            queried_node: 1,
-            role: String::new(),
-            term: 1,
-            leader: None,
-            committed: 0,
-            applied: 0,
-            format: 1,
-            members,
-        };
-        Verdict::of(&overview, true, NOW)
-    }
-
-    fn second(members: &mut [MemberStatus]) -> &mut NodeReport {
-        members[1].report.as_mut().unwrap()
-    }
-
-    fn failing(seconds: u64) -> Vec<WorkerStatus> {
-        vec![WorkerStatus {
-            name: "retention".into(),
-            last_error: Some((NOW, "disk error".into())),
-            failing_since: Some(NOW.earlier(Duration::from_secs(seconds))),
-            ..WorkerStatus::default()
-        }]
-    }
-
-    #[test]
-    fn the_headline_names_the_worst_problem_and_the_failure_tolerance() {
-        let headline = |count, change: Change| verdict(count, change).headline();
-        assert_eq!(headline(1, |_| ()), "Healthy: single node.");
-        assert_eq!(
-            headline(2, |_| ()),
-            "Healthy: 2 of 2 nodes in sync. Tolerates no failures."
-        );
-        assert_eq!(
-            headline(5, |all| second(all).draining = true),
-            "Healthy with 1 warning: 5 of 5 nodes in sync. Tolerates 2 failures."
-        );
-        assert_eq!(
-            headline(5, |all| all[0].report = None),
-            "Degraded: n1 is unreachable. Tolerates 1 failure."
-        );
-        assert_eq!(
-            headline(3, |all| {
-                second(all).draining = true;
-                all[2].report = None;
-            }),
-            "Critical: n3 is unreachable. Tolerates no failures."
-        );
-        assert_eq!(
-            headline(2, |all| all[1].report = None),
-            "Critical: no quorum, this node reaches 1 of 2 voters."
-        );
-    }
-
-    #[test]
-    fn a_small_lag_matters_only_for_a_node_that_is_not_up_yet() {
-        assert_eq!(verdict(3, |all| second(all).lag = 5).problems, []);
-        let verdict = verdict(3, |all| (second(all).lag, all[1].incarnation) = (5, None));
-        assert_eq!(
-            verdict.headline(),
-            "Degraded: n2: catching up with the cluster, and not serving yet."
-        );
-    }
-
-    #[test]
-    fn builds_of_the_same_release_cause_no_warning() {
-        let verdict = verdict(3, |all| second(all).version.push_str("+abc1234"));
-        assert!(verdict.problems.is_empty());
-    }
-
-    #[test]
-    fn each_check_has_its_severity_and_only_warnings_are_healthy() {
-        use Severity::{Critical, Degraded, Warning};
-        let cases: [(Check, Severity, Change); 11] = [
-            (Check::ReplicationLag, Degraded, |all| {
-                second(all).lag = MAX_LAG + 1;
-            }),
-            (Check::Divergence, Critical, |all| {
-                second(all).checksum = Some((1, vec![8].into()));
-            }),
-            (Check::Members, Warning, |all| {
-                (all[1].voter, all[1].report) = (false, None);
-            }),
-            (Check::DiskSpace, Warning, |all| {
-                second(all).disk[0] = 9 << 30
-            }),
-            (Check::DiskSpace, Critical, |all| {
-                second(all).disk[0] = 9 << 20
-            }),
-            (Check::Clock, Warning, |all| second(all).clock_ahead = -3000),
-            (Check::Certificate, Warning, |all| {
-                second(all).certificate_expiry = Some(NOW.later(DAY));
-            }),
-            (Check::Certificate, Critical, |all| {
-                second(all).certificate_expiry = Some(NOW.earlier(DAY));
-            }),
-            (Check::Workers, Warning, |all| {
-                second(all).workers = failing(60)
-            }),
-            (Check::Versions, Warning, |all| {
-                second(all).version = "2".into()
-            }),
-            (Check::FileReplication, Degraded, |all| {
-                second(all).findings = vec![Finding::new(Check::FileReplication, Degraded, "x")];
-            }),
-        ];
-        for (check, severity, change) in cases {
-            let verdict = verdict(3, change);
-            let found = verdict.problems.iter().map(|item| &item.finding);
-            let found: Vec<_> = found.map(|item| (&item.check[..], item.severity)).collect();
-            assert_eq!(found, [(check.name(), severity)]);
-            assert_eq!(verdict.is_healthy(), severity == Warning, "{check:?}");
-        }
-    }
-
-    #[test]
-    fn a_brief_worker_failure_is_not_reported() {
-        assert_eq!(
-            verdict(3, |all| second(all).workers = failing(2)).problems,
-            []
-        );
-    }
-
-    #[test]
-    fn nodes_on_one_host_are_distinguished_by_port() {
-        let nodes = [
-            (Some("a"), Some("a:1"), 1),
-            (Some("a"), Some("a:2"), 2),
-            (Some("b"), Some("b:1"), 3),
-            (None, Some("c:1"), 4),
-            (None, None, 5),
-        ];
-        assert_eq!(display_names(&nodes), ["a:1", "a:2", "b", "c:1", "node 5"]);
-    }
-}
+mod tests;

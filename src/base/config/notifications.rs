@@ -1,0 +1,90 @@
+//! Who is told when a health check raises or clears a finding.
+
+use std::path::PathBuf;
+
+use http::{HeaderValue, Uri};
+use serde::{Deserialize, Serialize};
+
+use crate::jid::Jid;
+use crate::telemetry::health::Severity;
+
+/// It has no derived `Debug`, because the URL and the header are credentials.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Notifications {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhook_url: Option<String>,
+    /// The value of the `Authorization` header.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhook_authorization: Option<String>,
+    /// A file with the CA certificates to trust, in PEM. Absent: the system's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhook_ca: Option<PathBuf>,
+    /// Usernames, and the bare JIDs of local users and rooms.
+    pub xmpp: Vec<String>,
+    pub min_severity: Severity,
+    /// How long a finding must last before it is announced, and be gone before its end is.
+    pub delay_s: u64,
+}
+
+impl Default for Notifications {
+    fn default() -> Self {
+        Self {
+            webhook_url: None,
+            webhook_authorization: None,
+            webhook_ca: None,
+            xmpp: Vec::new(),
+            min_severity: Severity::Warning,
+            delay_s: 30,
+        }
+    }
+}
+
+impl std::fmt::Debug for Notifications {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Notifications")
+            .field("xmpp", &self.xmpp)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Notifications {
+    /// The first invalid key, and what is wrong with it. No message repeats a possible secret.
+    pub(super) fn check(&self) -> Result<(), (&'static str, String)> {
+        let is_http = |url: Uri| {
+            matches!(url.scheme_str(), Some("http" | "https"))
+                && url.host().is_some_and(|host| !host.is_empty())
+        };
+        if self
+            .webhook_url
+            .as_ref()
+            .is_some_and(|url| !url.parse().is_ok_and(is_http))
+        {
+            return Err((
+                "notifications.webhook_url",
+                "must be an http:// or https:// URL".to_owned(),
+            ));
+        }
+        if self
+            .webhook_authorization
+            .as_ref()
+            .is_some_and(|value| HeaderValue::from_str(value).is_err())
+        {
+            return Err((
+                "notifications.webhook_authorization",
+                "is not a valid header value".to_owned(),
+            ));
+        }
+        let is_valid = |to: &&String| match to.contains('@') {
+            true => Jid::parse(to).is_ok_and(|jid| jid.resource.is_none()),
+            false => crate::jid::Localpart::parse(to).is_ok(),
+        };
+        match self.xmpp.iter().find(|to| !is_valid(to)) {
+            Some(to) => Err((
+                "notifications.xmpp",
+                format!("{to:?} is neither a username nor a bare JID"),
+            )),
+            None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Answers the IQ requests that were on their way to another node when it became unreachable (RFC 6120 §8.2.3).
+
+use std::collections::{HashSet, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use hearth_xml::{Element, StanzaText};
+use uuid::Uuid;
+
+use super::router::Router;
+
+/// Longer than it takes to notice that a node is unreachable.
+const RETENTION: Duration = Duration::from_secs(15);
+/// Beyond this the oldest are forgotten, which are the most likely to have arrived.
+const MAX_BYTES: usize = 4 << 20;
+const OVERHEAD_BYTES: usize = 128;
+
+/// The IQs that this node has recently exchanged with others. They are parsed only after a failure.
+#[derive(Default)]
+pub(crate) struct RelayedIqs(Mutex<Recent>);
+
+#[derive(Default)]
+struct Recent {
+    /// Each with the node that it was sent to, or `None` if it was received.
+    iqs: VecDeque<(Instant, Option<Uuid>, Arc<StanzaText>)>,
+    bytes: usize,
+}
+
+impl Recent {
+    fn trim(&mut self) {
+        while self
+            .iqs
+            .front()
+            .is_some_and(|(at, ..)| self.bytes > MAX_BYTES || at.elapsed() > RETENTION)
+            && let Some((.., stanza)) = self.iqs.pop_front()
+        {
+            self.bytes -= stanza.size() + OVERHEAD_BYTES;
+        }
+    }
+}
+
+impl RelayedIqs {
+    /// Ignores other stanzas than IQs.
+    pub(super) fn record(&self, to: Option<Uuid>, stanza: &Arc<StanzaText>) {
+        if stanza.as_str().starts_with("<iq") {
+            let mut recent = self.lock();
+            recent.bytes += stanza.size() + OVERHEAD_BYTES;
+            recent
+                .iqs
+                .push_back((Instant::now(), to, Arc::clone(stanza)));
+            recent.trim();
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Recent> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Router {
+    pub(crate) fn bounce_unanswered_requests(&self) {
+        let mut recent = self.relayed.lock();
+        recent.trim();
+        let mut nodes: HashSet<Uuid> = recent.iqs.iter().filter_map(|(_, to, _)| *to).collect();
+        nodes.retain(|node| !self.service.messages.can_reach(*node));
+        if nodes.is_empty() {
+            return;
+        }
+        let mut lost = Vec::new();
+        for (_, to, stanza) in &mut recent.iqs {
+            if to.take_if(|node| nodes.contains(node)).is_some() {
+                lost.push(Arc::clone(stanza));
+            }
+        }
+        let all: Vec<_> = recent
+            .iqs
+            .iter()
+            .map(|(.., stanza)| Arc::clone(stanza))
+            .collect();
+        drop(recent);
+        let answered: HashSet<_> = all
+            .iter()
+            .filter_map(|stanza| exchange(stanza, ["result", "error"], "to"))
+            .collect();
+        for stanza in lost {
+            if exchange(&stanza, ["get", "set"], "from")
+                .is_some_and(|request| !answered.contains(&request))
+            {
+                self.bounce(&stanza);
+            }
+        }
+    }
+}
+
+/// The requester and the id of an IQ that has one of these types.
+fn exchange(stanza: &StanzaText, types: [&str; 2], requester: &str) -> Option<(String, String)> {
+    let iq = Element::stored(&stanza.to_document())
+        .ok()
+        .filter(|iq| iq.attr("type").is_some_and(|kind| types.contains(&kind)))?;
+    Some((iq.attr(requester)?.to_owned(), iq.attr("id")?.to_owned()))
+}
