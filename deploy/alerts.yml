@@ -3,48 +3,64 @@
 # Scrape all nodes, with one `job` per cluster. "critical" means that users are affected, or will be after one more failure.
 #
 # The first group follows Hearth's own health checks, so its thresholds are those of `hearth cluster status`. Every node
-# reports the whole cluster in hearth_health_check_severity: 1 is a warning, 2 degraded, 3 critical. The second group covers
-# trends and outages, which a node cannot report itself.
+# reports the whole cluster in hearth_health_finding_severity: 1 is a warning, 2 degraded, 3 critical, and the label `node` names
+# the node that a finding is about. The second group covers trends and outages, which a node cannot report itself.
 groups:
   - name: hearth-health-checks
     rules:
       - alert: HearthNodeUnreachable
-        expr: max by (job) (hearth_health_check_severity{check="members"}) > 0
+        expr: max by (job, node) (hearth_health_finding_severity{check="members"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: A member of the cluster is unreachable
-          description: "`hearth cluster status` names it. Bring it back, or remove it from the cluster."
+          summary: "{{ $labels.node }} is unreachable"
+          description: Bring it back, or remove it from the cluster.
 
       - alert: HearthNoNodeToSpare
         # Two voters tolerate no failure, even while both are up.
         expr: >-
-          max by (job) (hearth_health_check_severity{check="members"}) == 3
+          max by (job, node) (hearth_health_finding_severity{check="members"}) == 3
           or max by (job) (hearth_raft_voters and hearth_cluster_in_contact == 1) == 2
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The cluster loses its quorum if one more node fails
+          summary: "The cluster loses its quorum if one more node fails{{ with $labels.node }}, because {{ . }} is unreachable{{ end }}"
           description: Bring back or replace the unreachable nodes, and run at least three voters.
 
-      - alert: HearthClockWrong
-        expr: max by (job) (hearth_health_check_severity{check="clock"}) > 0
+      - alert: HearthNodeImpaired
+        expr: max by (job, check, node) (hearth_health_finding_severity{check=~"connectivity|disk_stall"}) < 3
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The clock of a node differs from the rest of the cluster
-          description: "`hearth cluster status` names the node. Synchronize all machines with NTP."
+          summary: "{{ $labels.node }} runs, but fails the health check {{ $labels.check }}"
+          description: "It cannot stand in for another node. `hearth cluster status` shows the finding."
+
+      - alert: HearthFollowerLags
+        expr: max by (job, node) (hearth_health_finding_severity{check="replication_lag"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} has replication lag"
+          description: It is too slow, or still catching up.
+
+      - alert: HearthClockWrong
+        expr: max by (job, node) (hearth_health_finding_severity{check="clock"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.node }} differs from the rest of the cluster"
+          description: Synchronize all machines with NTP.
 
       - alert: HearthCertificateEndsSoon
-        expr: max by (job) (hearth_health_check_severity{check="certificate"}) > 0
+        expr: max by (job, node) (hearth_health_finding_severity{check="certificate"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: A TLS certificate of a node expires soon or is not valid
-          description: "`hearth cluster status` names the node and the file. Replace the file; Hearth reloads it within seconds."
+          summary: "A TLS certificate of {{ $labels.node }} expires soon or is not valid"
+          description: "`hearth cluster status` names the file. Replace the file; Hearth reloads it within seconds."
 
       - alert: HearthWebhookFails
-        expr: max by (job) (hearth_health_check_severity{check="webhooks"}) > 0
+        expr: max by (job) (hearth_health_finding_severity{check="webhooks"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -53,7 +69,7 @@ groups:
 
       - alert: HearthFederationDelayed
         # Earlier than xmpp.server.queue.seconds, after which the messages are returned.
-        expr: max by (job) (hearth_health_check_severity{check="federation"}) > 0
+        expr: max by (job) (hearth_health_finding_severity{check="federation"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -61,7 +77,7 @@ groups:
           description: "`hearth federation links` names the domain, and `hearth federation check` finds the step that fails."
 
       - alert: HearthPushFailing
-        expr: max by (job) (hearth_health_check_severity{check="push"}) > 0
+        expr: max by (job) (hearth_health_finding_severity{check="push"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -71,7 +87,7 @@ groups:
       - alert: HearthLdapSyncFailing
         # The counter covers a leader whose release has no health checks.
         expr: >-
-          max by (job) (hearth_health_check_severity{check="ldap_sync"}) > 0
+          max by (job) (hearth_health_finding_severity{check="ldap_sync"}) > 0
           or (sum by (job) (increase(hearth_directory_renewals_total{result!="success"}[10m])) > 0
           unless sum by (job) (increase(hearth_directory_renewals_total{result="success"}[10m])) > 0)
         for: 15m
@@ -83,21 +99,21 @@ groups:
       - alert: HearthHealthWarning
         # All checks without a rule of their own. Upgrades and restarts raise some of them for a while.
         expr: >-
-          max by (job, check)
-          (hearth_health_check_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync"}) > 0 < 3
+          max by (job, check, node)
+          (hearth_health_finding_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync|replication_lag|connectivity|disk_stall"}) > 0 < 3
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The health check {{ $labels.check }} has found a problem"
+          summary: "The health check {{ $labels.check }} has found a problem{{ with $labels.node }} on {{ . }}{{ end }}"
           description: "`hearth cluster status` shows the finding."
 
       - alert: HearthHealthCritical
         # HearthNotServing and HearthNoNodeToSpare cover the quorum and the members.
-        expr: max by (job, check) (hearth_health_check_severity{check!~"quorum|members"}) == 3
+        expr: max by (job, check, node) (hearth_health_finding_severity{check!~"quorum|members"}) == 3
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The health check {{ $labels.check }} is critical"
+          summary: "The health check {{ $labels.check }} is critical{{ with $labels.node }} on {{ . }}{{ end }}"
           description: "`hearth cluster status` shows the finding."
 
   - name: hearth
@@ -126,21 +142,16 @@ groups:
           summary: The leader is changing frequently
           description: "{{ $labels.instance }} saw more than five changes in 15 minutes. Check the network between the nodes, and their disk latency."
 
-      - alert: HearthFollowerLags
-        expr: hearth_raft_lag_entries > 10000
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Node {{ $labels.peer }} has replication lag"
-          description: "It is {{ $value }} log entries behind. It is down, partitioned or too slow."
-
       - alert: HearthDiskSlow
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(hearth_log_flush_seconds_bucket[5m]))) > 0.1
+        # The histogram has only the flushes that have finished.
+        expr: >-
+          max by (job, instance) (hearth_log_flush_delay_seconds) > 1
+          or histogram_quantile(0.99, sum by (job, instance, le) (rate(hearth_log_flush_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow"
-          description: "The p99 log flush latency is {{ $value | humanizeDuration }}. Every write waits for a flush."
+          description: "Slow flushes of the log take {{ $value | humanizeDuration }}. Every write waits for a flush."
 
       - alert: HearthDiskFullSoon
         expr: predict_linear(hearth_disk_free_bytes[6h], 86400) < 0 or hearth_disk_free_bytes < 1e9
@@ -158,9 +169,10 @@ groups:
           description: Check its log for the cause.
 
       - alert: HearthErrors
+        # A drained node fails its readiness probe on purpose.
         expr: >-
-          sum by (job, instance) (rate(hearth_rest_requests_total{status=~"5.."}[5m]))
-          / sum by (job, instance) (rate(hearth_rest_requests_total[5m])) > 0.05
+          sum by (job, instance) (rate(hearth_rest_requests_total{status=~"5..", endpoint!~".*/system/(liveness|readiness).*"}[5m]))
+          / sum by (job, instance) (rate(hearth_rest_requests_total{endpoint!~".*/system/(liveness|readiness).*"}[5m])) > 0.05
         for: 5m
         labels: {severity: critical}
         annotations:

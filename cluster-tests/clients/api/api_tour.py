@@ -117,7 +117,7 @@ def main() -> Tour:
     with contextlib.ExitStack() as stack:
         receiver = Receiver(pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())))
         stack.callback(receiver.server.shutdown)
-        nodes = start_cluster(config=uploads.LISTENER + allowing(receiver))
+        nodes = start_cluster(config=uploads.LISTENER + allowing(receiver) + '[notifications]\nxmpp = ["admin", "nobody"]\ndelay_s = 3600\n')
         for node in nodes:
             stack.callback(node.kill)
         create_user(nodes[0], "ann")
@@ -463,6 +463,7 @@ def cluster(api, own, nodes):
     own("POST /cluster/drain", params={"node": third})
     own("DELETE /cluster/drain", params={"node": third})
     own("POST /cluster/compact")
+    own("POST /cluster/notifications/test")
     nodes[2].kill()
     eventually(lambda: own("GET /cluster").body["health"]["findings"], "a finding")
     own("GET /cluster/diagnostics")

@@ -28,10 +28,11 @@ def test_the_manifests_have_only_what_the_api_of_kubernetes_knows():
 @pytest.mark.smoke
 def test_the_manifests_fit_the_program_and_each_other():
     binary = os.environ["HEARTH_BIN"]
-    subprocess.run([binary, "config", "check", "--config", FOLDER / "hearth.toml"], check=True)
     parts = objects()
     spec = parts["StatefulSet", "hearth"]["spec"]
     container = spec["template"]["spec"]["containers"][0]
+    options = [argument.replace("$(NAME)", "hearth-0") for argument in container["args"][2:]]
+    subprocess.run([binary, "config", "check", "--config", FOLDER / "hearth.toml", *options], check=True)
     known = subprocess.run([binary, "serve", "--help"], check=True, capture_output=True, text=True).stdout
     assert all(argument.split("=")[0] + " " in known for argument in container["args"][1:])
     ports = {port["name"]: port["containerPort"] for port in container["ports"]}

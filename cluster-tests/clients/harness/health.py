@@ -31,3 +31,15 @@ def expect(node: Node, check: str, severity: str | None, words: str = "") -> Non
     assert status.stdout.startswith("Healthy" if is_healthy else severity.capitalize()), status.stdout
     assert (f"[{check}]" in status.stdout) == bool(severity) and words in status.stdout, status.stdout
     assert node.api("GET", "/system/readiness").status_code == 200
+
+
+def node_name(node: Node, member: int | None = None) -> str:
+    """The name under which a node lists a member, by default itself."""
+    status = overview(node)
+    return next(one["name"] for one in status["nodes"] if one["id"] == (member or status["nodeId"]))
+
+
+def events(node: Node, kind: str) -> list[str]:
+    """The texts of the cluster's recent events of one kind."""
+    history = node.api("GET", "/cluster/history", own=True, params={"series": "cpu"}).json()
+    return [event["text"] for one in history["nodes"] for event in one["events"] if event["kind"] == kind]

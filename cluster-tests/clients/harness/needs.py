@@ -85,6 +85,7 @@ NEEDS = {
     "otelcol": Need(probe=find_collector, advice="`make collector-test` builds the OpenTelemetry Collector"),
     "pebble": Need(("pebble", "lego"), packages="pebble lego"),
     "prlimit": Need(("prlimit",), packages="util-linux"),
+    "promtool": Need(("promtool",), packages="prometheus"),
     "prosody": Need(("prosody", "prosody-migrator"), ("/usr/lib/*/lua/*/lunbound.so",), packages="prosody lua-unbound"),
     "samba": Need(
         ("samba", "samba-tool", "ldapmodify"),

@@ -1,7 +1,14 @@
 """The network between the nodes of a cluster, which can be cut without closing a connection, as when a cable is pulled."""
 
+import collections
 import socket
 import threading
+
+
+def _open() -> threading.Event:
+    event = threading.Event()
+    event.set()
+    return event
 
 
 class Network:
@@ -9,6 +16,7 @@ class Network:
 
     def __init__(self):
         self.passes: dict[str, threading.Event] = {}
+        self.links: dict[tuple[str, str], threading.Event] = collections.defaultdict(_open)
 
     def add(self, at: int, port: int) -> tuple[str, str]:
         """Puts a proxy before a node. Gives the address where the node has to listen, and that of the proxy."""
@@ -26,6 +34,10 @@ class Network:
     def heal(self, at: int):
         self.passes[f"127.0.0.{10 + at}"].set()
 
+    def link(self, caller: int, callee: int) -> threading.Event:
+        """While this is cleared, the connections that one node opens to another hold their data."""
+        return self.links[f"127.0.0.{10 + caller}", f"127.0.0.{10 + callee}"]
+
     def _accept(self, proxy: socket.socket, host: str, port: int):
         while True:
             caller, (source, _) = proxy.accept()
@@ -35,7 +47,7 @@ class Network:
                 caller.close()
                 continue
             callee.settimeout(None)
-            ends = [self.passes[one] for one in (source, host) if one in self.passes]
+            ends = [self.passes[one] for one in (source, host) if one in self.passes] + [self.links[source, host]]
             for pair in ((caller, callee), (callee, caller)):
                 threading.Thread(target=self._pass_on, args=(*pair, ends), daemon=True).start()
 

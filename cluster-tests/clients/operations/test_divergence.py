@@ -9,6 +9,7 @@ import pytest
 import requests
 
 from harness.cluster import start_cluster
+from harness.health import node_name
 from harness.node import OLD, SECRET
 from harness.offline import assert_identical, create_group, groups, log_entries, rejoin_empty, start_all, succeeds
 from harness.process import crash, exits
@@ -120,7 +121,7 @@ def test_the_leader_finds_a_node_with_another_state_without_being_asked(release)
         start_all([faulty])
 
         eventually(lambda: all(divergence(node) == 3 for node in healthy), "the metric")
-        message = f"the state of node {faulty_id} has diverged from the majority"
+        message = f"the state of {node_name(healthy[0], faulty_id)} has diverged from the majority"
         assert message in healthy[0].api("GET", "/cluster", own=True).text
         assert any(message in line for node in healthy for line in node.log)
 

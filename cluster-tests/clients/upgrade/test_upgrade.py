@@ -11,6 +11,7 @@ import os
 import pathlib
 import random
 import re
+import socket
 import subprocess
 import threading
 import time
@@ -340,7 +341,7 @@ def test_a_node_goes_back_as_long_as_it_writes_the_old_format():
     before = answers(run, node)
     folder = pathlib.Path(node.folder.name)
     told = subprocess.run([NEW, "cluster", "status", "--data-dir", folder / "data"], capture_output=True, text=True, check=True).stdout
-    assert re.search(f"format +{old}; {old + 1} waits for node 1 .*cluster.format = {old}", told), told
+    assert re.search(f"format +{old}; {old + 1} waits for {socket.gethostname()} .*cluster.format = {old}", told), told
     node.halt()
     node.resume(OLD)
     assert differences(as_expected(answers(run, node), old), as_expected(before, old)) == {}

@@ -124,6 +124,14 @@ fn the_commands_show_and_change_the_cluster() {
     let leader = leading_senior(&cluster);
     let [next, last] = [1, 2].map(|step| (leader + step) % 3);
     let numbers = [leader, next, last].map(|node| number(&cluster, node));
+    let name = |at: usize| {
+        let status = cluster.status(last).unwrap();
+        let mut nodes = status["nodes"].as_array().unwrap().iter();
+        let node = nodes
+            .find(|node| node["id"].as_u64() == numbers[at].parse().ok())
+            .unwrap();
+        node["name"].as_str().unwrap().to_owned()
+    };
 
     // Checksums need the newest format.
     let shown = wait_for("states to be compared", WAIT_TIMEOUT, || {
@@ -140,7 +148,7 @@ fn the_commands_show_and_change_the_cluster() {
         "{shown}"
     );
     assert!(
-        shown.contains(&format!("leader     {} in term ", numbers[0])),
+        shown.contains(&format!("leader     {} in term ", name(0))),
         "{shown}"
     );
     let listed = successful_output(&cluster, last, &["nodes"]);
@@ -153,13 +161,13 @@ fn the_commands_show_and_change_the_cluster() {
 
     assert_eq!(
         successful_output(&cluster, last, &["transfer", "--to", &numbers[1]]),
-        format!("node {} is the leader\n", numbers[1])
+        format!("{} is the leader\n", name(1))
     );
     let (done, output) = hearth(&cluster, leader, &["transfer", "--to", "1000000"], SECRET);
     assert!(!done && output.contains("1000000"), "{output}");
 
     // Any node drains any other.
-    let drain = ["drain", "--node", &numbers[2]];
+    let drain = ["drain", "--node", &name(2)];
     assert_eq!(successful_output(&cluster, next, &drain), "");
     let ready = |node: usize| cluster.client(node).get("/system/readiness").status;
     wait_for("the others to be ready", WAIT_TIMEOUT, || {

@@ -2,7 +2,7 @@
 rule_files: [../../../deploy/alerts.yml]
 evaluation_interval: 1m
 tests:
-  - name: A cluster that is well raises no alert
+  - name: A healthy cluster and its rolling upgrade raise no alert
     interval: 1m
     input_series:
       - {series: 'hearth_build_info{instance="a", version="1"}', values: 1x120}
@@ -15,7 +15,7 @@ tests:
       - {series: 'hearth_cluster_members{instance="alone"}', values: 1x120}
       - {series: 'hearth_raft_voters{instance="alone"}', values: 1x120}
       - {series: 'hearth_raft_leader_changes_total{instance="a"}', values: 1x60 2x60}
-      - {series: 'hearth_raft_lag_entries{instance="a", peer="3"}', values: 0x30 200000 0x89}
+      - {series: 'hearth_health_finding_severity{instance="a", check="replication_lag", node="c"}', values: _x62 2 stale}
       - {series: 'hearth_log_flush_seconds_bucket{instance="a", le="0.01"}', values: 0+100x120}
       - {series: 'hearth_log_flush_seconds_bucket{instance="a", le="1"}', values: 0+100x120}
       - {series: 'hearth_log_flush_seconds_bucket{instance="a", le="+Inf"}', values: 0+100x120}
@@ -31,10 +31,10 @@ tests:
       - {series: 'process_max_fds{instance="a"}', values: 1000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -100000x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 500x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="members"}', values: 0x60 3 0x59}
-      - {series: 'hearth_health_check_severity{instance="a", check="federation"}', values: 0x55 1x10 0x53}
-      - {series: 'hearth_health_check_severity{instance="a", check="versions"}', values: 0x50 1x20 0x48}
-      - {series: 'hearth_health_check_severity{instance="a", check="certificate"}', values: 0x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="members"}', values: 0x60 3 0x59}
+      - {series: 'hearth_health_finding_severity{instance="a", check="federation"}', values: 0x55 1x10 0x53}
+      - {series: 'hearth_health_finding_severity{instance="a", check="versions"}', values: 0x50 1x20 0x48}
+      - {series: 'hearth_health_finding_severity{instance="a", check="certificate"}', values: 0x120}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30m}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 65m}
@@ -50,7 +50,8 @@ tests:
       - {series: 'hearth_cluster_members{instance="a"}', values: 2x120}
       - {series: 'hearth_raft_voters{instance="a"}', values: 3x120}
       - {series: 'hearth_raft_leader_changes_total{instance="a"}', values: 0+1x120}
-      - {series: 'hearth_raft_lag_entries{instance="a", peer="3"}', values: 0+1000x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="replication_lag", node="c"}', values: 2x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="connectivity", node="c"}', values: 2x120}
       - {series: 'hearth_log_flush_seconds_bucket{instance="a", le="0.1"}', values: 0+95x120}
       - {series: 'hearth_log_flush_seconds_bucket{instance="a", le="1"}', values: 0+100x120}
       - {series: 'hearth_log_flush_seconds_bucket{instance="a", le="+Inf"}', values: 0+100x120}
@@ -66,17 +67,17 @@ tests:
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -200000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="b"}', values: -200000x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 0+60x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="members"}', values: 3x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="clock"}', values: 1x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="webhooks"}', values: 1x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="federation"}', values: 1x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="push"}', values: 1x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="ldap_sync"}', values: 1x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="workers"}', values: 1x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="file_replication"}', values: 2x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="divergence"}', values: 3x120}
-      - {series: 'hearth_health_check_severity{instance="a", check="certificate"}', values: 0x120}
-      - {series: 'hearth_health_check_severity{instance="b", check="certificate"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="members"}', values: 3x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="clock"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="webhooks"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="federation"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="push"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="ldap_sync"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="workers"}', values: 1x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="file_replication"}', values: 2x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="divergence"}', values: 3x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="certificate"}', values: 0x120}
+      - {series: 'hearth_health_finding_severity{instance="b", check="certificate"}', values: 1x120}
     promql_expr_test:
       - expr: 'count by (alertname, instance, check) (ALERTS{alertstate="firing"})'
         eval_time: 1h
@@ -90,7 +91,8 @@ tests:
           - {labels: '{alertname="HearthNotServing", instance="cut off"}', value: 1}
           - {labels: '{alertname="HearthNoNodeToSpare"}', value: 1}
           - {labels: '{alertname="HearthLeaderChangesOften", instance="a"}', value: 1}
-          - {labels: '{alertname="HearthFollowerLags", instance="a"}', value: 1}
+          - {labels: '{alertname="HearthFollowerLags"}', value: 1}
+          - {labels: '{alertname="HearthNodeImpaired", check="connectivity"}', value: 1}
           - {labels: '{alertname="HearthClockWrong"}', value: 1}
           - {labels: '{alertname="HearthDiskSlow", instance="a"}', value: 1}
           - {labels: '{alertname="HearthDiskFullSoon", instance="a"}', value: 1}

@@ -97,22 +97,25 @@ fn serve_without_secrets(data: &Path, shown: &Path) -> Command {
 }
 
 #[test]
-fn generated_secrets_are_shown_once_and_only_the_owner_can_read_them() {
+fn generated_secrets_stay_out_of_redirected_output_and_only_the_owner_can_read_them() {
     let dir = tempfile::tempdir().unwrap();
     let (data, shown) = (dir.path().join("data"), dir.path().join("shown"));
     let node = Node::spawn(serve_without_secrets(&data, &shown), &data);
     let output = fs::read_to_string(&shown).unwrap();
-    let after = |what: &str| {
-        output
-            .lines()
-            .find_map(|line| line.strip_prefix(what))
-            .unwrap_or_else(|| panic!("{output}"))
-            .to_owned()
-    };
-    let (password, secret) = (
-        after("Password of the administrator `admin`: "),
-        after("API secret: "),
+    let file = data.join("secrets.toml");
+    assert_eq!(
+        output,
+        format!("Generated secrets; stored in {}\n", file.display())
     );
+    let kept = fs::read_to_string(&file).unwrap();
+    let value = |key: &str| {
+        let value = kept
+            .lines()
+            .find_map(|line| line.strip_prefix(key))
+            .unwrap();
+        value.trim_matches([' ', '=', '"']).to_owned()
+    };
+    let (password, secret) = (value("admin_password"), value("api_secret"));
     assert!(password.len() >= 16 && secret.len() >= 16 && password != secret);
     assert_eq!(
         node.anonymous_client()
@@ -128,13 +131,11 @@ fn generated_secrets_are_shown_once_and_only_the_owner_can_read_them() {
             .status,
         200
     );
-    let file = data.join("secrets.toml");
     assert_eq!(
         fs::metadata(&file).unwrap().permissions().mode() & 0o777,
         0o600
     );
-    let kept = fs::read_to_string(&file).unwrap();
-    assert!(kept.contains(&password) && kept.contains(&secret));
+
     for line in node.log().lines() {
         assert!(
             !line.contains(&password) && !line.contains(&secret),

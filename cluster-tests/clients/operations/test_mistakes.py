@@ -1,0 +1,72 @@
+"""Mistakes in the configuration and in commands are reported when they are made."""
+
+import json
+import os
+import pty
+import subprocess
+import tomllib
+
+import pytest
+
+from harness.cli import run_cli
+from harness.node import Node
+from harness.process import exits
+
+pytestmark = pytest.mark.smoke
+
+CLUSTER = '[cluster]\nlisten = "127.0.0.1:5275"\n'
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ('[cluster]\nseeds = ["127.0.0.1:5275"]', "cluster.listen"),
+        (CLUSTER + 'secret_file = "missing"', "missing"),
+        (CLUSTER + 'secret_file = "/dev/null"', "secret"),
+        ('[xmpp]\nlisten = "127.0.0.1:5222"\ntls_listen = "0.0.0.0:5222"', "also that of xmpp.listen"),
+        ('[log]\nfilter = "verbose"', "none of the levels"),
+        ("[rest]\n[rest]", "[rest]: duplicate key"),
+        ('[notifications]\nwebhook_url = "chat.example.org/TOKEN"', "notifications.webhook_url"),
+    ],
+)
+def test_config_check_rejects_what_serve_would(tmp_path, text, words):
+    (tmp_path / "hearth.toml").write_text(text)
+    done = run_cli(None, "config", "check", "--config", tmp_path / "hearth.toml", "--json")
+    result = json.loads(done.stdout)
+    assert (done.returncode, result["valid"]) == (1, False) and words in result["error"] and "TOKEN" not in result["error"], done
+
+
+def without_domain(**options):
+    node = Node(start=False, **options)
+    at = node.command.index("--domain")
+    node.command[at : at + 2] = ["--require-domain"]
+    return node
+
+
+def test_a_service_creates_no_store_without_a_domain():
+    node = without_domain()
+    node._start()
+    assert exits(node) == 1 and "set `domain`" in "".join(node.log) and not node.data.exists()
+    node.environment["HEARTH_DOMAIN"] = "example.net"
+    node.resume()
+    del node.environment["HEARTH_DOMAIN"]
+    node.restart()
+    assert run_cli(node, "property", "get", "xmpp.domain").stdout == "example.net\n"
+
+    typo = run_cli(node, "property", "set", "xmpp.client.idel", "5")
+    assert typo.returncode == 0 and "did you mean xmpp.client.idle?" in typo.stderr, typo
+    assert "warning" not in run_cli(node, "property", "set", "billing.rate", "5").stderr
+    assert [run_cli(node, "user", "list", f"--json={field}").returncode for field in ("email", "nope")] == [0, 2]
+    assert json.loads(run_cli(node, "health", "--json", via="url").stdout) == {"healthy": True, "error": None}
+    assert node.stop() == 0
+
+
+def test_generated_secrets_are_shown_on_a_terminal():
+    node = Node(start=False)
+    environment = {name: value for name, value in node.environment.items() if name != "HEARTH_API_SECRET"}
+    reader, terminal = pty.openpty()
+    with subprocess.Popen(node.command, env=environment, stdout=terminal, stderr=subprocess.DEVNULL) as process, open(reader) as output:
+        os.close(terminal)
+        shown = output.readline()
+        process.kill()
+    assert shown == f"API secret: {tomllib.loads((node.data / 'secrets.toml').read_text())['api_secret']}\n"
