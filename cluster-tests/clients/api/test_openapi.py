@@ -126,7 +126,7 @@ def test_a_webhook_delivery_matches_its_callback():
 def test_the_check_finds_a_wrong_body(body):
     document = api_tour.main().documents[HEARTH]
     content = document["paths"]["/cluster/transfer"]["post"]["responses"]["200"]["content"]
-    assert len(Contract(document).violations(Message({}, JSON, body), content, [])) == 1
+    assert len(Contract(document).violations(Message({}, JSON, {"name": "chat-1", **body}), content, [])) == 1
 
 
 def test_every_declared_header_is_used(document):

@@ -3,6 +3,7 @@
 import pytest
 
 from harness.cluster import start_cluster
+from harness.health import node_name
 from harness.waiting import eventually
 
 # Leadership stays where the test puts it, and a dead node stays a member that is up.
@@ -29,7 +30,7 @@ def test_a_transfer_to_a_dead_node_is_refused_and_the_leader_stays(victim):
             assert answer.status_code == 503 and f"node {dead}: it is not responding" in answer.text, answer.text
         assert (status(leader)["leader"], status(leader)["term"]) == (before["leader"], before["term"])
         answer = eventually(lambda: leader.api("POST", "/cluster/transfer", own=True), "a transfer to the remaining voter")
-        assert answer.json() == {"leader": alive}
+        assert answer.json() == {"leader": alive, "name": node_name(follower)}
     finally:
         for node in nodes:
             node.kill()

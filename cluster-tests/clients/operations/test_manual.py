@@ -54,6 +54,8 @@ NOT_RUN = {
     "hearth oidc check": ("needs an OpenID Connect provider", "clients/auth/test_oidc.py"),
     "hearth federation check": ("needs another server", "clients/federation/test_federation_operation.py"),
     "hearth webhook take-over": ("needs the id of a webhook", "clients/api/test_ownership.py"),
+    "install -d -o 10001|docker": ("needs a Docker engine", None),
+    "hearth cluster test-notification": ("needs recipients", "clients/operations/test_incidents.py"),
     "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
     "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operations.rs"),
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),

@@ -11,7 +11,7 @@ from harness.chat_api import call
 from harness.cluster import leader_and_follower, start_cluster
 from harness.faults.clock import Clock
 from harness.faults.disk import Disk, Operation
-from harness.health import finding, overview
+from harness.health import finding, node_name, overview
 from harness.offline import rejoin_empty
 from harness.process import crash, exits, let_pass
 from harness.waiting import eventually
@@ -54,7 +54,7 @@ def test_a_damaged_table_is_repaired_and_a_damaged_log_makes_a_new_member(nodes)
     [aside] = node.data.glob("set-aside-*")
     assert old not in node.voters() and (aside / "log/db").read_bytes() == damaged
     assert any(aside.name in text for text in repairs(node))
-    assert compact(node)["setAside"] == [{"node": node_id(node), "path": str(aside)}]
+    assert compact(node)["setAside"] == [{"node": node_id(node), "name": node_name(node), "path": str(aside)}]
 
 
 def test_the_scrub_finds_what_nobody_reads(nodes):

@@ -102,7 +102,7 @@ fn errors_name_file_line_and_key_on_one_line() {
             "[store]\nengine = \"sled\"",
             "h.toml:2: store.engine: unknown field `engine`",
         ),
-        ("[limitz]\n", "h.toml:1: unknown field `limitz`"),
+        ("[limitz]\n", "h.toml:1: [limitz]: unknown field `limitz`"),
         (
             "domain = firma.example # ours\n",
             "h.toml:1: domain: text needs quotes: \"firma.example\"",

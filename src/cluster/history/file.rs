@@ -20,6 +20,8 @@ pub(super) const FILE_NAME: &str = "metrics-history";
 /// Room for 16 series.
 pub(super) const SLOT_BYTES: usize = 208;
 const CHECKSUM_BYTES: usize = 4;
+/// The longest text of an event that fits into a slot.
+const MAX_TEXT_BYTES: usize = 170;
 pub(super) const FILE_BYTES: usize = SLOTS * SLOT_BYTES;
 /// With less free space the file is not created, because the Raft log needs it more.
 const MIN_FREE_BYTES: u64 = 4 * FILE_BYTES as u64;
@@ -143,10 +145,19 @@ fn write(path: &Path, records: &[Record]) -> io::Result<()> {
 }
 
 fn encode(record: &Record) -> [u8; SLOT_BYTES] {
+    let mut record = record.clone();
+    if let Record::Event { event, .. } = &mut record
+        && event.text.len() > MAX_TEXT_BYTES
+    {
+        let mut ends = 0..=MAX_TEXT_BYTES - '…'.len_utf8();
+        let end = ends.rfind(|at| event.text.is_char_boundary(*at));
+        event.text.truncate(end.unwrap_or(0));
+        event.text.push('…');
+    }
     let mut slot = [0; SLOT_BYTES];
     let (checksum, content) = slot.split_at_mut(CHECKSUM_BYTES);
     // A record that does not fit gets no checksum, so the next start reports it as lost.
-    if postcard::to_slice(record, &mut *content).is_ok() {
+    if postcard::to_slice(&record, &mut *content).is_ok() {
         checksum.copy_from_slice(&crc32fast::hash(content).to_le_bytes());
     }
     slot

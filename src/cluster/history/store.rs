@@ -24,9 +24,6 @@ const LIFECYCLE_SLOTS: Range<usize> = 1..129;
 const ELECTION_SLOTS: Range<usize> = 129..513;
 pub(crate) const SLOTS: usize = tier_slots(TIERS.len() - 1).end;
 
-/// The longest text of an event that fits into a slot of the file.
-const MAX_TEXT_BYTES: usize = 170;
-
 /// These texts are stored, and the last of them tells a new process whether the quorum was lost.
 const QUORUM_LOST: &str = "Lost contact with a majority";
 const QUORUM_REGAINED: &str = "Regained contact with a majority";
@@ -167,12 +164,7 @@ impl Store {
         self.add_event(time, Event::QUORUM, text.to_owned());
     }
 
-    pub(crate) fn add_event(&mut self, time: Timestamp, kind: &str, mut text: String) {
-        if text.len() > MAX_TEXT_BYTES {
-            let end = (0..=MAX_TEXT_BYTES - '…'.len_utf8()).rfind(|at| text.is_char_boundary(*at));
-            text.truncate(end.unwrap_or(0));
-            text.push('…');
-        }
+    pub(crate) fn add_event(&mut self, time: Timestamp, kind: &str, text: String) {
         let slots = match kind {
             Event::ELECTION | Event::QUORUM | Event::FINDING | Event::CLEARED => ELECTION_SLOTS,
             _ => LIFECYCLE_SLOTS,
