@@ -98,4 +98,4 @@ def test_a_missing_index_is_reported_until_it_is_rebuilt(nodes, users):
     index.unlink()
     assert_recovers(nodes, path)
     eventually(lambda: not finding(nodes[0], "archive_index"), "the end of the warning")
-    eventually(lambda: "the archive index has caught up" in "".join(node.log), "the log line")
+    eventually(lambda: "Cleared: [archive_index]" in "".join(node.log), "the log line")
