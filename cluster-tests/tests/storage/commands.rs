@@ -255,7 +255,7 @@ const TOUR: &[(&str, &str, &str)] = &[
     ("property set lamp.secret -", "hidden\n", ""),
     ("property get lamp.color", "", "amber\n"),
     ("property delete lamp.color --yes", "", ""),
-    ("cluster transfer --to 1", "", "node 1 is the leader\n"),
+    ("cluster transfer --to 1", "", "HOST is the leader\n"),
     (
         "api get /users/mia/groups",
         "",
@@ -295,11 +295,13 @@ const TOUR: &[(&str, &str, &str)] = &[
 #[test]
 fn every_command_works_on_the_machine_of_a_node() {
     let node = Node::start();
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
     for (line, input, wanted) in TOUR {
         let CommandOutput { status, out, err } = hearth(&node, line, input);
+        let wanted = wanted.replace("HOST is", &format!("{} is", host.trim()));
         assert_eq!(
             (status, out.as_str(), err.as_str()),
-            (0, *wanted, ""),
+            (0, wanted.as_str(), ""),
             "hearth {line}"
         );
     }
