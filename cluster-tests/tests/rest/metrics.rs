@@ -10,8 +10,9 @@ use hearth_base::telemetry::metrics::catalog;
 
 use super::users;
 
-/// Metrics that only a leader with other nodes has, or a cluster with webhooks or components.
-const CONDITIONAL_METRICS: [&str; 4] = [
+/// Metrics that only a leader with other nodes has, or a cluster with findings, webhooks or components.
+const CONDITIONAL_METRICS: [&str; 5] = [
+    "hearth_health_finding_severity",
     "hearth_raft_lag_entries",
     "hearth_webhook_delay_seconds",
     "hearth_component_connected",
