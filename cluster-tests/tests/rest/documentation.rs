@@ -228,6 +228,8 @@ fn the_examples_of_the_openapi_documents_work() {
     let excluded = [
         "post /cluster/transfer",
         "delete /cluster/nodes/{id}",
+        // It needs recipients in the configuration.
+        "post /cluster/notifications/test",
         // It takes the full JID of a client.
         "delete /sessions/{jid}",
         // It would delete data that other requests read.
