@@ -1,5 +1,6 @@
 """Loads the plugins of the harness, and defines the fixtures that all subjects share."""
 
+import contextlib
 import pathlib
 
 import pytest
@@ -31,3 +32,9 @@ def cluster():
     yield nodes
     for node in nodes:
         assert node.stop() == 0, "".join(node.log)
+
+
+@pytest.fixture
+def cleanup():
+    with contextlib.ExitStack() as stack:
+        yield stack

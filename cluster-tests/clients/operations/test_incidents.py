@@ -1,6 +1,5 @@
 """Staged incidents: what the status says of them, what is recorded, and who is told."""
 
-import contextlib
 import json
 import time
 
@@ -22,12 +21,6 @@ from harness.servers.webhooks import Receiver
 from harness.waiting import eventually
 
 LIVENESS, READINESS = "/system/liveness/deadlock", "/system/readiness"
-
-
-@pytest.fixture
-def cleanup():
-    with contextlib.ExitStack() as stack:
-        yield stack
 
 
 @pytest.fixture
@@ -81,6 +74,7 @@ def test_an_idle_cluster_that_cannot_commit_is_critical_and_says_so_without_a_qu
     create_user(witness, "ann")
 
 
+@pytest.mark.smoke
 def test_a_leader_whose_disk_stalls_hands_over_and_is_no_redundancy(cleanup, receiver):
     first, *others = cluster(cleanup, config=notifying(receiver, "admin"))
     name = node_name(first)

@@ -1,7 +1,6 @@
 """Each fault of the harness has its effect on a real node."""
 
 import concurrent.futures
-import contextlib
 import errno
 import http.client
 import os
@@ -18,12 +17,6 @@ from harness.cluster import start_cluster
 from harness.faults import GIB, MIB, Clock, Disk, MemoryCap, Operation, memory_usage
 from harness.node import Node
 from harness.waiting import TIMEOUT, eventually
-
-
-@pytest.fixture
-def cleanup():
-    with contextlib.ExitStack() as stack:
-        yield stack
 
 
 @pytest.fixture
