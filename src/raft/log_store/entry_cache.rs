@@ -53,10 +53,6 @@ impl EntryCache {
         }
     }
 
-    pub(crate) fn limits(&self) -> CacheLimits {
-        self.limits
-    }
-
     /// Index of the first cached entry, or of the next entry if the cache is empty.
     pub(crate) fn start(&self) -> u64 {
         self.start

@@ -5,6 +5,7 @@
 //! apply.
 
 mod entry_cache;
+mod outline;
 mod purger;
 mod reader;
 mod recover;
@@ -21,6 +22,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 
 pub(crate) use self::entry_cache::CacheLimits;
 use self::entry_cache::EntryCache;
+use self::outline::Outline;
 use self::purger::Purger;
 use self::recover::{META_COMMITTED, META_VOTE};
 pub(crate) use self::recover::{
@@ -51,6 +53,7 @@ struct Log {
     first: u64,
     next: u64,
     cache: EntryCache,
+    outline: Outline,
 }
 
 impl LogStore {
@@ -132,6 +135,7 @@ impl Log {
         }
         self.next = index + 1;
         self.last = Some(entry.log_id);
+        self.outline.push(&entry);
         self.cache.push(entry);
         Ok(())
     }
@@ -142,6 +146,7 @@ impl Log {
         let removed = from..self.next.max(from);
         if !removed.is_empty() {
             self.cache.truncate(from);
+            self.outline.truncate(from);
             self.next = from;
             self.last = if from > self.first {
                 last_kept
@@ -164,6 +169,7 @@ impl Log {
         self.first = self.first.max(end);
         self.next = self.next.max(end);
         self.cache.remove_before(end);
+        self.outline.remove_before(end);
         removed
     }
 }

@@ -6,15 +6,15 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
 use futures_util::stream::BoxStream;
-use futures_util::{Stream, TryStreamExt, stream};
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use hearth_store::engine::{Keyspace, TableReader, damaged};
-use openraft::EntryPayload;
+
 use openraft::storage::RaftLogReader;
 
 use super::LogStore;
 use super::entry_cache::entry_size;
 use crate::codec;
-use crate::types::{Entry, Payload, TypeConfig, Vote};
+use crate::types::{Entry, TypeConfig, Vote};
 
 /// How many entries are read from the engine at a time.
 const READ_BATCH: usize = 256;
@@ -22,9 +22,8 @@ const READ_BATCH: usize = 256;
 /// The size of one chunk of a long read, in bytes.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
 
-/// How many entries openraft reads ahead of the state machine, and how much of their payloads it gets on average.
-const PREFETCHED_ENTRIES: u64 = 1024;
-const PREFETCHED_BYTES_PER_ENTRY: u64 = 8 << 10;
+/// How many entries get their payloads in one step.
+const APPLY_CHUNK: usize = 4096;
 
 /// A read whose cached part has been fetched.
 struct CacheLookup {
@@ -56,7 +55,8 @@ impl LogStore {
         }
     }
 
-    /// The entries in `range`, up to `max_bytes` but at least one if there are any.
+    /// The first entries in `range`, at least one if there are any. The last one may exceed `max_bytes`: it has been read
+    /// by then, and the next call would read it again.
     async fn read(&self, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<Entry>> {
         loop {
             let CacheLookup { older, newer } = self.look_up(&range, max_bytes);
@@ -123,11 +123,7 @@ fn read_engine(engine: &dyn TableReader, range: Range<u64>, max_bytes: usize) ->
                 return Ok(Read::Hole(at));
             }
             let entry = codec::decode_entry(index, &bytes)?;
-            let size = entry_size(&entry);
-            if size > left && !entries.is_empty() {
-                return Ok(Read::Limited(entries));
-            }
-            left = left.saturating_sub(size);
+            left = left.saturating_sub(bytes.len());
             entries.push(entry);
             at += 1;
         }
@@ -165,7 +161,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         self.read(start..end, CHUNK_BYTES).await
     }
 
-    /// openraft collects the entries to apply in memory, and limits only their number. Payloads beyond a share of bytes
+    /// openraft collects the entries to apply in memory, and limits only their number. The payloads
     /// are therefore left empty, and [`LogStore::with_payloads`] reads them when their turn has come.
     async fn entries_stream<RB>(
         &mut self,
@@ -174,21 +170,11 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + Send,
     {
-        let range = indexes(&range);
-        let mut left = range
-            .end
-            .saturating_sub(range.start)
-            .min(PREFETCHED_ENTRIES)
-            * PREFETCHED_BYTES_PER_ENTRY;
-        self.entries(range).map_ok(move |mut entry| {
-            if let EntryPayload::Normal(payload) = &mut entry.payload {
-                match left.checked_sub(payload.0.len() as u64) {
-                    Some(rest) => left = rest,
-                    None => *payload = Payload::default(),
-                }
-            }
-            entry
-        })
+        let (range, log) = (indexes(&range), self.log());
+        let entries = log
+            .outline
+            .get(range.start.max(log.first)..range.end.min(log.next));
+        stream::iter(entries.into_iter().map(Ok))
     }
 }
 
@@ -214,29 +200,24 @@ impl LogStore {
         &self,
         entries: impl Stream<Item = io::Result<(Entry, T)>> + Send + Unpin + 's,
     ) -> BoxStream<'s, io::Result<(Entry, T)>> {
-        let state = (self.clone(), entries, Vec::new().into_iter());
-        Box::pin(stream::try_unfold(
-            state,
-            |(store, mut entries, mut read)| async move {
-                let Some((mut entry, other)) = entries.try_next().await? else {
-                    return Ok(None);
-                };
-                let id = entry.log_id;
-                if matches!(&entry.payload, EntryPayload::Normal(payload) if payload.0.is_empty()) {
-                    let mut found = read.find(|one: &Entry| one.log_id == id);
-                    if found.is_none() {
-                        read = store
-                            .read(id.index..u64::MAX, CHUNK_BYTES)
-                            .await?
-                            .into_iter();
-                        found = read.next().filter(|one| one.log_id == id);
-                    }
-                    entry = found.ok_or_else(|| {
-                        damaged(format_args!("log entry {} is missing", id.index))
-                    })?;
-                }
-                Ok(Some(((entry, other), (store, entries, read))))
-            },
-        ))
+        let store = self.clone();
+        let chunks = entries
+            .try_ready_chunks(APPLY_CHUNK)
+            .map_err(|error| error.1);
+        let restored = chunks.map_ok(move |chunk| {
+            let first = chunk.first().map_or(0, |(entry, _)| entry.log_id.index);
+            let stored = store.entries(first..first + chunk.len() as u64);
+            let stored = stored.map(Some).chain(stream::repeat_with(|| None));
+            stream::iter(chunk)
+                .zip(stored)
+                .map(|((listed, other), stored)| match stored.transpose()? {
+                    Some(entry) if entry.log_id == listed.log_id => Ok((entry, other)),
+                    _ => Err(damaged(format_args!(
+                        "log entry {} is missing",
+                        listed.log_id.index
+                    ))),
+                })
+        });
+        Box::pin(restored.try_flatten())
     }
 }

@@ -1,6 +1,6 @@
 //! Reads the log at startup. A corrupt or incomplete log is rejected, never repaired.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
@@ -10,6 +10,7 @@ use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 
 use super::entry_cache::{CacheLimits, EntryCache};
+use super::outline::Outline;
 use super::{Log, put_meta};
 use crate::codec;
 use crate::retention::LogPart;
@@ -71,6 +72,7 @@ impl RecoveredLog {
             first,
             next: first,
             cache: EntryCache::new(first, limits),
+            outline: Outline::default(),
         };
         let parts = log.load(engine)?;
         let oldest = engine.range(Keyspace::Log, 0..first, Order::Ascending, 1)?;
@@ -149,10 +151,8 @@ impl RecoveredLog {
 }
 
 impl Log {
-    /// Reads all entries; the engine verifies their checksums. Only the newest are decoded, for the
-    /// cache: decoding a gibibyte of entries would dominate the startup time.
+    /// Reads all entries, and keeps the newest in the cache. The engine verifies their checksums.
     fn load(&mut self, engine: &dyn TableReader) -> io::Result<Vec<LogPart>> {
-        let (mut newest, mut newest_bytes) = (VecDeque::new(), 0);
         let (mut parts, mut part_bytes) = (Vec::new(), 0);
         loop {
             let records =
@@ -170,16 +170,12 @@ impl Log {
                 }
                 self.next += 1;
                 part_bytes += bytes.len() as u64;
-                newest_bytes += bytes.len();
-                newest.push_back(bytes);
+                let entry = codec::decode_entry(index, &bytes)?;
+                self.last = Some(entry.log_id);
+                self.outline.push(&entry);
+                self.cache.push(entry);
             }
-            let limits = self.cache.limits();
-            while (newest_bytes > limits.bytes || newest.len() > limits.entries)
-                && newest.len() > 1
-                && let Some(oldest) = newest.pop_front()
-            {
-                newest_bytes -= oldest.len();
-            }
+            self.cache.set_written(self.next, self.cache.truncations());
             if part_bytes >= PART_BYTES {
                 parts.push(LogPart {
                     last: self.next - 1,
@@ -188,13 +184,7 @@ impl Log {
                 part_bytes = 0;
             }
         }
-        let first = self.next - newest.len() as u64;
-        for (index, bytes) in (first..).zip(newest) {
-            let entry = codec::decode_entry(index, &bytes)?;
-            self.last = Some(entry.log_id);
-            self.cache.push(entry);
-        }
-        self.cache.set_written(self.next, self.cache.truncations());
+
         Ok(parts)
     }
 }

@@ -6,6 +6,7 @@ mod crash;
 mod defragmentation;
 mod full_log;
 mod install;
+mod log_reads;
 mod network;
 mod node;
 mod power_failure;
