@@ -170,6 +170,7 @@ impl DataDir {
         }
         let identity = decide(saved, &log)?;
         once_verified(&mut *engine).map_err(disk)?;
+        snapshots.delete_leftovers().map_err(disk)?;
         let writer = Writer::start(engine).map_err(disk)?;
         Ok(Self {
             lock: Arc::new(lock),

@@ -147,15 +147,13 @@ struct State {
 }
 
 impl SnapshotStore {
-    /// Opens or creates the directory, deletes temporary files, and verifies the newest snapshot.
+    /// Opens or creates the directory, and verifies the newest snapshot.
     ///
     /// # Errors
     /// The disk failed, or the newest snapshot is corrupt.
     pub fn open(dir: &Path) -> io::Result<Self> {
         fs::create_dir_all(dir)?;
-        for path in files(dir, TEMP_EXTENSION)? {
-            fs::remove_file(path)?;
-        }
+
         let store = Self {
             dir: dir.to_owned(),
             state: Mutex::default(),
@@ -163,10 +161,22 @@ impl SnapshotStore {
         if let Some(path) = files(dir, EXTENSION)?.pop() {
             let file = SnapshotFile::open(path)?;
             let (meta, _) = format::verify(file.bytes()).map_err(|e| with_path(&file.path, &e))?;
-            store.delete_older_than(&file.path)?;
+
             store.state().newest = Some(StoredSnapshot { meta, file });
         }
         Ok(store)
+    }
+
+    /// Deletes the unfinished and outdated snapshots of an earlier process. Call before the first write.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub(crate) fn delete_leftovers(&self) -> io::Result<()> {
+        files(&self.dir, TEMP_EXTENSION)?
+            .into_iter()
+            .try_for_each(delete)?;
+        self.newest()
+            .map_or(Ok(()), |newest| self.delete_older_than(&newest.file.path))
     }
 
     /// The newest snapshot.
@@ -358,14 +368,14 @@ mod tests {
             "an open file can be read to its end"
         );
         fs::write(dir.path().join("1.tmp"), "unfinished").unwrap();
+        let store = SnapshotStore::open(dir.path()).unwrap();
+        assert_eq!(store.newest().unwrap().meta, meta(9));
         assert_eq!(
-            SnapshotStore::open(dir.path())
-                .unwrap()
-                .newest()
-                .unwrap()
-                .meta,
-            meta(9)
+            fs::read_dir(dir.path()).unwrap().count(),
+            2,
+            "a start may still fail"
         );
+        store.delete_leftovers().unwrap();
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
     }
 
