@@ -279,3 +279,25 @@ def test_a_starting_node_answers_probes_over_https(cleanup, authority):
     eventually(lambda: is_listening("127.0.0.1", port), "the HTTPS port")
     for path, status in [("/system/liveness", 200), ("/system/readiness", 503), ("/users", 503)]:
         assert requests.get(f"https://127.0.0.1:{port}{API}{path}", verify=str(authority.root.cert), timeout=TIMEOUT).status_code == status
+
+
+def test_a_certificate_with_the_size_and_time_of_the_old_one_is_loaded(cleanup, authority):
+    own, new = authority.issue(), authority.issue()
+
+    def put(issued):
+        for target, source in ((own.key, issued.key), (own.cert, issued.cert)):
+            target.write_text(source.read_text().ljust(4096, "\n"))
+            os.utime(target, (0, 0))
+
+    put(own)
+    node = Node(HTTPS + own.config()).serving()
+    cleanup.callback(node.kill)
+    put(new)
+    eventually(lambda: presented(https_port(node)) == new.der(), "the new certificate")
+
+
+def test_federation_needs_a_certificate_that_covers_the_rooms(cleanup, authority):
+    node = Node(f'[federation]\nlisten = "127.0.0.1:{free_ports(1)[0]}"\n').serving()
+    cleanup.callback(node.kill)
+    assert install(node, authority.issue()).returncode == 0
+    eventually(lambda: f"does not cover conference.{DOMAIN}" in finding(node), "the warning")
