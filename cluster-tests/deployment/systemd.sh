@@ -84,9 +84,9 @@ expect "state after the installation" inactive "$(property ActiveState)"
 
 step "start without a domain, which must fail"
 since=$(date +%s)
-systemctl start --no-block hearth
+! timeout 120 systemctl start hearth || fail "the node has started without a domain"
 eventually journalctl --unit hearth --since "@$since" --grep "set \`domain\`"
-systemctl stop hearth
+expect "state without a domain" failed "$(property ActiveState)"
 for name in node.json log tables secrets.toml; do
     [ ! -e "/var/lib/hearth/$name" ] || fail "a start without a domain created /var/lib/hearth/$name"
 done

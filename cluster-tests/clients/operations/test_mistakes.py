@@ -46,7 +46,7 @@ def without_domain(**options):
 def test_a_service_creates_no_store_without_a_domain():
     node = without_domain()
     node._start()
-    assert exits(node) == 1 and "set `domain`" in "".join(node.log) and not node.data.exists()
+    assert exits(node) == 2 and "set `domain`" in "".join(node.log) and not node.data.exists()
     node.environment["HEARTH_DOMAIN"] = "example.net"
     node.resume()
     del node.environment["HEARTH_DOMAIN"]

@@ -10,6 +10,7 @@ use hearth_base::secrets::Secret;
 use hearth_base::telemetry;
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::cli::failure::{Status, refusal};
 use crate::cli::process::open_files;
 #[cfg(target_os = "linux")]
 use crate::cli::process::scheduling;
@@ -118,7 +119,7 @@ impl Serve {
             let mut terminate = signal(SignalKind::terminate())?;
             let mut interrupt = signal(SignalKind::interrupt())?;
             let node = tokio::select! {
-                node = Node::start(config, options) => node.inspect_err(restart_if_new)?,
+                node = Node::start(config, options) => node.inspect_err(restart_if_new).map_err(start_failure)?,
                 _ = terminate.recv() => return Ok(()),
                 _ = interrupt.recv() => return Ok(()),
             };
@@ -139,6 +140,14 @@ impl Serve {
                 None => Ok(stopped?),
             }
         })
+    }
+}
+
+/// The systemd unit does not retry a start that has failed with a usage error.
+fn start_failure(error: StartError) -> Failure {
+    match error {
+        StartError::NoDomain => refusal(Status::Usage, error.to_string()),
+        error => error.into(),
     }
 }
 
