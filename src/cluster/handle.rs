@@ -343,7 +343,8 @@ impl Cluster {
     pub async fn drain_member(&self, node: NodeId, draining: bool) -> Result<Uuid, AdminError> {
         let unknown = || AdminError::Refused(format!("there is no node {node}"));
         let at = self.group.address_of(node).ok_or_else(unknown)?;
-        let not_now = |reason: &str| AdminError::Temporary(format!("node {node} {reason}"));
+        let not_now =
+            |reason: &str| AdminError::Temporary(format!("{} {reason}", self.name_of(node)));
         let calls = self.group.peer_client();
         let calls = calls.map_err(|_| not_now("cannot be reached"))?;
         match calls.drain(node, &at, DrainRequest { draining }).await {

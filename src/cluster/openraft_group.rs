@@ -22,12 +22,13 @@ use uuid::Uuid;
 use super::lease::MajorityLease;
 use super::raft_group::{
     GroupMember, HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient,
-    RaftMember, RaftStatus, call_error, hang_if_stopped,
+    RaftMember, RaftStatus, call_error, hang_if_stopped, unnamed,
 };
 use super::read_index::followed_term;
 use super::rpc::batching::CoalescedQuery;
 use super::rpc::client::PeerClient;
 use super::scheduling::Scheduler;
+use super::status::names::Hosts;
 
 /// The maximum wait in [`RaftClient::backoff`].
 const MAX_BACKOFF: Duration = Duration::from_millis(25);
@@ -43,6 +44,8 @@ pub struct OpenraftGroup {
     peer_client: Option<PeerClient>,
     lease: MajorityLease,
     read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
+
+    hosts: Hosts,
     /// When this node started, on the [`uptime`] clock.
     started_at: Duration,
 }
@@ -61,6 +64,7 @@ impl OpenraftGroup {
             peer_client: None,
             lease: MajorityLease::unlimited(),
             read_index_rounds: CoalescedQuery::default(),
+            hosts: Hosts::default(),
             started_at: uptime(),
         }
     }
@@ -73,8 +77,13 @@ impl OpenraftGroup {
             peer_client: Some(peer_client),
             lease: MajorityLease::awaiting_first_contact(),
             read_index_rounds: CoalescedQuery::default(),
+            hosts: Hosts::default(),
             started_at: uptime(),
         }
+    }
+
+    pub(crate) const fn hosts(&self) -> &Hosts {
+        &self.hosts
     }
 
     /// The local Raft node.
@@ -234,6 +243,11 @@ fn stringify_error(error: impl std::fmt::Display) -> String {
 }
 
 impl RaftMember for OpenraftGroup {
+    fn name_of(&self, id: NodeId) -> String {
+        let name = self.hosts.names(&self.members()).remove(&id);
+        name.unwrap_or_else(|| unnamed(id))
+    }
+
     fn cluster(&self) -> Uuid {
         self.node.identity().cluster_id
     }

@@ -27,6 +27,11 @@ pub struct GroupMember {
     pub voter: bool,
 }
 
+/// The name of a node of which nothing else is known.
+pub(crate) fn unnamed(id: NodeId) -> String {
+    format!("node {id}")
+}
+
 /// Why a call to Raft failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RaftCallError {
@@ -148,6 +153,11 @@ pub trait RaftClient: Scheduler {
 /// The additional operations needed for heartbeats and membership changes.
 pub trait RaftMember: RaftClient {
     fn cluster(&self) -> Uuid;
+
+    /// What operators call this member.
+    fn name_of(&self, id: NodeId) -> String {
+        unnamed(id)
+    }
 
     /// The monotonic time of this process.
     fn now(&self) -> Duration;

@@ -1,13 +1,16 @@
 """Staged incidents: what the status says of them, what is recorded, and who is told."""
 
+import contextlib
 import json
+import socket
 import time
+from urllib.parse import urlsplit
 
 import pytest
 
 from harness import uploads
 from harness.alerts import firing
-from harness.chat_api import archived, bodies, online, send
+from harness.chat_api import archived, bodies, create_key, online, send
 from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
 from harness.directory import use
@@ -137,6 +140,8 @@ def test_a_drain_raises_no_critical_alert_and_a_node_keeps_its_name_while_it_is_
     unknown = run_cli(first, "cluster", "drain", "--node", "elsewhere")
     assert unknown.returncode and name in unknown.stderr, unknown
     eventually(lambda: run_cli(first, "cluster", "remove", name, "--yes").returncode == 0, "the removal")
+    summaries = [entry["summary"] for entry in first.api("GET", "/logs/security").json()["logs"]]
+    assert [text.split()[0] for text in summaries if f"({name})" in text] == ["removed", "drained"]
 
 
 def test_limits_that_come_with_age_warn_in_time(cleanup):
@@ -151,6 +156,19 @@ def test_limits_that_come_with_age_warn_in_time(cleanup):
     expect(node, "archive_size", "warning", "80%")
     use(node, {"xmpp.upload.total.max": "10000"})
     expect(node, "upload_space", None)
+
+
+def test_a_memory_budget_that_stays_nearly_full_is_a_finding(cleanup):
+    node = Node("[limits]\nmemory_bytes = 67108864\n").serving()
+    cleanup.callback(node.kill)
+    with contextlib.ExitStack() as uploading:
+        for _ in range(16):
+            _, key = create_key(node, "users:write")
+            headers = f"Authorization: Bearer {key}\r\nContent-Type: application/json\r\nContent-Length: 1000000"
+            connection = uploading.enter_context(socket.create_connection(("127.0.0.1", urlsplit(node.url).port)))
+            connection.sendall(f"POST /plugins/restapi/v1/users HTTP/1.1\r\nHost: node\r\n{headers}\r\n\r\n{{".encode())
+        assert "limits.memory_bytes" in eventually(lambda: finding(node, "memory"), "the finding")["message"]
+    expect(node, "memory", None)
 
 
 def test_a_manual_ldap_sync_that_fails_on_a_follower_is_a_finding(cleanup):

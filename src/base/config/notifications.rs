@@ -1,4 +1,4 @@
-//! Who is told when a health check raises or clears a finding.
+//! The recipients of notifications about health findings.
 
 use std::path::PathBuf;
 

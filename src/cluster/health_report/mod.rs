@@ -15,6 +15,7 @@ use hearth_raft::NodeId;
 
 use super::checksums::{Comparison, compare};
 use super::incidents::IncidentKey;
+use super::raft_group::unnamed;
 use super::restart::{self, MAX_LAG};
 use super::status::{MemberStatus, NodeReport, Overview};
 
@@ -503,7 +504,7 @@ pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
             (Some(host), _) if on_host().count() == 1 => host.to_owned(),
             (Some(host), None) => host.to_owned(),
             (Some(host), Some(port)) if on_port.count() == 1 => format!("{host}:{port}"),
-            _ => address.map_or_else(|| format!("node {id}"), str::to_owned),
+            _ => address.map_or_else(|| unnamed(id), str::to_owned),
         }
     };
     nodes.iter().map(name).collect()

@@ -111,8 +111,9 @@ impl FileGuard {
                 .into_iter()
                 .find(|other| *other != node)
         {
+            let [node, other] = [node, other].map(|id| self.group.name_of(id));
             return Err(AdminError::Temporary(format!(
-                "cannot remove node {node} yet: it may have the only good copy of data that is damaged on node {other}"
+                "cannot remove {node} yet: it may have the only good copy of data that is damaged on {other}"
             )));
         }
         if state.files.is_empty() {
@@ -122,7 +123,7 @@ impl FileGuard {
         if roles(&self.group.members()) != roles(&members) {
             return Err(membership_changed());
         }
-        evaluate(&inventory, &members, change)
+        evaluate(&inventory, &members, change, |id| self.group.name_of(id))
     }
 }
 
@@ -142,6 +143,7 @@ fn evaluate(
     inventory: &Inventory,
     members: &[GroupMember],
     change: Change,
+    name_of: impl Fn(NodeId) -> String,
 ) -> Result<(), AdminError> {
     let will_vote = |member: &&GroupMember| {
         (member.voter || change.promoted == Some(member.id)) && change.removed != Some(member.id)
@@ -155,7 +157,8 @@ fn evaluate(
         let pending = short.iter().filter(is_pending).count();
         if pending > 0 {
             return Err(AdminError::Temporary(format!(
-                "node {node} cannot vote yet: it has to fetch {pending} more uploaded files"
+                "{} cannot vote yet: it has to fetch {pending} more uploaded files",
+                name_of(node)
             )));
         }
     }
@@ -168,11 +171,12 @@ fn evaluate(
         .iter()
         .filter(|file| !inventory.has_any_copy(**file));
     let silent = voters.iter().filter(|id| !inventory.has_answered(**id));
-    let silent: Vec<String> = silent.map(NodeId::to_string).collect();
+    let silent: Vec<String> = silent.map(|id| name_of(*id)).collect();
+    let node = name_of(node);
     match (affected.len(), unavailable.count()) {
         (0, _) => Ok(()),
         (_, count @ 1..) if silent.is_empty() => Err(AdminError::Refused(format!(
-            "cannot remove node {node}: it may have the only copies of {count} uploaded files. Start it again so that the other nodes can fetch them. If they are lost for good, delete them (`hearth file list --unavailable`) or remove the node with --force"
+            "cannot remove {node}: it may have the only copies of {count} uploaded files. Start it again so that the other nodes can fetch them. If they are lost for good, delete them (`hearth file list --unavailable`) or remove the node with --force"
         ))),
         (count, _) => {
             let advice = match silent.is_empty() {
@@ -180,7 +184,7 @@ fn evaluate(
                 false => format!("These nodes did not report their files: {}", silent.join(", ")),
             };
             Err(AdminError::Temporary(format!(
-                "cannot remove node {node} yet: {count} uploaded files would be on fewer than a majority of the remaining voters. {advice}"
+                "cannot remove {node} yet: {count} uploaded files would be on fewer than a majority of the remaining voters. {advice}"
             )))
         }
     }
@@ -206,6 +210,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+    use crate::raft_group::unnamed;
 
     /// One file, and one letter for each node from id 1 on: `Y` stores it, `N` does not, `?` does not
     /// answer. Lower case is a learner.
@@ -259,7 +264,7 @@ mod tests {
             ("yNNN", "later"),
         ] {
             let (inventory, members) = cluster(nodes);
-            let result = evaluate(&inventory, &members, Change::removal(1));
+            let result = evaluate(&inventory, &members, Change::removal(1), unnamed);
             assert_eq!(outcome(result), expected, "{nodes}");
         }
     }
@@ -279,7 +284,7 @@ mod tests {
             ("nNNN", "allowed"),
         ] {
             let (inventory, members) = cluster(nodes);
-            let result = evaluate(&inventory, &members, change);
+            let result = evaluate(&inventory, &members, change, unnamed);
             assert_eq!(outcome(result), expected, "{nodes}");
         }
     }
@@ -293,7 +298,7 @@ mod tests {
         for (nodes, expected) in [("?NNn", "allowed"), ("?YNn", "later"), ("?YNy", "allowed")] {
             let (inventory, mut members) = cluster(nodes);
             members[3].address = members[0].address.clone();
-            let result = evaluate(&inventory, &members, change);
+            let result = evaluate(&inventory, &members, change, unnamed);
             assert_eq!(outcome(result), expected, "{nodes}");
         }
     }

@@ -32,8 +32,6 @@ struct Observations {
     failed_pings: HashMap<Uuid, (Option<u64>, u32)>,
     /// On the leader: the last acknowledged index of each member that lacks entries, and since when.
     waiting: BTreeMap<NodeId, (Option<u64>, Duration)>,
-    /// The state forgets the host of a node that is down.
-    hosts: BTreeMap<NodeId, String>,
 }
 
 impl Peers {
@@ -50,15 +48,6 @@ impl Peers {
             .iter()
             .filter(|(_, (_, since))| now.saturating_sub(*since) >= ACKNOWLEDGEMENT_TIMEOUT);
         late.map(|(id, _)| *id).collect()
-    }
-
-    pub(crate) fn hosts(&self) -> BTreeMap<NodeId, String> {
-        self.lock().hosts.clone()
-    }
-
-    /// Records a host that another node remembers.
-    pub(crate) fn learn_host(&self, node: NodeId, host: String) {
-        self.lock().hosts.entry(node).or_insert(host);
     }
 
     fn lock(&self) -> MutexGuard<'_, Observations> {
@@ -136,17 +125,6 @@ impl Cluster {
             });
         join_all(pings.collect::<Vec<_>>()).await;
         Ok(Next::Idle)
-    }
-
-    fn remember_hosts(&self) {
-        let (state, others) = (self.views.load(), self.others());
-        let hosts = &mut self.peers.lock().hosts;
-        hosts.retain(|node, _| others.iter().any(|(id, ..)| id == node));
-        hosts.extend(
-            others
-                .iter()
-                .filter_map(|(id, uuid, _)| Some((*id, state.nodes.get(*uuid)?.host.clone()))),
-        );
     }
 
     fn check_acknowledgements(&self) {

@@ -41,7 +41,9 @@ impl Cluster {
         for (GroupMember { id, .. }, result) in members.iter().zip(results) {
             match result {
                 Ok(Ok(paths)) => set_aside.extend(paths.into_iter().map(|path| (*id, path))),
-                Ok(Err(reason)) => failures.push(format!("node {id} has failed: {reason}")),
+                Ok(Err(reason)) => {
+                    failures.push(format!("{} has failed: {reason}", self.name_of(*id)))
+                }
                 Err(_) => is_finished = false,
             }
         }

@@ -85,7 +85,7 @@ impl Cluster {
         if let Some((member, _)) =
             others().find(|(_, report)| report.findings.iter().any(|one| one.is(Check::Damage)))
         {
-            return Err(format!("node {} has damaged data too", member.id));
+            return Err(format!("{} has damaged data too", member.name));
         }
         let inventory = self.file_inventory(&state.files).await;
         match (0..inventory.hashes.len())

@@ -92,7 +92,8 @@ impl Task for Repair {
         for one in std::mem::take(&mut damage) {
             match self.repair(&one).await {
                 Some(peer) => {
-                    cluster.record_event(Event::REPAIR, format!("Repaired {one} from node {peer}"))
+                    let peer = cluster.name_of(peer);
+                    cluster.record_event(Event::REPAIR, format!("Repaired {one} from {peer}"));
                 }
                 None => damage.push(one),
             }

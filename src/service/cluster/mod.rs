@@ -109,13 +109,7 @@ impl ClusterManager {
 
     /// The display name of a member.
     pub fn node_name(&self, node: NodeId) -> String {
-        let member = self
-            .backend
-            .cluster
-            .members()
-            .into_iter()
-            .find(|member| member.id == node);
-        member.map_or_else(|| format!("node {node}"), |member| member.name)
+        self.backend.cluster.name_of(node)
     }
 
     /// Sends a test notification from this node to each of its recipients.
@@ -156,8 +150,12 @@ impl ClusterManager {
         to: Option<NodeId>,
     ) -> Result<NodeId, ServiceError> {
         let leader = self.backend.cluster.transfer_leadership(to, false).await?;
-        self.write_audit_entry(caller, format!("transferred leadership to node {leader}"))
-            .await?;
+        let name = self.node_name(leader);
+        self.write_audit_entry(
+            caller,
+            format!("transferred leadership to node {leader} ({name})"),
+        )
+        .await?;
         Ok(leader)
     }
 
@@ -173,7 +171,10 @@ impl ClusterManager {
         node: NodeId,
         force: bool,
     ) -> Result<(), ServiceError> {
-        let mut what = format!("removed node {node} from the cluster");
+        let mut what = format!(
+            "removed node {node} ({}) from the cluster",
+            self.node_name(node)
+        );
         if force {
             what.push_str(" without checking the uploaded files");
         }
@@ -201,14 +202,18 @@ impl ClusterManager {
         let cluster = &self.backend.cluster;
         let what = if draining { "drained" } else { "undrained" };
         let own = cluster.group().node().identity().node_id;
+        let name = self.node_name(node.unwrap_or(own));
         if let Some(other) = node.filter(|node| *node != own) {
             let uuid = cluster.drain_member(other, draining).await?;
             return self
-                .write_audit_entry(caller, format!("{what} node {uuid}"))
+                .write_audit_entry(caller, format!("{what} node {uuid} ({name})"))
                 .await;
         }
-        self.write_audit_entry(caller, format!("{what} node {}", self.backend.node))
-            .await?;
+        self.write_audit_entry(
+            caller,
+            format!("{what} node {} ({name})", self.backend.node),
+        )
+        .await?;
         cluster.set_draining(draining).await;
         Ok(())
     }

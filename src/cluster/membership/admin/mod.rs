@@ -406,9 +406,15 @@ impl<G: RaftMember> MembershipAdmin<G> {
             }
         };
         let _ = self.group.within(RESPONSIVE_WINDOW, enough).await;
-        let silent = |silent| {
+        let silent = |silent: Vec<NodeId>| {
+            let silent: Vec<String> = silent
+                .into_iter()
+                .map(|id| self.group.name_of(id))
+                .collect();
             temporary(format!(
-                "without node {id} the voters that answer would be no majority; silent: {silent:?}"
+                "without {} the voters that answer would be no majority; silent: {}",
+                self.group.name_of(id),
+                silent.join(", ")
             ))
         };
         self.silent_without(id).map_err(silent)
@@ -484,7 +490,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 .is_none()
         {
             return Err(temporary(format!(
-                "cannot transfer leadership to node {id}: it is not responding"
+                "cannot transfer leadership to {}: it is not responding",
+                self.group.name_of(id)
             )));
         }
         Ok(())
@@ -506,7 +513,10 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
         let is_voter = |member: &GroupMember| member.id == to && member.voter;
         if !self.group.members().iter().any(is_voter) {
-            return Err(refused(format!("node {to} is not a voter")));
+            return Err(refused(format!(
+                "{} is not a voter",
+                self.group.name_of(to)
+            )));
         }
         self.confirm_alive(to).await?;
         self.transfer_to(to).await

@@ -324,7 +324,7 @@ async fn a_voter_is_not_removed_if_too_few_others_answer() {
     voters(&group, &[ME, 2, 3]);
     let result = leader.remove_node(3).await;
     assert!(
-        matches!(&result, Err(AdminError::Temporary(reason)) if reason.ends_with("silent: [2]")),
+        matches!(&result, Err(AdminError::Temporary(reason)) if reason.ends_with("silent: node 2")),
         "{result:?}"
     );
     assert_eq!(group.operations(), [""; 0]);

@@ -1,0 +1,215 @@
+//! The status of the cluster and of each member, as `hearth cluster status` shows it.
+
+mod collect;
+pub(crate) mod names;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::Finding;
+use hearth_base::worker::WorkerStatus;
+use hearth_raft::NodeId;
+use uuid::Uuid;
+
+use super::health_report::STALL_TIMEOUT;
+
+#[derive(Clone, Debug)]
+pub struct MemberStatus {
+    pub id: NodeId,
+    /// Its display name, which it keeps while it is down.
+    pub name: String,
+    pub uuid: Uuid,
+    pub address: Option<String>,
+    /// `None` while it is down.
+    pub host: Option<String>,
+    /// Its seniority rank, starting at 1; `None` while it is down.
+    pub seniority: Option<usize>,
+    /// The log index at which its process joined; `None` while it is down.
+    pub incarnation: Option<u64>,
+    /// When its process joined; `None` while it is down.
+    pub joined: Option<Timestamp>,
+    pub voter: bool,
+    /// `None` if it did not respond.
+    pub report: Option<NodeReport>,
+}
+
+/// The status that a node reports about itself.
+#[derive(Clone, Debug, Default)]
+pub struct NodeReport {
+    /// Its release and commit, such as `0.3.0+abc1234`.
+    pub version: String,
+    /// The oldest and the newest store format that it may use.
+    pub formats: [u32; 2],
+    /// The newest store format that its release knows.
+    pub known_format: u32,
+    pub last_log: u64,
+    pub applied: u64,
+    /// How many entries of the longest log it has not applied yet.
+    pub lag: u64,
+    pub draining: bool,
+    /// The index and the checksum of the state at that index.
+    pub checksum: Option<(u64, Bytes)>,
+    /// The memory of the process, in bytes; 0 if it is not known.
+    pub memory: u64,
+    /// The free space and the size of the disk with its data, in bytes.
+    pub disk: [u64; 2],
+    /// The free space that it keeps for deletions and its own upkeep, in bytes; 0 for older releases.
+    pub disk_reserve: u64,
+    /// Its part in the migration of the tables, as in a status response.
+    pub migration: u32,
+    /// How far its clock is ahead of cluster time, in milliseconds.
+    pub clock_ahead: i64,
+    /// When its TLS certificate for XMPP clients expires, if it has one.
+    pub certificate_expiry: Option<Timestamp>,
+    /// The keys of its configuration that take precedence over the cluster certificate.
+    pub certificate_overrides: Vec<String>,
+    /// What its own health checks have found. Older releases send none.
+    pub findings: Vec<Finding>,
+    /// Its background tasks. Older releases send none.
+    pub workers: Vec<WorkerStatus>,
+    /// Whether it has contact with a majority. Older releases send neither this nor the following.
+    pub in_contact: Option<bool>,
+    pub flush_delay: Duration,
+    /// The members that do not answer its pings.
+    pub unreachable: Vec<NodeId>,
+    /// From the leader: the members that have long acknowledged none of the entries that they lack.
+    pub not_acknowledging: Vec<NodeId>,
+    /// Whether notifications are configured on it.
+    pub notifies: bool,
+}
+
+impl NodeReport {
+    pub fn is_stalled(&self) -> bool {
+        self.flush_delay >= STALL_TIMEOUT
+    }
+
+    /// `None` if the size of the disk is not known.
+    pub fn disk_free_percent(&self) -> Option<u64> {
+        let [free, size] = self.disk;
+        free.saturating_mul(100).checked_div(size)
+    }
+}
+
+/// The cluster as seen by the queried node.
+#[derive(Clone, Debug)]
+pub struct Overview {
+    pub cluster: Uuid,
+    pub queried_node: NodeId,
+    /// leader, follower, candidate, learner or stopped
+    pub role: String,
+    pub term: u64,
+    pub leader: Option<NodeId>,
+    pub committed: u64,
+    pub applied: u64,
+    pub format: u8,
+    /// In order of seniority; members that are down come last.
+    pub members: Vec<MemberStatus>,
+}
+
+/// A pending upgrade to a newer store format.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Upgrade {
+    pub format: u32,
+    /// The members that are not ready for it, each with the reason. If there are none, the upgrade
+    /// happens immediately.
+    pub waits_for: Vec<(NodeId, String)>,
+}
+
+impl Overview {
+    /// The next store format upgrade; `None` if no member supports a newer format.
+    pub fn next_format(&self) -> Option<Upgrade> {
+        let known = |member: &MemberStatus| Some(member.report.as_ref()?.known_format);
+        let format = u32::from(self.format) + 1;
+        let newest = self.members.iter().filter_map(known).max()?;
+        let waits_for = self.members.iter().filter_map(|member| {
+            let reason = match &member.report {
+                None => "it does not answer".to_owned(),
+                Some(own) if own.formats[1] >= format => return None,
+                Some(own) if own.known_format >= format => {
+                    format!("its configuration says cluster.format = {}", own.formats[1])
+                }
+                Some(own) => format!("it runs {}, which does not know it", own.version),
+            };
+            Some((member.id, reason))
+        });
+        (newest >= format).then(|| Upgrade {
+            format,
+            waits_for: waits_for.collect(),
+        })
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    /// `formats` is the newest format that the member may use, and the newest that it knows.
+    fn member(id: NodeId, formats: Option<(u32, u32)>) -> MemberStatus {
+        let report = formats.map(|(newest, known_format)| NodeReport {
+            version: "0.1.0".into(),
+            formats: [1, newest],
+            known_format,
+            ..NodeReport::default()
+        });
+        MemberStatus {
+            id,
+            name: String::new(),
+            uuid: Uuid::nil(),
+            address: None,
+            host: None,
+            seniority: None,
+            incarnation: None,
+            joined: None,
+            voter: true,
+            report,
+        }
+    }
+
+    fn next(format: u8, members: Vec<MemberStatus>) -> Option<Upgrade> {
+        let overview = Overview {
+            cluster: Uuid::nil(),
+            queried_node: 1,
+            role: String::new(),
+            term: 1,
+            leader: None,
+            committed: 0,
+            applied: 0,
+            format,
+            members,
+        };
+        overview.next_format()
+    }
+
+    #[test]
+    fn each_member_that_is_not_ready_is_named_with_the_reason() {
+        let members = vec![
+            member(1, Some((2, 2))),
+            member(2, Some((1, 1))),
+            member(3, Some((1, 2))),
+            member(4, None),
+        ];
+        let Upgrade { format, waits_for } = next(1, members).unwrap();
+        assert_eq!(format, 2);
+        let (ids, reasons): (Vec<_>, Vec<_>) = waits_for.into_iter().unzip();
+        assert_eq!(ids, [2, 3, 4]);
+        for (reason, part) in reasons
+            .iter()
+            .zip(["runs 0.1.0", "cluster.format = 1", "answer"])
+        {
+            assert!(reason.contains(part), "{reason}");
+        }
+    }
+
+    #[test]
+    fn nothing_follows_the_newest_format() {
+        assert_eq!(
+            next(2, vec![member(1, Some((2, 2))), member(2, None)]),
+            None
+        );
+        assert_eq!(next(1, vec![member(1, Some((1, 1)))]), None);
+        let ready = next(1, vec![member(1, Some((2, 2)))]).unwrap();
+        assert_eq!(ready.waits_for, []);
+    }
+}
