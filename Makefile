@@ -194,6 +194,13 @@ fuzz-api: server venv ## Fuzz every API endpoint with generated requests (EXAMPL
 soak: server ## Run a cluster under random faults for half an hour (HEARTH_SOAK_S)
 	$(CARGO_TEST) --package cluster-tests --test cluster -- --ignored --nocapture soak::
 
+stress: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(TARGET)/release/hearth))
+stress: export OLD := $(abspath $(OLD))
+stress: venv $(OLD) ## Run a company's workload under random faults (needs root; MINUTES, SEED, NODES, USERS, HEARTH_BIN)
+	[ "$$HEARTH_BIN" != $(TARGET)/release/hearth ] || $(CARGO) build --release --locked --bin hearth
+	$(CARGO) build --locked --package test-features --package cluster-tests --bin traffic
+	PYTHONPATH=cluster-tests/clients TRAFFIC_BIN=$(TARGET)/debug/traffic STRESS_OUTPUT=$(TARGET)/stress $(CLIENTS)/bin/python -B -m stress
+
 sim: ## Run the cluster simulation with many seeds (SEEDS)
 	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO_TEST) --profile sim --package hearth-cluster --lib -- --ignored --nocapture hundreds_of_seeds
 

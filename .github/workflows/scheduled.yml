@@ -36,6 +36,30 @@ jobs:
           name: output-test-slow
           path: target/test-output
 
+  stress:
+    name: make stress NODES=${{ matrix.nodes }}
+    runs-on: ubuntu-24.04
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --privileged --volume /dev:/dev
+    strategy:
+      fail-fast: false
+      matrix:
+        nodes: [1, 3]
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/test-tools
+      - run: make stress MINUTES=60 NODES=${{ matrix.nodes }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: stress-${{ matrix.nodes }}
+          path: target/stress
+
   sim:
     name: make sim
     runs-on: ubuntu-24.04

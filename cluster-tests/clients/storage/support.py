@@ -9,6 +9,7 @@ import subprocess
 from collections.abc import Iterator
 
 from harness.chat_api import call, post
+from harness.faults.files import flip
 from harness.health import overview
 from harness.node import Node
 from harness.waiting import eventually
@@ -63,14 +64,6 @@ def segments(node: Node, table: str = "archive") -> list[pathlib.Path]:
     return sorted((node.data / "tables" / table).glob("*.segment"))
 
 
-def flip(path: pathlib.Path, at: int | None = None) -> None:
-    """Flips a bit in place, by default in the middle of the file."""
-    with path.open("r+b") as file:
-        at = path.stat().st_size // 2 if at is None else at
-        byte = os.pread(file.fileno(), 1, at)[0]
-        os.pwrite(file.fileno(), bytes([byte ^ 1]), at)
-
-
 def flip_in_log(node: Node, text: str) -> None:
     """Damages every copy of a text in sled's file."""
     path, at = node.data / "log/db", -1
@@ -111,9 +104,3 @@ def small_disk(node: Node, mebibytes: int) -> Iterator[pathlib.Path]:
         yield node.data / "ballast"
     finally:
         subprocess.run(["umount", "-l", node.data], check=True)
-
-
-def leave_free(ballast: pathlib.Path, mebibytes: int) -> None:
-    disk = os.statvfs(ballast.parent)
-    with ballast.open("ab") as file:
-        os.posix_fallocate(file.fileno(), 0, file.tell() + disk.f_bavail * disk.f_frsize - (mebibytes << 20))

@@ -7,11 +7,12 @@ import pytest
 from harness.chat_api import online, post
 from harness.cli import cli_output
 from harness.cluster import start_cluster
+from harness.faults.files import leave_free
 from harness.health import expect
 from harness.offline import start_all
 from harness.waiting import eventually
 from harness.xmpp.client import Raw
-from storage.support import add_reader, archive, fill, leave_free, noise, small_disk
+from storage.support import add_reader, archive, fill, noise, small_disk
 
 pytestmark = pytest.mark.needs("mount")
 

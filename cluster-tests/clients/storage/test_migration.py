@@ -5,12 +5,13 @@ import pathlib
 import pytest
 
 from harness.cluster import start_cluster
+from harness.faults.files import leave_free
 from harness.faults.power import power_supply
 from harness.health import expect, finding
 from harness.node import Node
 from harness.process import crash
 from harness.waiting import eventually
-from storage.support import add_reader, archive, compact, fill, flip_in_log, leave_free, segments, small_disk
+from storage.support import add_reader, archive, compact, fill, flip_in_log, segments, small_disk
 
 # Enough messages for a store that is not migrated at once.
 MESSAGES, SIZE = 150, 30_000

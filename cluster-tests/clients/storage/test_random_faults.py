@@ -17,12 +17,13 @@ import requests
 from harness.chat_api import call, post
 from harness.cluster import start_cluster
 from harness.faults.disk import Disk, Operation
+from harness.faults.files import flip
 from harness.faults.power import power_supply
 from harness.health import overview
 from harness.node import Node
 from harness.process import crash
 from harness.waiting import eventually
-from storage.support import add_reader, archive, fingerprint, flip, is_healthy, noise
+from storage.support import add_reader, archive, fingerprint, is_healthy, noise
 
 pytestmark = pytest.mark.needs("loop")
 

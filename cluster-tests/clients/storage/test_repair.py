@@ -11,11 +11,12 @@ from harness.chat_api import call
 from harness.cluster import leader_and_follower, start_cluster
 from harness.faults.clock import Clock
 from harness.faults.disk import Disk, Operation
+from harness.faults.files import flip
 from harness.health import finding, node_name, overview
 from harness.offline import rejoin_empty
 from harness.process import crash, exits, let_pass
 from harness.waiting import eventually
-from storage.support import add_reader, archive, compact, fill, fingerprint, flip, flip_in_log, is_healthy, repairs, segments
+from storage.support import add_reader, archive, compact, fill, fingerprint, flip_in_log, is_healthy, repairs, segments
 
 
 @pytest.fixture

@@ -11,12 +11,13 @@ from harness.chat_api import call, get
 from harness.cli import cli_output
 from harness.faults.clock import Clock
 from harness.faults.disk import Disk, Operation
+from harness.faults.files import flip
 from harness.health import expect, finding, overview
 from harness.node import Node
 from harness.offline import stored_bytes, succeeds
 from harness.process import crash, exits, let_pass
 from harness.waiting import eventually
-from storage.support import add_reader, archive, compact, fill, fingerprint, flip, flip_in_log, segments
+from storage.support import add_reader, archive, compact, fill, fingerprint, flip_in_log, segments
 
 
 @pytest.fixture

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 
 import requests
 
+from harness import floods
 from harness.chat_api import call, post
 from harness.faults.memory import GIB, MIB, MemoryCap, memory_usage
 from harness.node import DOMAIN, Node
@@ -25,9 +26,8 @@ from harness.servers.peers import Ejabberd, Hearth, Prosody, Server
 from harness.servers.scripted_peer import scripted_peers
 from harness.waiting import eventually
 from harness.xmpp.bosh import WEB
+from harness.xmpp.crowd import PRESENCE, Client, each, until
 from harness.xmpp.streams import MUC, SM, BackgroundClient
-from tools import floods
-from tools.crowd import PRESENCE, Client, each, until
 
 WAVE, PEER_WAVE, COMPANY = 2_000, 400, int(os.environ.get("USERS", "5000"))
 FLOOD_SECONDS = 15

@@ -15,7 +15,7 @@ from harness.node import DOMAIN, Node
 from harness.paths import SUITE
 from harness.process import cpu_seconds, crash
 from harness.waiting import eventually
-from tools.crowd import Client, each
+from harness.xmpp.crowd import Client, each
 
 MESSAGES, USERS, BODY_BYTES = int(os.environ.get("MESSAGES", "500000")), 250, 320
 # A short log, so that the figures are those of the archive.

@@ -119,7 +119,7 @@ impl EntityKind {
             ))
         };
         match (act, response.status) {
-            (_, 503) => ResponseClass::Retry,
+            (_, 408 | 503) => ResponseClass::Retry,
             (Action::Get, 404) => ResponseClass::Outcome(Outcome::Read(None)),
             (Action::Get, 200) => self.cell(response).map_or_else(unexpected, |cell| {
                 ResponseClass::Outcome(Outcome::Read(cell))

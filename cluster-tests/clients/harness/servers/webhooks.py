@@ -17,7 +17,7 @@ class Receiver:
         key, self.certificate = folder / "key.pem", folder / "receiver.pem"
         names = ["-subj", "/CN=receiver", "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=critical,CA:FALSE"]
         curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
-        command = ["openssl", "req", "-x509", *curve, "-keyout", key, "-out", self.certificate, "-days", "2", *names]
+        command = ["openssl", "req", "-x509", *curve, "-keyout", key, "-out", self.certificate, "-days", "90", *names]
         subprocess.run(command, check=True, capture_output=True)
         self.deliveries: list[tuple[dict, bytes]] = []
         self.answers: list[int] = []

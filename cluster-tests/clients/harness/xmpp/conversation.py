@@ -25,33 +25,40 @@ PATIENCE = 4
 class Stream:
     """A connection that gives one element after another."""
 
-    def __init__(self, reader, writer):
-        self.reader, self.writer = reader, writer
+    def __init__(self, reader, writer, header=HEADER):
+        self.reader, self.writer, self.header = reader, writer, header
         self.restart()
 
     @classmethod
-    async def connect(cls, node):
+    async def connect(cls, node, domain=DOMAIN):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        return cls(*await asyncio.open_connection("127.0.0.1", node.ports["tls"], ssl=context, server_hostname=DOMAIN))
+        return cls(*await asyncio.open_connection("127.0.0.1", node.ports["tls"], ssl=context, server_hostname=domain), HEADER.replace(DOMAIN, domain))
 
     def restart(self):
         self.parser, self.depth, self.elements = ElementTree.XMLPullParser(["start", "end"]), 0, deque()
-        self.writer.write(HEADER.encode())
+        self.root = None
+        self.writer.write(self.header.encode())
 
     def send(self, text):
         self.writer.write(text.encode())
 
+    async def read(self):
+        data = await self.reader.read(65536)
+        if not data:
+            raise ConnectionError("the stream has ended")
+        self.parser.feed(data)
+        for event, element in self.parser.read_events():
+            self.depth += 1 if event == "start" else -1
+            if self.root is None:
+                self.root = element
+            elif event == "end" and self.depth == 1:
+                self.root.remove(element)
+                self.elements.append(element)
+
     async def next(self):
         while not self.elements:
-            data = await self.reader.read(65536)
-            if not data:
-                raise ConnectionError("the stream has ended")
-            self.parser.feed(data)
-            for event, element in self.parser.read_events():
-                self.depth += 1 if event == "start" else -1
-                if event == "end" and self.depth == 1:
-                    self.elements.append(element)
+            await self.read()
         return self.elements.popleft()
 
     async def until(self, *names):

@@ -10,16 +10,20 @@ from collections.abc import Callable
 import requests
 
 from harness.chat_api import bearer, create_key, post
-from harness.node import DOMAIN, jid
+from harness.node import DOMAIN, Node, jid
 from harness.servers.peers import Hearth
 from harness.servers.scripted_peer import ScriptedPeer
-from tools.crowd import Client
+from harness.xmpp.crowd import Client
 
 SOURCE = "127.0.2.1"
 # The account that floods, and a group of absent users that it writes to.
 FLOODER, GROUP = "flooder", [f"absent{number}" for number in range(200)]
 CONNECTIONS, SESSIONS_PER_USER = 48, 10
 LARGE = "x" * 30_000
+
+
+def node_for(hearth: Hearth, number: int) -> Node:
+    return hearth.nodes[number % len(hearth.nodes)]
 
 
 def in_threads(work: Callable[[int], object]) -> None:
@@ -39,7 +43,7 @@ def key(hearth: Hearth) -> None:
     room = {"roomName": "refused", "members": ["x y " * 200_000]}
 
     def request(number: int) -> object:
-        node = hearth.nodes[number % 3]
+        node = node_for(hearth, number)
         return post(node, None, LARGE, key=secret, group="Absent") if number % 2 else node.api("POST", "/chatrooms", json=room, headers=bearer(secret))
 
     in_threads(request)
@@ -49,7 +53,7 @@ async def clients(hearth: Hearth, name: str, count: int) -> None:
     """Half of the sessions never finish a large stanza. The others send messages and requests."""
 
     async def session(number: int) -> None:
-        client = await Client(name, DOMAIN, SOURCE).log_in(hearth.nodes[number % 3].ports["starttls"])
+        client = await Client(name, DOMAIN, SOURCE).log_in(node_for(hearth, number).ports["starttls"])
         if number % 2:
             client.send("<message><body>" + "<a/>" * 8000)
             await asyncio.Event().wait()
@@ -74,7 +78,7 @@ def peer(hearth: Hearth, server: ScriptedPeer) -> None:
     burst = "".join(f"<message from='{server.jid()}' to='{to}' type='chat'><body>{LARGE[:2000]}</body></message>" for to in recipients)
 
     def stream(number: int) -> None:
-        connection = server.connect(node=hearth.nodes[number % 3])
+        connection = server.connect(node=node_for(hearth, number))
         while not connection.ended.is_set():
             connection.send(burst)
 
@@ -87,7 +91,7 @@ def address(hearth: Hearth) -> None:
     request = f"POST /http-bind/ HTTP/1.1\r\nHost: {DOMAIN}\r\nContent-Length: {size}\r\n\r\n".encode() + b" " * (size - 1)
 
     def connections(number: int) -> None:
-        node = hearth.nodes[number % 3]
+        node = node_for(hearth, number)
         with contextlib.ExitStack() as stack:
             for _ in range(40):
                 stack.enter_context(socket.create_connection(("127.0.0.1", node.ports["starttls"]), 10, (SOURCE, 0)))

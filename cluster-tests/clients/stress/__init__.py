@@ -1,0 +1,1 @@
+"""The whole-system stress test. cluster-tests/README.md describes it."""

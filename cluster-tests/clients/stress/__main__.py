@@ -1,0 +1,77 @@
+"""Runs the stress test with the options in the environment, which `make stress` sets. Needs root."""
+
+import asyncio
+import os
+import pathlib
+import random
+import shutil
+import signal
+import sys
+import traceback
+
+from harness.needs import require
+from stress.company import Options
+from stress.discovery import modules
+from stress.history import History
+from stress.run import run
+
+# When the first process of these namespaces ends, so do all others, and the mounts with them.
+ISOLATION = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--setuid", "0"]
+SHOWN_VIOLATIONS = 5
+
+
+def read_options() -> Options:
+    given = {name: value for name, value in os.environ.items() if value}
+    options = Options(
+        minutes=float(given.get("MINUTES", 10)),
+        seed=int(given.get("SEED", random.randrange(2**32))),
+        nodes=int(given.get("NODES", 3)),
+        users=int(given.get("USERS", 3000)),
+        binary=given["HEARTH_BIN"],
+        old=given.get("OLD", ""),
+        traffic=given["TRAFFIC_BIN"],
+    )
+    if options.nodes not in (1, 3):
+        sys.exit("NODES must be 1 or 3")
+    return options
+
+
+def main() -> int:
+    if os.getpid() != 1:
+        require("namespaces", "loop", "dnsmasq")
+        os.execvp(ISOLATION[0], [*ISOLATION, sys.executable, "-B", "-m", "stress"])
+    options = read_options()
+    repetition = f"make stress SEED={options.seed} NODES={options.nodes} MINUTES={options.minutes:g} USERS={options.users}"
+    print(repetition, flush=True)
+    folder = pathlib.Path(os.environ["STRESS_OUTPUT"]) / str(options.seed)
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    history, report = History(options.nodes), []
+    # Not `asyncio.run`, which would wait for the threads of unanswered requests.
+    loop = asyncio.new_event_loop()
+    running = loop.create_task(run(options, history, folder))
+    for number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(number, running.cancel)
+    try:
+        loop.run_until_complete(running)
+    except (Exception, asyncio.CancelledError):  # noqa: BLE001
+        report.append(f"the run has ended early:\n{traceback.format_exc()}")
+    for name, checker in modules("checkers").items():
+        found = list(checker.violations(history))
+        report += [f"{name}: {text}" for text in found[:SHOWN_VIOLATIONS]]
+        report += [f"{name}: and {len(found) - SHOWN_VIOLATIONS} more"] * (len(found) > SHOWN_VIOLATIONS)
+    print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "uploaded", "revoked", "resumption")))
+    if not report:
+        shutil.rmtree(folder)
+        print(f"Passed: {repetition}")
+        return 0
+    history.save(folder / "history.jsonl")
+    (folder / "violations.txt").write_text("\n".join(report) + "\n")
+    print(*report, f"FAILED: {repetition}", f"The schedule, the history and the logs are in {folder}", sep="\n")
+    return 1
+
+
+if __name__ == "__main__":
+    status = main()
+    sys.stdout.flush()
+    os._exit(status)

@@ -1,0 +1,74 @@
+"""Calls the REST API as a careful program does: after a failure it retries at the next node, with the same idempotency key."""
+
+import asyncio
+import contextlib
+import itertools
+import random
+import uuid
+
+import requests
+
+from harness.node import SECRET, Node
+from stress.history import History
+
+OPENFIRE, HEARTH = "/plugins/restapi/v1", "/hearth/v1"
+RETRIED = (408, 429, 503)
+TIMEOUT = 35
+
+
+class Unexpected(Exception):
+    """A response that the manual does not allow."""
+
+
+async def request(node: Node, method: str, path: str, key: str = "", headers: dict | None = None, **more) -> requests.Response | None:
+    """One attempt. `None` if there is no response."""
+    headers = {"Authorization": f"Bearer {key}" if key else SECRET, "Accept": "application/json", **(headers or {})}
+    with contextlib.suppress(requests.RequestException):
+        return await asyncio.to_thread(requests.request, method, node.url + path, headers=headers, **{"timeout": TIMEOUT, **more})
+    return None
+
+
+class Api:
+    def __init__(self, history: History, nodes: list[Node]) -> None:
+        self.history, self.nodes = history, nodes
+
+    def at(self, node: Node) -> "Api":
+        return Api(self.history, [node])
+
+    async def call(self, method: str, path: str, also: tuple[int, ...] = (), headers: dict | None = None, **more) -> requests.Response:
+        """Retries until there is a final response, which must be a success or have one of the statuses in `also`."""
+        headers = ({} if method == "GET" else {"Idempotency-Key": str(uuid.uuid4())}) | (headers or {})
+        for turn in itertools.count(random.randrange(len(self.nodes))):
+            response = await request(self.nodes[turn % len(self.nodes)], method, path, headers=headers, **more)
+            if response is not None and response.status_code not in RETRIED:
+                break
+            await asyncio.sleep(0.5)
+        if not response.ok and response.status_code not in also:
+            raise Unexpected(f"{method} {response.url}: {response.status_code} {response.text[:300]}")
+        return response
+
+    async def get(self, path: str, **query: object) -> dict:
+        return (await self.call("GET", path, params=query)).json()
+
+    async def create_users(self, names: list[str], **fields: object) -> None:
+        for first in range(0, len(names), 100):
+            users = [{"username": name, "password": "secret", **fields} for name in names[first : first + 100]]
+            await self.call("POST", f"{OPENFIRE}/users", json={"users": users})
+
+    async def create_mailbox(self, name: str) -> None:
+        """An account that never logs in."""
+        await self.create_users([name], properties=[{"key": "hearth.offlineQueue", "value": "false"}])
+
+    async def create_room(self, name: str) -> None:
+        roles = ["moderator", "participant", "visitor"]
+        room = {"roomName": name, "persistent": True, "logEnabled": True, "maxUsers": 0, "broadcastPresenceRoles": roles}
+        await self.call("POST", f"{OPENFIRE}/chatrooms", json=room)
+
+    async def archive(self, owner: str) -> list[dict]:
+        """All messages of `users/<name>` or `rooms/<name>`."""
+        messages, after = [], None
+        while True:
+            page = await self.get(f"{HEARTH}/{owner}/messages", limit=100, after=after)
+            messages += page["messages"]
+            if not (after := page.get("next")):
+                return messages

@@ -1,0 +1,1 @@
+"""What must hold. Each module has a function `violations`, which judges a history."""

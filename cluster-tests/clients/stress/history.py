@@ -1,0 +1,43 @@
+"""Everything that the clients and the monitor have observed, and every fault."""
+
+import json
+import math
+import pathlib
+import time
+from collections import defaultdict
+from types import SimpleNamespace as Event
+
+# How long after its end a fault may still affect clients, in seconds.
+AFTERMATH = 20
+
+
+class History:
+    """Times are seconds since the start of the run. Nodes are numbered from 0."""
+
+    def __init__(self, nodes: int) -> None:
+        self.nodes, self.began = nodes, time.monotonic()
+        self.events: dict[str, list[Event]] = defaultdict(list)
+
+    def now(self) -> float:
+        return round(time.monotonic() - self.began, 3)
+
+    def record(self, kind: str, **fields: object) -> Event:
+        event = Event(**{"at": self.now(), "kind": kind, **fields})
+        self.events[kind].append(event)
+        return event
+
+    def of(self, kind: str) -> list[Event]:
+        return self.events[kind]
+
+    def faults(self, since: float, until: float) -> list[Event]:
+        """The faults that may have had an effect in this period."""
+        return [fault for fault in self.of("fault") if fault.at <= until and since <= getattr(fault, "until", math.inf) + AFTERMATH]
+
+    def is_impaired(self, node: int, faults: list[Event]) -> bool:
+        """Whether these faults have hit a node, or enough others to leave it without a quorum."""
+        hit = {one for fault in faults for one in fault.nodes}
+        return node in hit or len(hit) * 2 > self.nodes
+
+    def save(self, path: pathlib.Path) -> None:
+        events = sorted((event for events in self.events.values() for event in events), key=lambda event: event.at)
+        path.write_text("".join(json.dumps(vars(event)) + "\n" for event in events))

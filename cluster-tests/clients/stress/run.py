@@ -1,0 +1,72 @@
+"""One run: starts the nodes and the workloads, injects the faults of each round, and collects the final state."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import pathlib
+import tempfile
+
+from stress import monitor, schedule
+from stress.checkers import messages
+from stress.company import Company, Options
+from stress.deployment import Deployment
+from stress.discovery import modules
+from stress.history import History
+
+# The limits of the phases, in seconds.
+SETUP_TIMEOUT, ROUND_TIMEOUT, DELIVERY_TIMEOUT, INSPECTION_TIMEOUT = 600, 300, 120, 900
+
+
+async def run(options: Options, history: History, folder: pathlib.Path) -> None:
+    # Each node's supervisor and each HTTP request in flight has a thread.
+    asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(200))
+    plan = schedule.draw(options)
+    (folder / "schedule.txt").write_text(str(plan))
+    with contextlib.ExitStack() as cleanup:
+        scratch = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hearth-stress-")))
+        site = Deployment(history, folder, scratch, options.old if plan.upgrades else options.binary, cleanup)
+        async with asyncio.TaskGroup() as tasks:
+            company = Company(options, site, tasks)
+            await conduct(company, plan)
+            for task in list(company.background):
+                task.cancel()
+
+
+async def conduct(company: Company, plan: schedule.Schedule) -> None:
+    for node in company.nodes:
+        company.spawn(node.supervise())
+    workloads = [module.Workload(company) for module in modules("workloads").values()]
+    async with asyncio.timeout(SETUP_TIMEOUT):
+        if not await monitor.recovers(company):
+            return
+        for workload in sorted(workloads, key=lambda workload: workload.stage):
+            await workload.prepare()
+        await monitor.compare_views(company)
+    working = [company.spawn(loop) for workload in workloads for loop in workload.loops()] + monitor.start(company)
+    if not await inject(company, plan):
+        return
+    for task in working:
+        task.cancel()
+    async with asyncio.timeout(INSPECTION_TIMEOUT):
+        await asyncio.gather(*(workload.stop() for workload in workloads))
+        await monitor.until(lambda: not any(messages.undelivered(company.history)), DELIVERY_TIMEOUT)
+        await monitor.inspect_replicas(company)
+        for workload in workloads:
+            await workload.inspect()
+
+
+async def inject(company: Company, plan: schedule.Schedule) -> bool:
+    """Returns whether the cluster has recovered from every round."""
+    end = company.history.now() + company.options.minutes * 60
+    for number, steps in enumerate(plan.rounds):
+        if number >= plan.upgrades:
+            company.is_upgraded.set()
+            if company.history.now() >= end:
+                break
+        async with asyncio.timeout(ROUND_TIMEOUT), asyncio.TaskGroup() as faults:
+            for step in steps:
+                faults.create_task(step.inject(company))
+        if not await monitor.recovers(company):
+            return False
+        await monitor.compare_views(company)
+    return True

@@ -1,0 +1,109 @@
+"""Each checker accepts a correct history, and rejects it after one change."""
+
+import copy
+
+import pytest
+
+from stress import schedule
+from stress.company import Options
+from stress.discovery import modules
+from stress.history import History
+
+pytestmark = pytest.mark.smoke
+
+CHECKERS = modules("checkers")
+MESSAGE = {"kind": "sent", "sender": "ann", "readers": ["bob"], "stores": ["archive"], "may_repeat": False}
+STATUS = {"kind": "status", "node": 0, "summary": ""}
+CORRECT = {
+    "first sent": MESSAGE | {"at": 1, "text": "one"},
+    "first acknowledged": {"kind": "acknowledged", "at": 2, "text": "one"},
+    "revocation": {"kind": "revoked", "at": 3, "reader": "key"},
+    "second sent": MESSAGE | {"at": 4, "text": "two"},
+    "second acknowledged": {"kind": "acknowledged", "at": 5, "text": "two"},
+    "unacknowledged": MESSAGE | {"at": 6, "text": "three"},
+    "first read": {"kind": "read", "reader": "bob", "text": "one", "id": "a"},
+    "second read": {"kind": "read", "reader": "bob", "text": "two", "id": "b"},
+    "redelivery": {"kind": "read", "reader": "bob", "text": "one", "id": "a"},
+    "read with the key": {"kind": "read", "reader": "key at node 1", "text": "one", "id": None},
+    "archive": {"kind": "stored", "store": "archive", "node": 0, "texts": ["one", "two", "three"]},
+    "other archive": {"kind": "stored", "store": "archive", "node": 1, "texts": ["one", "two", "three"]},
+    "upload": {"kind": "uploaded", "url": "photo", "digest": "a"},
+    "download": {"kind": "downloaded", "url": "photo", "node": 0, "status": 200, "digest": "a", "is_final": True},
+    "registers": {"kind": "registers", "is_linearizable": True, "output": "a stale read"},
+    "fault": {"kind": "fault", "at": 100, "until": 110, "name": "io_error", "nodes": [1], "ends_process": True},
+    "exit": {"kind": "exit", "at": 105, "node": 1, "status": 1, "last_line": ""},
+    "disconnection": {"kind": "disconnected", "at": 105, "client": "bob", "node": 1, "reason": ""},
+    "days": {"kind": "fault", "at": 300, "until": 310, "name": "days", "nodes": [0, 1, 2], "ends_process": False},
+    "lost session": {"kind": "resumption", "at": 320, "since": 90, "client": "bob", "hours": 36, "nodes": [1, 2], "is_resumed": False},
+    "first probe": {"kind": "probe", "at": 200, "since": 200, "node": 0, "is_live": True},
+    "last probe": {"kind": "probe", "at": 240, "since": 205, "node": 0, "is_live": True},
+    "last write": {"kind": "written", "at": 100},
+    "early status": STATUS | {"since": 110, "at": 111, "is_healthy": True},
+    "late status": STATUS | {"since": 120, "at": 121, "is_healthy": False},
+    "next write": {"kind": "written", "at": 140},
+    "recovery": {"kind": "recovery", "since": 140, "complaints": ["", "", ""]},
+    "views": {"kind": "views", "differences": {}},
+    "first memory": {"kind": "memory", "node": 0, "mib": 700},
+    **{f"memory {number}": {"kind": "memory", "node": 0, "mib": 700} for number in range(3)},
+    "replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
+    "other replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
+    "backup": {"kind": "restored", "since": 3, "error": None, "store": "archive", "texts": ["one"]},
+}
+MISTAKES = [
+    ("backup", "backup", {"texts": []}),
+    ("backup", "backup", {"error": "truncated"}),
+    ("files", "download", {"digest": "b"}),
+    ("files", "download", {"status": 404, "is_final": False}),
+    ("files", "download", {"status": 503}),
+    ("linearizability", "registers", {"is_linearizable": False}),
+    ("memory", "first memory", {"mib": 100}),
+    ("messages", "second read", {"reader": "eve"}),
+    ("messages", "first read", {"text": "two", "id": "b"}),
+    ("messages", "redelivery", {"id": "c"}),
+    ("messages", "archive", {"texts": ["one"]}),
+    ("messages", "archive", {"texts": ["two", "one"]}),
+    ("messages", "archive", {"texts": ["one", "two", "three", "three"]}),
+    ("presence", "views", {"differences": {"bob": "lacks ann"}}),
+    ("processes", "exit", {"node": 0}),
+    ("processes", "exit", {"at": 200}),
+    ("processes", "exit", {"status": -6}),
+    ("processes", "last probe", {"is_live": False}),
+    ("replicas", "replica", {"checksum": "b"}),
+    ("replicas", "replica", {"is_audit_intact": False}),
+    ("replicas", "archive", {"texts": ["one", "two"]}),
+    ("revocation", "read with the key", {"text": "two"}),
+    ("sessions", "disconnection", {"node": 2}),
+    ("sessions", "lost session", {"since": 290}),
+    ("status", "late status", {"is_healthy": True}),
+    ("status", "recovery", {"complaints": ["", "Degraded", ""]}),
+]
+
+
+def violations(checker, events):
+    history = History(3)
+    for event in events.values():
+        history.record(**event)
+    return list(CHECKERS[checker].violations(history))
+
+
+@pytest.mark.parametrize("checker", CHECKERS)
+def test_a_correct_history_is_accepted(checker):
+    assert violations(checker, CORRECT) == []
+    assert checker in {name for name, *_ in MISTAKES}
+
+
+@pytest.mark.parametrize(("checker", "event", "change"), MISTAKES)
+def test_a_wrong_history_is_rejected(checker, event, change):
+    events = copy.deepcopy(CORRECT)
+    events[event] |= change
+    assert violations(checker, events)
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_schedule_follows_from_its_seed_and_destroys_only_a_minority_of_the_copies(nodes):
+    for seed in range(20):
+        options = Options(minutes=10, seed=seed, nodes=nodes, users=100, binary="new", old="old", traffic="")
+        drawn = schedule.draw(options)
+        assert drawn == schedule.draw(options)
+        damaged = {node for steps in drawn.rounds for step in steps if schedule.FAULTS[step.name].destroys_data for node in step.nodes}
+        assert len(damaged) == nodes // 2

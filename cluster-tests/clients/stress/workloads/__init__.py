@@ -1,0 +1,41 @@
+"""What the company does. Each module has a class `Workload`."""
+
+from collections.abc import Awaitable, Callable, Coroutine
+
+from stress.client import Client
+from stress.company import Company
+
+
+class Base:
+    # Workloads are prepared in this order.
+    stage = 1
+
+    def __init__(self, company: Company) -> None:
+        self.company, self.api, self.history, self.rng = company, company.api, company.history, company.rng
+
+    async def prepare(self) -> None:
+        """Runs before the first fault."""
+
+    def loops(self) -> list[Coroutine]:
+        """These run during the faults, and are then cancelled."""
+        return []
+
+    async def stop(self) -> None:
+        """Runs when the cluster has recovered from the last fault."""
+
+    async def inspect(self) -> None:
+        """Records the final state, while no other workload is active."""
+
+    async def repeat(self, mean_pause: float, action: Callable[..., Awaitable], *arguments: object) -> None:
+        while True:
+            await self.company.pause(mean_pause)
+            await action(*arguments)
+
+    async def start_client(self, name: str, kind: type[Client] = Client, **options) -> Client:
+        """Creates an account with a client that stays online. It joins its shared group, if it has one."""
+        await self.api.create_users([name])
+        if group := options.get("group"):
+            await self.api.call("POST", f"/plugins/restapi/v1/users/{name}/groups/{group}")
+        client = kind(self.company, name, kind.__name__.lower(), **options)
+        client.start()
+        return client

@@ -1,0 +1,41 @@
+"""Backups run at any node. The last one is restored at the end."""
+
+import asyncio
+import contextlib
+import pathlib
+import subprocess
+
+from harness.cli import run_cli
+from harness.node import Node
+from stress.workloads import Base
+from stress.workloads.feeds import MAILBOX
+
+
+class Workload(Base):
+    stage = 2
+
+    async def prepare(self) -> None:
+        self.file: pathlib.Path | None = None
+        await self.back_up()
+
+    def loops(self):
+        return [self.repeat(30, self.back_up)]
+
+    async def back_up(self) -> None:
+        file, since = self.company.site.internet.folder / self.company.unique("backup"), self.history.now()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            if (await asyncio.to_thread(run_cli, self.rng.choice(self.company.nodes), "backup", file)).returncode == 0:
+                if self.file:
+                    self.file.unlink()
+                self.file, self.since = file, since
+
+    async def inspect(self) -> None:
+        node = Node(start=False, faults=[self.company.site.clock])
+        done = await asyncio.to_thread(run_cli, None, "restore", self.file, "--data-dir", node.data, timeout=None)
+        if done.returncode:
+            self.history.record("restored", since=self.since, error=done.stderr)
+            return
+        await asyncio.to_thread(node.resume)
+        texts = [message["body"] for message in await self.api.at(node).archive(f"users/{MAILBOX}")]
+        self.history.record("restored", since=self.since, error=None, store=f"users/{MAILBOX}", texts=texts)
+        node.kill()
