@@ -195,7 +195,8 @@ pub(crate) async fn authenticate(
 }
 
 /// Checks credentials that failed in `state` against the newest state, because another node may
-/// have changed the password a moment ago. Records a failure if they fail there too.
+/// have changed the password a moment ago. Records a failure if they fail there too. A node that cannot get
+/// that state must not call them wrong, because clients give up after a 401.
 async fn retry_or_refuse(
     service: &Service,
     state: &mut Arc<State>,
@@ -204,10 +205,11 @@ async fn retry_or_refuse(
     throttled: bool,
     path: &str,
 ) -> Result<Identity> {
-    if let Ok(newer) = service.read().await
+    let newest = service.read().await;
+    if let Ok(newer) = &newest
         && newer.index > state.index
     {
-        *state = newer;
+        *state = Arc::clone(newer);
         if let Some(key) = credentials.key(service, state, address) {
             return Ok(Identity::Key(key));
         }
@@ -226,7 +228,10 @@ async fn retry_or_refuse(
             Some(seconds) => {
                 ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(seconds)
             }
-            None => ApiError::plain(StatusCode::UNAUTHORIZED, path),
+            None => match newest {
+                Ok(_) => ApiError::plain(StatusCode::UNAUTHORIZED, path),
+                Err(error) => ApiError::from(error).about(path),
+            },
         },
     )
 }

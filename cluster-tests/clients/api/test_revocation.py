@@ -11,6 +11,7 @@ from harness.chat_api import account, bearer, call, create_key, ready, send
 from harness.cli import cli_output
 from harness.cluster import leader, leader_and_follower, start_cluster
 from harness.console import Console
+from harness.network import Network
 from harness.rest import create_user
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.user import User
@@ -151,3 +152,17 @@ def test_a_waiting_reader_of_a_single_node_gets_nothing_after_its_key_is_deleted
         assert call(node, "DELETE", f"/keys/{name}").ok
         send(node, ann, "confidential")
         assert b"confidential" not in connection.getresponse().read()
+
+
+def test_a_node_without_a_quorum_does_not_reject_a_key_that_it_has_not_heard_of(cleanup):
+    network = Network()
+    nodes = ready(start_cluster(network=network))
+    for node in nodes:
+        cleanup.callback(node.kill)
+    first, isolated = leader_and_follower(nodes)
+    network.cut(nodes.index(isolated))
+    _, key = create_key(first, "users:read")
+    assert call(isolated, "GET", "/users", key).status_code == 503
+    network.heal(nodes.index(isolated))
+    eventually(lambda: call(isolated, "GET", "/users", key).ok, "the key")
+    assert call(first, "GET", "/users", "wrong").status_code == 401
