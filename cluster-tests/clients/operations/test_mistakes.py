@@ -27,6 +27,9 @@ CLUSTER = '[cluster]\nlisten = "127.0.0.1:5275"\n'
         ('[log]\nfilter = "verbose"', "none of the levels"),
         ("[rest]\n[rest]", "[rest]: duplicate key"),
         ('[notifications]\nwebhook_url = "chat.example.org/TOKEN"', "notifications.webhook_url"),
+        ('[notifications]\nwebhook_url = "http://127.0.0.1:99999/TOKEN"', "notifications.webhook_url"),
+        ('[federation]\nca = "missing"', "federation.ca"),
+        ('data_dir = "/dev/null"', "data_dir"),
     ],
 )
 def test_config_check_rejects_what_serve_would(tmp_path, text, words):

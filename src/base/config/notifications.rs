@@ -52,8 +52,14 @@ impl Notifications {
     /// The first invalid key, and what is wrong with it. No message repeats a possible secret.
     pub(super) fn check(&self) -> Result<(), (&'static str, String)> {
         let is_http = |url: Uri| {
+            // `Uri` takes an invalid port for none.
+            let has_port = url
+                .authority()
+                .zip(url.host())
+                .is_some_and(|(all, host)| !all.as_str().ends_with(host));
             matches!(url.scheme_str(), Some("http" | "https"))
                 && url.host().is_some_and(|host| !host.is_empty())
+                && has_port == url.port().is_some()
         };
         if self
             .webhook_url

@@ -60,6 +60,9 @@ impl Command {
 
 fn check(settings: NodeSettings, warnings: &mut Vec<String>) -> Result<(), Failure> {
     let (config, options) = settings.load()?;
+    if config.data_dir.exists() && !config.data_dir.is_dir() {
+        return Err(format!("data_dir: {} is not a directory", config.data_dir.display()).into());
+    }
     for problem in tls::check(&config)? {
         match problem {
             CertificateProblem::Expired(..) => return Err(problem.into()),
@@ -82,18 +85,16 @@ fn check(settings: NodeSettings, warnings: &mut Vec<String>) -> Result<(), Failu
 
 /// Loads the CA files that the configuration names, as a node does when it connects to a server.
 fn check_trusted_certificates(config: &Config) -> Result<(), String> {
-    if let Some(file) = &config.webhooks.ca {
-        trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
-    }
-    if let Some(file) = &config.notifications.webhook_ca {
-        trust::certificates(Some(file))
-            .map_err(|error| format!("notifications.webhook_ca: {error}"))?;
-    }
-    if let Some(file) = &config.oidc.ca {
-        trust::certificates(Some(file)).map_err(|error| format!("oidc.ca: {error}"))?;
-    }
-    if let Some(file) = &config.telemetry.otlp_ca {
-        trust::certificates(Some(file)).map_err(|error| format!("telemetry.otlp_ca: {error}"))?;
+    for (key, file) in [
+        ("webhooks.ca", &config.webhooks.ca),
+        ("notifications.webhook_ca", &config.notifications.webhook_ca),
+        ("oidc.ca", &config.oidc.ca),
+        ("telemetry.otlp_ca", &config.telemetry.otlp_ca),
+        ("federation.ca", &config.federation.ca),
+    ] {
+        if let Some(file) = file {
+            trust::certificates(Some(file)).map_err(|error| format!("{key}: {error}"))?;
+        }
     }
     if let Some(file) = &config.directory.ca {
         hearth_ldap::tls_config(Some(file)).map_err(|error| format!("directory.ca: {error}"))?;
