@@ -20,6 +20,7 @@ SOURCE = "127.0.2.1"
 FLOODER, GROUP = "flooder", [f"absent{number}" for number in range(200)]
 CONNECTIONS, SESSIONS_PER_USER = 48, 10
 LARGE = "x" * 30_000
+SCOPES = ["chat:write", "rooms:write"]
 
 
 def node_for(hearth: Hearth, number: int) -> Node:
@@ -37,9 +38,9 @@ def in_threads(work: Callable[[int], object]) -> None:
     threading.Event().wait()
 
 
-def key(hearth: Hearth) -> None:
+def key(hearth: Hearth, secret: str = "") -> None:
     """Large messages to a group, and large requests that are refused."""
-    _, secret = create_key(hearth.nodes[0], "chat:write", "rooms:write")
+    secret = secret or create_key(hearth.nodes[0], *SCOPES)[1]
     room = {"roomName": "refused", "members": ["x y " * 200_000]}
 
     def request(number: int) -> object:

@@ -1,6 +1,7 @@
 """Runs the stress test with the options in the environment, which `make stress` sets. Needs root."""
 
 import asyncio
+import logging
 import os
 import pathlib
 import random
@@ -47,6 +48,7 @@ def main() -> int:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     history, report = History(options.nodes), []
+    logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns of each write to a closed connection
     # Not `asyncio.run`, which would wait for the threads of unanswered requests.
     loop = asyncio.new_event_loop()
     running = loop.create_task(run(options, history, folder))

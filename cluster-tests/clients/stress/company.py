@@ -64,6 +64,14 @@ class Company:
         self.archives.add(owner)
         return owner
 
+    async def issue_key(self, *scopes: str) -> tuple[str, str]:
+        """The name and the secret of a new API key."""
+        while True:
+            key = {"name": (name := self.unique("key")), "scopes": scopes, "expires": None}
+            # The response to a retry does not repeat the secret.
+            if secret := (await self.api.call("POST", f"{HEARTH}/keys", also=(409,), json=key)).json().get("key"):
+                return name, secret
+
     async def post(self, sender: str, to: str, readers: Sequence[str] = ()) -> None:
         """Sends a message to a user through the API."""
         text = self.new_message(sender, readers, [self.archive(f"users/{to}")])

@@ -15,11 +15,14 @@ async def inject(company, nodes, rng):
     flood, names = rng.choice([floods.key, floods.user, floods.guest, floods.address]), [floods.FLOODER, *floods.GROUP]
     await company.api.create_users(names)
     await company.api.call("POST", f"{HEARTH}/groups", json={"name": "Absent", "members": names})
-    process = multiprocessing.get_context("spawn").Process(target=flood, args=[SimpleNamespace(nodes=company.nodes)], daemon=True)
+    name, secret = await company.issue_key(*floods.SCOPES)
+    arguments = [SimpleNamespace(nodes=company.nodes), *[secret] * (flood is floods.key)]
+    process = multiprocessing.get_context("spawn").Process(target=flood, args=arguments, daemon=True)
     process.start()
     # The flood should compete for the nodes, not with the other clients for the CPU.
     os.setpriority(os.PRIO_PROCESS, process.pid, 10)
     yield f"one {flood.__name__}"
     process.kill()
+    await company.api.call("DELETE", f"{HEARTH}/keys/{name}")
     await company.api.call("DELETE", f"{OPENFIRE}/groups/Absent")
     await each(lambda name: company.api.call("DELETE", f"{OPENFIRE}/users/{name}"), names)

@@ -33,7 +33,7 @@ class Workload(Base):
         while True:
             page = await self.api.get(f"{HEARTH}/changes", types="groups", after=position, wait=10)
             for event in page["events"]:
-                if event["type"] == "groups.created":
+                if event["type"] == "groups.created" and event["subject"].startswith("groups/job"):
                     self.history.record("read", reader="change feed", text=event["subject"].removeprefix("groups/"), id=None)
             position = page["next"]
             await asyncio.sleep(0.5)

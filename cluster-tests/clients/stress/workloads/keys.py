@@ -16,14 +16,11 @@ class Workload(Base):
 
     async def issue_and_revoke(self) -> None:
         await self.company.is_upgraded.wait()
-        name = self.company.unique("key")
-        created = await self.api.call("POST", f"{HEARTH}/keys", also=(409,), json={"name": name, "scopes": ["archive:read"], "expires": None})
-        # The response to a retry does not repeat the secret.
-        if key := created.json().get("key"):
-            for node in self.company.nodes:
-                self.company.spawn(self.follow(node, name, key))
-            webhook = {"url": self.company.site.receiver.url, "messages": {"to": [MAILBOX]}, "authorization": name}
-            await self.api.call("POST", f"{HEARTH}/webhooks", key=key, json=webhook)
+        name, key = await self.company.issue_key("archive:read")
+        for node in self.company.nodes:
+            self.company.spawn(self.follow(node, name, key))
+        webhook = {"url": self.company.site.receiver.url, "messages": {"to": [MAILBOX]}, "authorization": name}
+        await self.api.call("POST", f"{HEARTH}/webhooks", key=key, json=webhook)
         await self.company.pause(6)
         await self.api.call("DELETE", f"{HEARTH}/keys/{name}")
         self.history.record("revoked", reader=name)
