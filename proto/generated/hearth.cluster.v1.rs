@@ -249,11 +249,8 @@ pub struct StatusResponse {
     /// The last host name that it knows of each member.
     #[prost(message, repeated, tag = "30")]
     pub hosts: ::prost::alloc::vec::Vec<MemberHost>,
-    /// Whether notifications are configured on it.
-    #[prost(bool, tag = "31")]
-    pub notifies: bool,
     /// What it knows to have been announced to operators.
-    #[prost(message, repeated, tag = "32")]
+    #[prost(message, repeated, tag = "31")]
     pub announcements: ::prost::alloc::vec::Vec<Announcement>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -279,6 +276,9 @@ pub struct Announcement {
     /// Increases with each notification about the incident.
     #[prost(sint64, tag = "5")]
     pub time: i64,
+    /// Whether it went to the webhook, and not to the XMPP recipients.
+    #[prost(bool, tag = "6")]
+    pub by_webhook: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HealthFinding {

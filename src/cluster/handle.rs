@@ -460,9 +460,9 @@ impl Cluster {
         self.relay.send(node, content)
     }
 
-    /// Whether a node is up and answers this node's pings.
+    /// Whether a node is up, and the two nodes answer each other's pings.
     pub fn can_reach(&self, node: Uuid) -> bool {
-        self.relay.reachable_incarnation(node).is_some()
+        self.relay.reachable_incarnation(node).is_some() && !self.peers.is_failing_caller(node)
     }
 
     /// Waits briefly while the queue of parcels for a node is long.

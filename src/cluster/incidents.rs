@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_raft::NodeId;
 
-use crate::Overview;
 use crate::health_report::Verdict;
+use crate::{MemberStatus, Overview};
 
 /// What identifies an incident while its message and its severity change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -132,11 +132,15 @@ impl Incidents {
 
 /// A finding does not end because its node has stopped answering, or because there is no leader to run its check.
 fn is_observable(key: &IncidentKey, overview: &Overview, verdict: &Verdict) -> bool {
-    match key.node {
-        Some(id) => overview
-            .members
-            .iter()
-            .all(|member| member.id != id || member.report.is_some()),
-        None => !verdict.has(Check::Quorum),
-    }
+    let shows_end = |member: &MemberStatus| {
+        let report = member.report.as_ref();
+        report.is_some_and(|report| {
+            key.check != Check::Quorum.name() || report.in_contact != Some(false)
+        })
+    };
+    let mut subjects = overview
+        .members
+        .iter()
+        .filter(|member| Some(member.id) == key.node);
+    !verdict.has(Check::Quorum) && subjects.all(shows_end)
 }

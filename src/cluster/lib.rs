@@ -69,7 +69,7 @@ pub use handle::Cluster;
 pub use lease::MajorityLease;
 pub use local_node::LocalNode;
 pub use membership::admin::AdminError;
-pub use monitor::announcements::{Announcement, Announcements};
+pub use monitor::announcements::{Announcement, Announcements, Medium};
 pub use openraft_group::OpenraftGroup;
 pub(crate) use raft_group::RaftCallError;
 pub use rate_limit::Quota;

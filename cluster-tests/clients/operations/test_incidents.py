@@ -10,6 +10,7 @@ import pytest
 
 from harness import uploads
 from harness.alerts import firing
+from harness.certificates import Authority
 from harness.chat_api import archived, bodies, create_key, online, send
 from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
@@ -19,7 +20,7 @@ from harness.health import events, expect, finding, node_name, overview
 from harness.metrics import is_leader
 from harness.network import Network
 from harness.node import Node, free_ports, jid
-from harness.rest import create_user
+from harness.rest import create_user, node_id
 from harness.servers.webhooks import Receiver
 from harness.waiting import eventually
 
@@ -102,6 +103,48 @@ def test_a_leader_whose_disk_stalls_hands_over_and_is_no_redundancy(cleanup, rec
     assert any('"level":"WARN"' in line and "[disk_stall]" in line for line in others[1].log)
 
 
+def test_another_node_announces_what_the_first_cannot_deliver(cleanup, receiver):
+    nodes = cluster(cleanup, config=notifying(receiver))
+    first, second, third = sorted(nodes, key=node_id)
+    config = first.data.with_name("hearth.toml")
+    config.write_text(config.read_text().replace(receiver.url, f"https://127.0.0.1:{free_ports(1)[0]}/"))
+    first.restart()
+    assert run_cli(third, "cluster", "drain").returncode == 0
+    assert eventually(lambda: notified(receiver, "drained"), "the notification")[0]["sender"] == node_name(second)
+
+
+def test_a_rejected_notification_holds_back_no_other(cleanup, receiver):
+    node = Node(notifying(receiver) + "[xmpp]\narchive_messages = 10\n").serving()
+    cleanup.callback(node.kill)
+    receiver.answers += [400] * 1000
+    assert run_cli(node, "cluster", "drain").returncode == 0
+    eventually(lambda: notified(receiver, "drained"), "the first notification")
+    for _ in range(8):
+        send(node, "admin", "hello")
+    eventually(lambda: notified(receiver, "archive_size"), "the second notification")
+
+
+def test_a_certificate_file_that_hangs_stops_no_write(cleanup, tmp_path):
+    disk = Disk(tmp_path)
+    node = Node("[xmpp]\n" + Authority(tmp_path).issue().config(), faults=[disk]).serving()
+    cleanup.callback(node.kill)
+    with disk.stall(Operation.READ) as fault:
+        eventually(lambda: fault.hits, "a reload")
+        create_user(node, "ann")
+
+
+def test_the_history_has_the_outage_of_each_node_once(cleanup):
+    first, *others = cluster(cleanup)
+    names = [node_name(node) for node in others]
+    for node, name in zip(others, names, strict=True):
+        node.halt()
+        expect(first, "members", "critical", name)
+        node.resume()
+        expect(first, "members", None)
+    outages = [text.split()[2] for text in events(first, "finding") if text.endswith("is unreachable")]
+    assert outages == names
+
+
 def test_every_node_reports_a_link_that_fails_in_one_direction_and_requests_over_it_get_errors(cleanup):
     network = Network()
     nodes = cluster(cleanup, network=network)
@@ -122,6 +165,8 @@ def test_every_node_reports_a_link_that_fails_in_one_direction_and_requests_over
         error = ann.expect("iq", type="error")
         assert (error.get("id"), error.error) == (id, "service-unavailable")
     assert [overview(node)["health"]["summary"] for node in nodes] == [f"Degraded: {message}."] * 3
+    bob.send(f"<iq type='get' id='reverse' to='{ann.jid}/r'><ping xmlns='urn:xmpp:ping'/></iq>")
+    assert bob.expect("iq", id="reverse").error == "service-unavailable"
     network.link(caller, callee).set()
     expect(nodes[callee], "connectivity", None)
 
@@ -191,3 +236,19 @@ def test_the_test_notification_reports_each_recipient(cleanup, receiver):
     assert bodies(archived(node, "room0@conference.example.org"))[0].startswith("This is a test")
     report = node.api("GET", "/cluster/diagnostics", own=True).text
     assert receiver.url not in report and "Bearer token" not in report
+
+
+def test_the_lost_quorum_of_one_node_is_cleared_only_when_it_is_back(cleanup, receiver):
+    network = Network()
+    nodes = cluster(cleanup, network=network, config=notifying(receiver))
+    at = next(at for at, node in enumerate(nodes) if not is_leader(node))
+    name, links = node_name(nodes[at]), [network.link(at, other) for other in range(3) if other != at]
+    for link in links:
+        link.clear()
+    eventually(lambda: notified(receiver, "quorum"), "the notification")
+    # Two rounds of the other nodes' health checks.
+    time.sleep(11)
+    assert [(one["status"], one["node"]) for one in notified(receiver, "quorum")] == [("firing", name)]
+    for link in links:
+        link.set()
+    eventually(lambda: notified(receiver, "quorum")[-1]["status"] == "resolved", "the end of the incident")

@@ -138,6 +138,18 @@ impl Verdict {
             .flat_map(|member| &member.report)
             .any(|report| report.in_contact == Some(true));
         let mut verdict = Self::of_replication(&views, has_quorum || in_contact);
+        // Other nodes may well have a quorum.
+        let own: Vec<_> = views
+            .iter()
+            .filter(|view| view.id == overview.queried_node)
+            .collect();
+        for problem in verdict
+            .problems
+            .iter_mut()
+            .filter(|problem| problem.finding.is(Check::Quorum))
+        {
+            *problem = problem.clone().naming(&own);
+        }
         verdict.problems.extend(cut_links(members, &views));
         let mut versions = BTreeSet::new();
         for member in members {
@@ -269,6 +281,23 @@ impl Verdict {
         verdict.sorted()
     }
 
+    /// Adds a component of the queried node that has stopped making progress.
+    #[must_use]
+    pub fn with_stuck(mut self, overview: &Overview, component: Option<&str>) -> Self {
+        let own = overview
+            .members
+            .iter()
+            .find(|member| member.id == overview.queried_node);
+        if let Some((own, component)) = own.zip(component) {
+            let message = format!("{} is stuck in: {component}", own.name);
+            self.problems.push(
+                Problem::of_cluster(Check::Progress, Severity::Critical, message)
+                    .naming(&[&view(own, overview)]),
+            );
+        }
+        self.sorted()
+    }
+
     pub fn has(&self, check: Check) -> bool {
         self.problems
             .iter()
@@ -295,7 +324,13 @@ impl Verdict {
                 .collect();
             let (nodes, message) = match nodes.is_empty() {
                 true => (vec![None], problem.finding.message.clone()),
-                false => (nodes, problem.text()),
+                // Other nodes repeat the message when the incident has ended.
+                false => match &problem.named[..] {
+                    [(_, name)] if problem.finding.is(Check::Quorum) => {
+                        (nodes, problem.text().replace("this node", name))
+                    }
+                    _ => (nodes, problem.text()),
+                },
             };
             for node in nodes {
                 let key = IncidentKey {

@@ -32,6 +32,8 @@ struct Observations {
     failed_pings: HashMap<Uuid, (Option<u64>, u32)>,
     /// On the leader: the last acknowledged index of each member that lacks entries, and since when.
     waiting: BTreeMap<NodeId, (Option<u64>, Duration)>,
+    /// The members that have last reported that they cannot reach this node.
+    failing_callers: Vec<Uuid>,
 }
 
 impl Peers {
@@ -48,6 +50,14 @@ impl Peers {
             .iter()
             .filter(|(_, (_, since))| now.saturating_sub(*since) >= ACKNOWLEDGEMENT_TIMEOUT);
         late.map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn set_failing_callers(&self, nodes: Vec<Uuid>) {
+        self.lock().failing_callers = nodes;
+    }
+
+    pub(crate) fn is_failing_caller(&self, node: Uuid) -> bool {
+        self.lock().failing_callers.contains(&node)
     }
 
     fn lock(&self) -> MutexGuard<'_, Observations> {

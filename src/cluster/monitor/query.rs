@@ -99,8 +99,7 @@ impl Cluster {
 /// Every node records a finding, so that the record survives any of them. Only the first node's event is kept.
 fn remove_repeated_findings(recordings: &mut [&mut Recording]) {
     let is_same = |one: &Event, other: &Event| {
-        // The message that follows the check can have a figure.
-        one.text.split(']').next() == other.text.split(']').next()
+        without_figures(&one.text).eq(without_figures(&other.text))
             && one.time.0.abs_diff(other.time.0) <= MAX_FINDING_SKEW_MS
     };
     let mut kept: Vec<Event> = Vec::new();
@@ -118,6 +117,12 @@ fn remove_repeated_findings(recordings: &mut [&mut Recording]) {
             matched.is_none()
         });
     }
+}
+
+/// The words of a finding, except the figures, which depend on when a node has seen it.
+fn without_figures(text: &str) -> impl Iterator<Item = &str> {
+    text.split(' ')
+        .filter(|word| word.trim_end_matches('%').parse::<u64>().is_err())
 }
 
 /// Replaces the id in `Node 7 became the leader` with the name of that node, if it is a member.

@@ -116,7 +116,7 @@ impl Cluster {
             unreachable,
             not_acknowledging,
             hosts: hosts.collect(),
-            notifies: self.announcements.is_enabled(),
+
             announcements: self.announcements.encode(),
         }
     }
@@ -159,6 +159,19 @@ impl Cluster {
                 .remove(&member.id)
                 .map(|own| report(own, last, pinned_index));
         }
+        let misses_this_node = |member: &&MemberStatus| {
+            member
+                .report
+                .as_ref()
+                .is_some_and(|report| report.unreachable.contains(&self.group.me()))
+        };
+        self.peers.set_failing_callers(
+            members
+                .iter()
+                .filter(misses_this_node)
+                .map(|member| member.uuid)
+                .collect(),
+        );
         members.sort_by_key(|member| member.incarnation.unwrap_or(u64::MAX));
         let identity = self.group.node().identity();
         let StatusResponse {
@@ -366,7 +379,6 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         flush_delay: Duration::from_millis(own.flush_delay_ms),
         unreachable: own.unreachable,
         not_acknowledging: own.not_acknowledging,
-        notifies: own.notifies,
     }
 }
 

@@ -75,8 +75,6 @@ pub struct NodeReport {
     pub unreachable: Vec<NodeId>,
     /// From the leader: the members that have long acknowledged none of the entries that they lack.
     pub not_acknowledging: Vec<NodeId>,
-    /// Whether notifications are configured on it.
-    pub notifies: bool,
 }
 
 impl NodeReport {

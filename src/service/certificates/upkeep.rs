@@ -1,7 +1,7 @@
 //! Reloads certificate files, and reports the problems of the certificates in use.
 
 use std::cmp::Reverse;
-use std::future::{Future, ready};
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,6 +12,7 @@ use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_http::tls::{Certificate, CertificateProblem, Purpose};
 use hearth_state::State;
 use hearth_state::certificates::Installed;
+use tokio::task::spawn_blocking;
 
 use super::{CertificateManager, details};
 
@@ -32,6 +33,7 @@ pub(crate) fn start_upkeep(manager: &Arc<CertificateManager>) {
     manager.backend.workers().spawn(worker, upkeep);
 }
 
+#[derive(Clone)]
 struct Upkeep {
     manager: Arc<CertificateManager>,
     /// The cluster certificate at the last run.
@@ -43,8 +45,16 @@ struct Upkeep {
 }
 
 impl Task for Upkeep {
-    fn run(&mut self) -> impl Future<Output = RunResult> + Send {
-        ready(self.check())
+    /// The files may be on a disk that hangs.
+    async fn run(&mut self) -> RunResult {
+        let mut copy = self.clone();
+        let (checked, result) = spawn_blocking(move || {
+            let result = copy.check();
+            (copy, result)
+        })
+        .await?;
+        *self = checked;
+        result
     }
 
     async fn woken(&mut self) {

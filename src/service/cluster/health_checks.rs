@@ -8,9 +8,9 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::{Page, catalog};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
-use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
 use hearth_cluster::incidents::Incidents;
+use hearth_cluster::{Medium, Overview};
 
 use super::ClusterManager;
 use super::limits::LimitChecks;
@@ -33,9 +33,11 @@ impl Task for HealthChecks {
         for transition in self.incidents.observe(&overview, &verdict, Instant::now()) {
             manager.backend.cluster.record_transition(&transition);
         }
-        manager
-            .notifier
-            .announce(&self.incidents, &overview, &verdict);
+        for medium in Medium::ALL {
+            manager
+                .notifier
+                .announce(medium, &self.incidents, &overview, &verdict);
+        }
         *manager.last_verdict() = verdict;
         manager.check_archive_index().await;
         Ok(Next::Idle)
@@ -46,6 +48,7 @@ impl ClusterManager {
     /// The result of all health checks, given the statuses of the members.
     pub fn verdict(&self, overview: &Overview) -> Verdict {
         Verdict::of(overview, self.backend.lease().is_valid(), Timestamp::now())
+            .with_stuck(overview, self.watchdog().stuck())
     }
 
     pub(crate) fn start_health_checks(self: &Arc<Self>) {

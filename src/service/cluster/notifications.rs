@@ -1,6 +1,6 @@
 //! Tells operators when an incident begins and ends, by webhook and by XMPP message.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::telemetry::health::Severity;
 use hearth_base::worker::{Next, RunResult, Worker};
-use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
-use hearth_cluster::incidents::{Incidents, Transition};
+use hearth_cluster::incidents::{IncidentKey, Incidents, Transition};
+use hearth_cluster::{Announcement, Medium, Overview};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
-use ureq::http::header;
+use ureq::http::{StatusCode, header};
 
 use crate::messages::{Destination, MessageManager, OutgoingMessage};
 use crate::{Backend, Caller, https};
@@ -40,6 +40,31 @@ struct Notification {
     event_date: Timestamp,
 }
 
+/// A notification that waits for its delivery, and what the other nodes learn of it afterwards.
+struct Queued {
+    notification: Notification,
+    key: IncidentKey,
+    announcement: Announcement,
+}
+
+/// Why a notification was not delivered.
+enum Failure {
+    /// The receiver may still accept others.
+    Rejected(String),
+    Unavailable(String),
+}
+
+impl Failure {
+    fn text(self) -> String {
+        let (Self::Rejected(text) | Self::Unavailable(text)) = self;
+        text
+    }
+}
+
+fn unavailable(error: impl ToString) -> Failure {
+    Failure::Unavailable(error.to_string())
+}
+
 enum Recipient {
     Webhook(String),
     Xmpp(String),
@@ -48,7 +73,7 @@ enum Recipient {
 /// A recipient, and the notifications that it has not got yet.
 struct Channel {
     recipient: Recipient,
-    queue: Mutex<VecDeque<Arc<Notification>>>,
+    queue: Mutex<VecDeque<Arc<Queued>>>,
 }
 
 impl Channel {
@@ -60,23 +85,28 @@ impl Channel {
         }
     }
 
-    fn is_webhook(&self) -> bool {
-        matches!(self.recipient, Recipient::Webhook(_))
+    fn medium(&self) -> Medium {
+        match self.recipient {
+            Recipient::Webhook(_) => Medium::Webhook,
+            Recipient::Xmpp(_) => Medium::Xmpp,
+        }
     }
 
-    fn queue(&self) -> MutexGuard<'_, VecDeque<Arc<Notification>>> {
+    fn queue(&self) -> MutexGuard<'_, VecDeque<Arc<Queued>>> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn push(&self, notification: &Arc<Notification>) {
+    fn push(&self, queued: &Arc<Queued>) {
         let mut queue = self.queue();
-        match queue.len() < MAX_QUEUED {
-            true => queue.push_back(Arc::clone(notification)),
-            false => tracing::warn!(
+        queue.push_back(Arc::clone(queued));
+        if queue.len() > MAX_QUEUED
+            && let Some(oldest) = queue.pop_front()
+        {
+            tracing::warn!(
                 recipient = self.name(),
-                text = notification.text,
+                text = oldest.notification.text,
                 "dropped a notification, because too many are undelivered"
-            ),
+            );
         }
     }
 }
@@ -114,35 +144,55 @@ impl Notifier {
 
     /// Messages wait for a quorum, so the webhook has a worker of its own.
     pub(super) fn start(self: &Arc<Self>) {
-        for (name, is_webhook) in [
-            ("notification-webhook", true),
-            ("notification-messages", false),
-        ] {
-            if self
-                .channels
-                .iter()
-                .any(|channel| channel.is_webhook() == is_webhook)
-            {
-                self.backend.cluster.announcements().enable();
-                let (notifier, worker) =
-                    (Arc::clone(self), Worker::per_node(name).every(RETRY_DELAY));
-                self.backend.workers().spawn(worker, move || {
-                    Arc::clone(&notifier).deliver_queued(is_webhook)
-                });
+        for medium in Medium::ALL {
+            if self.channels(medium).next().is_some() {
+                let (notifier, worker) = (
+                    Arc::clone(self),
+                    Worker::per_node(medium.worker()).every(RETRY_DELAY),
+                );
+                self.backend
+                    .workers()
+                    .spawn(worker, move || Arc::clone(&notifier).deliver_queued(medium));
             }
         }
     }
 
+    fn channels(&self, medium: Medium) -> impl Iterator<Item = &Channel> {
+        self.channels
+            .iter()
+            .filter(move |channel| channel.medium() == medium)
+    }
+
+    /// The last notification about each incident that any node has delivered, or that this one has queued.
+    fn told(&self, medium: Medium) -> BTreeMap<IncidentKey, Announcement> {
+        let mut told = self.backend.cluster.announcements().all(medium);
+        for queued in self
+            .channels(medium)
+            .flat_map(|channel| channel.queue().clone())
+        {
+            if told
+                .get(&queued.key)
+                .is_none_or(|last| last.time < queued.announcement.time)
+            {
+                told.insert(queued.key.clone(), queued.announcement.clone());
+            }
+        }
+        told
+    }
+
     /// Queues a notification for each difference between the incidents and what operators were last told.
-    pub(super) fn announce(&self, incidents: &Incidents, overview: &Overview, verdict: &Verdict) {
-        if !overview.is_announcer() {
+    pub(super) fn announce(
+        &self,
+        medium: Medium,
+        incidents: &Incidents,
+        overview: &Overview,
+        verdict: &Verdict,
+    ) {
+        if !overview.is_announcer(medium) {
             return;
         }
-        let (announcements, now) = (self.backend.cluster.announcements(), Instant::now());
-        let (told, least) = (
-            announcements.all(),
-            self.backend.config().notifications.min_severity,
-        );
+        let (told, now) = (self.told(medium), Instant::now());
+        let least = self.backend.config().notifications.min_severity;
         let begun = incidents.lasting(now).filter(|(key, incident)| {
             incident.severity >= least
                 && told.get(*key).and_then(|last| last.severity) < Some(incident.severity)
@@ -155,7 +205,14 @@ impl Notifier {
             .map(|(key, last)| (key, None, &last.message))
             .chain(begun)
         {
-            announcements.record(key.clone(), severity, message.clone());
+            let earliest = told
+                .get(key)
+                .map_or(0, |last| last.time.0.saturating_add(1));
+            let announcement = Announcement {
+                severity,
+                message: message.clone(),
+                time: Timestamp::now().max(Timestamp(earliest)),
+            };
             let transition = Transition {
                 key: key.clone(),
                 severity,
@@ -165,7 +222,7 @@ impl Notifier {
                 .members
                 .iter()
                 .find(|member| Some(member.id) == key.node);
-            let notification = Arc::new(Notification {
+            let notification = Notification {
                 check: Some(key.check.clone()),
                 severity: severity.or_else(|| told.get(key)?.severity),
                 node: node.map(|member| member.name.clone()),
@@ -174,10 +231,14 @@ impl Notifier {
                     severity.map_or("resolved", |_| "firing"),
                     &transition.text(),
                 )
+            };
+            let queued = Arc::new(Queued {
+                notification,
+                key: key.clone(),
+                announcement,
             });
-            self.channels
-                .iter()
-                .for_each(|channel| channel.push(&notification));
+            self.channels(medium)
+                .for_each(|channel| channel.push(&queued));
         }
     }
 
@@ -185,7 +246,11 @@ impl Notifier {
     pub(super) async fn test(&self) -> Vec<Delivery> {
         let notification = self.notification("test", "This is a test notification.");
         let deliveries = self.channels.iter().map(|channel| async {
-            let error = self.deliver(channel, &notification).await.err();
+            let error = self
+                .deliver(channel, &notification)
+                .await
+                .err()
+                .map(Failure::text);
             Delivery {
                 recipient: channel.name().to_owned(),
                 error,
@@ -222,30 +287,11 @@ impl Notifier {
     }
 
     /// A recipient that fails holds back only its own notifications, for up to a day.
-    async fn deliver_queued(self: Arc<Self>, is_webhook: bool) -> RunResult {
+    async fn deliver_queued(self: Arc<Self>, medium: Medium) -> RunResult {
         let mut errors = Vec::new();
-        for channel in self
-            .channels
-            .iter()
-            .filter(|channel| channel.is_webhook() == is_webhook)
-        {
-            while let Some(next) = { channel.queue().front().cloned() } {
-                match self.deliver(channel, &next).await {
-                    Ok(()) => {}
-                    Err(error) if next.event_date.later(DAY) < Timestamp::now() => {
-                        tracing::warn!(
-                            recipient = channel.name(),
-                            error,
-                            text = next.text,
-                            "gave up on a notification"
-                        );
-                    }
-                    Err(error) => {
-                        errors.push(format!("{}: {error}", channel.name()));
-                        break;
-                    }
-                }
-                channel.queue().pop_front();
+        for channel in self.channels(medium) {
+            if let Some(error) = self.deliver_to(channel).await {
+                errors.push(format!("{}: {error}", channel.name()));
             }
         }
         match errors.is_empty() {
@@ -254,15 +300,57 @@ impl Notifier {
         }
     }
 
-    async fn deliver(&self, channel: &Channel, notification: &Notification) -> Result<(), String> {
+    /// Returns the last error. A rejected notification holds back only those about the same incident.
+    async fn deliver_to(&self, channel: &Channel) -> Option<String> {
+        let (announcements, medium) = (self.backend.cluster.announcements(), channel.medium());
+        let (waiting, mut rejected, mut error) = (channel.queue().clone(), Vec::new(), None);
+        for next in &waiting {
+            if rejected.contains(&&next.key) {
+                continue;
+            }
+            // Another node may have taken over meanwhile. XMPP has several recipients, of which this may be the only one that waits.
+            let is_outdated = |last: &Announcement| {
+                last.severity == next.announcement.severity || last.time > next.announcement.time
+            };
+            if medium == Medium::Xmpp
+                || !announcements
+                    .all(medium)
+                    .get(&next.key)
+                    .is_some_and(is_outdated)
+            {
+                match self.deliver(channel, &next.notification).await {
+                    Ok(()) => {
+                        announcements.record(medium, next.key.clone(), next.announcement.clone())
+                    }
+                    Err(failure) if next.announcement.time.later(DAY) < Timestamp::now() => {
+                        tracing::warn!(
+                            recipient = channel.name(),
+                            error = failure.text(),
+                            text = next.notification.text,
+                            "gave up on a notification"
+                        );
+                    }
+                    Err(Failure::Rejected(text)) => {
+                        rejected.push(&next.key);
+                        error = Some(text);
+                        continue;
+                    }
+                    Err(Failure::Unavailable(text)) => return Some(text),
+                }
+            }
+            channel.queue().retain(|queued| !Arc::ptr_eq(queued, next));
+        }
+        error
+    }
+
+    async fn deliver(&self, channel: &Channel, notification: &Notification) -> Result<(), Failure> {
         match &channel.recipient {
             Recipient::Webhook(url) => {
-                let body =
-                    serde_json::to_string(notification).map_err(|error| error.to_string())?;
+                let body = serde_json::to_string(notification).map_err(unavailable)?;
                 let (backend, url) = (Arc::clone(&self.backend), url.clone());
                 spawn_blocking(move || post(&backend, &url, &body))
                     .await
-                    .map_err(|error| error.to_string())?
+                    .map_err(unavailable)?
             }
             Recipient::Xmpp(to) => {
                 let caller = Caller::new("the server", Ipv4Addr::LOCALHOST.into(), "notification");
@@ -282,16 +370,17 @@ impl Notifier {
                     .post(&caller, message)
                     .await
                     .map(drop)
-                    .map_err(|error| error.to_string())
+                    .map_err(unavailable)
             }
         }
     }
 }
 
 /// Blocks.
-fn post(backend: &Backend, url: &str, body: &str) -> Result<(), String> {
+fn post(backend: &Backend, url: &str, body: &str) -> Result<(), Failure> {
     let config = &backend.config().notifications;
-    let agent = https::agent_for(url, config.webhook_ca.as_deref(), DELIVERY_TIMEOUT)?;
+    let agent = https::agent_for(url, config.webhook_ca.as_deref(), DELIVERY_TIMEOUT)
+        .map_err(unavailable)?;
     let mut request = agent
         .post(url)
         .header(header::CONTENT_TYPE, "application/json");
@@ -300,9 +389,16 @@ fn post(backend: &Backend, url: &str, body: &str) -> Result<(), String> {
     }
     let response = request
         .send(body)
-        .map_err(|error| error.to_string().replace(url, "the URL"))?;
-    match response.status().is_success() {
-        true => Ok(()),
-        false => Err(format!("the receiver answered {}", response.status())),
+        .map_err(|error| unavailable(error.to_string().replace(url, "the URL")))?;
+    let (status, text) = (
+        response.status(),
+        format!("the receiver answered {}", response.status()),
+    );
+    match status {
+        _ if status.is_success() => Ok(()),
+        _ if status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS => {
+            Err(Failure::Rejected(text))
+        }
+        _ => Err(Failure::Unavailable(text)),
     }
 }
