@@ -68,12 +68,23 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
 async fn dispatch_events(server: &Server, before: &State, state: &State, events: &[(u64, Event)]) {
     server.federation.follow_link_owner(state);
     server.federation.follow_domain_rules(before, state, events);
+    let changes_contacts = events
+        .iter()
+        .any(|(_, event)| matches!(event, Event::Regrouped(_) | Event::RosterChanged { .. }));
     for (at, (index, event)) in events.iter().enumerate() {
         if at % EVENTS_PER_TURN == EVENTS_PER_TURN - 1 {
             tokio::task::yield_now().await;
         }
         let id = PushId { index: *index, at };
         dispatch_event(server, state, event, id, &events[at + 1..]);
+        if let Event::SessionEnded { session, .. } = event
+            && changes_contacts
+            && session.presence.available
+        {
+            server
+                .presence
+                .notify_former_watchers(before, state, session);
+        }
         components::notify_components(&server.router, before, state, event);
         server
             .federation

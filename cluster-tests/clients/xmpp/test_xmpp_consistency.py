@@ -4,9 +4,11 @@ import contextlib
 
 import pytest
 
-from harness.cluster import leader, start_cluster
+from harness.chat_api import account, call, online
+from harness.cluster import leader, leader_and_follower, start_cluster
 from harness.network import Network
 from harness.node import DOMAIN
+from harness.process import frozen
 from harness.rest import create_user
 from harness.xmpp.client import Raw
 from harness.xmpp.stanzas import ask, change
@@ -100,3 +102,14 @@ def test_a_room_is_entered_in_a_service_that_was_just_made(lagging):
         assert lagging.ahead.api("POST", "/chatservices", json={"serviceName": "club"}).status_code == 201
         ann.send(f"<presence to='tea@club.{DOMAIN}/ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     assert 110 in ann.expect("presence", sender=f"tea@club.{DOMAIN}/ann").codes
+
+
+def test_clients_of_a_lagging_follower_see_a_deleted_colleague_go_offline(cluster):
+    first, follower = leader_and_follower(cluster)
+    names = [account(first), account(first)]
+    assert call(first, "POST", "/groups", json={"name": names[0], "shared": True, "members": names}).ok
+    watcher, leaver = online(follower, names[0]), online(first, names[1])
+    watcher.expect("presence", sender=f"{leaver.jid}/r")
+    with frozen(follower):
+        assert first.api("DELETE", f"/users/{names[1]}").ok
+    watcher.expect("presence", sender=f"{leaver.jid}/r", type="unavailable")

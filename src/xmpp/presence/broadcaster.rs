@@ -62,6 +62,22 @@ impl Broadcaster {
         }
     }
 
+    /// Sends the end of a session to the clients that have lost the right to see it in the same batch, as when its user is
+    /// deleted. The broadcast goes by the state after the batch, and so misses them.
+    pub(crate) fn notify_former_watchers(&self, before: &State, after: &State, ended: &Session) {
+        let [then, now] = [before, after].map(|state| Colleagues::of(state, &ended.jid.bare));
+        let outgoing = Outgoing::from(unavailable(&ended.jid));
+        for (session, client) in self.audience(before, &ended.jid.bare) {
+            let watcher = &session.jid.bare;
+            if session.presence.available
+                && then.may_see(before, watcher, session, ended)
+                && !now.may_see(after, watcher, session, ended)
+            {
+                client.outbox.push_presence(outgoing.clone());
+            }
+        }
+    }
+
     /// Rebroadcasts the presence of a user's sessions with the new avatar hash.
     pub(crate) fn broadcast_avatar_change(&self, state: &State, user: &Localpart) {
         let sessions = state.sessions.of(user);
