@@ -195,7 +195,8 @@ class Client:
         self.stream.send(self.stanza("iq", payload, type=kind, id=id, to=to))
         try:
             with contextlib.suppress(TimeoutError):
-                return await asyncio.wait_for(self.pending[id], RESPONSE_TIMEOUT)
+                async with asyncio.timeout(RESPONSE_TIMEOUT):
+                    return await self.pending[id]
             return None
         finally:
             del self.pending[id]

@@ -29,7 +29,8 @@ class Workload(Base):
         connection = asyncio.ensure_future(client.serve())
         try:
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(client.say("user0@example.org"), 10)
+                async with asyncio.timeout(10):
+                    await client.say("user0@example.org")
             await self.company.pause(3)
             if self.rng.random() < 0.5:
                 await self.api.call("PUT", f"{OPENFIRE}/users/{name}", json={"username": new_name})
