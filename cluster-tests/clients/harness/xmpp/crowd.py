@@ -2,6 +2,7 @@
 
 import asyncio
 import base64
+import contextlib
 import hashlib
 import hmac
 import itertools
@@ -23,8 +24,9 @@ LISTED = "".join(f"<feature var='{one}'/>" for one in FEATURES)
 INFO = f"<query xmlns='{DISCO_INFO}' node='urn:example:tests#{CAPS_HASH}'><identity category='client' type='pc'/>{LISTED}</query>"
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
-# As current clients do, whatever the configuration of this machine prefers.
-CONTEXT.set_ecdh_curve("X25519")
+# As current clients do, whatever the configuration of this machine prefers. Early versions of Python 3.11 cannot select it.
+with contextlib.suppress(ssl.SSLError):
+    CONTEXT.set_ecdh_curve("X25519")
 serials = itertools.count()
 
 
