@@ -13,7 +13,7 @@ use hearth_transport::cluster as wire;
 use crate::incidents::IncidentKey;
 use crate::{Cluster, MemberStatus, Overview};
 
-/// How operators are told. Each medium has its own announcer, because a node may be able to use only one.
+/// The way in which notifications are delivered. Each has its own sending node, because a node may be able to use only one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Medium {
     Webhook,
