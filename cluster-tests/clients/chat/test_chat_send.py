@@ -335,6 +335,9 @@ def test_retries_with_an_idempotency_key_deliver_once_when_a_node_fails(fault):
             """The archive id, or None if the outcome is unknown."""
             with contextlib.suppress(requests.RequestException):
                 answer = post(node, name, text, headers={"Idempotency-Key": text})
+                # The timeout for a request's headers also runs while a node is frozen.
+                if answer.status_code == 408 and node is victim and "frozen" in fault:
+                    return None
                 assert answer.status_code in (201, 503), answer.text
                 return answer.json().get("id")
 
