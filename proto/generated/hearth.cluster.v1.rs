@@ -160,7 +160,7 @@ pub struct SuspectsResponse {
     #[prost(bool, tag = "1")]
     pub suspects: bool,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatusRequest {
     /// Also return the state checksum at this marked index.
     #[prost(uint64, optional, tag = "1")]
@@ -171,6 +171,9 @@ pub struct StatusRequest {
     /// Return the status of this other node, which the caller cannot reach. Releases before format 4 ignore it.
     #[prost(uint64, optional, tag = "3")]
     pub relay_to: ::core::option::Option<u64>,
+    /// The caller's own status, if the callee has reported that it cannot reach the caller.
+    #[prost(message, optional, tag = "4")]
+    pub caller: ::core::option::Option<StatusResponse>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatusResponse {

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use crate::Cluster;
 use crate::health_report::STALL_TIMEOUT;
 use crate::raft_group::{RaftClient, RaftMember};
+use crate::status::pushed::PushedStatuses;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -24,7 +25,10 @@ const ACKNOWLEDGEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// What this node has observed of the other members.
 #[derive(Default)]
-pub(crate) struct Peers(Mutex<Observations>);
+pub(crate) struct Peers {
+    observations: Mutex<Observations>,
+    pub pushed: PushedStatuses,
+}
 
 #[derive(Default)]
 struct Observations {
@@ -61,7 +65,9 @@ impl Peers {
     }
 
     fn lock(&self) -> MutexGuard<'_, Observations> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.observations
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

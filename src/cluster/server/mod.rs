@@ -306,7 +306,17 @@ impl Calls for ClusterService {
             checksum_at,
             warnings,
             relay_to,
+            caller,
         } = request.into_inner();
+        if let Some(status) =
+            caller.filter(|status| cluster.unreachable_members().contains(&status.node))
+        {
+            let group = &cluster.group;
+            cluster
+                .peers
+                .pushed
+                .insert(status, group.now(), group.applied());
+        }
         if let Some(node) = relay_to {
             let status = cluster.request_status(node, StatusRequest::default()).await;
             return status

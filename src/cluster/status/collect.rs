@@ -116,7 +116,6 @@ impl Cluster {
             unreachable,
             not_acknowledging,
             hosts: hosts.collect(),
-
             announcements: self.announcements.encode(),
         }
     }
@@ -250,25 +249,19 @@ impl Cluster {
         self.pinned_snapshots.get(index)
     }
 
-    /// The statuses of the members that answer this node, or another one that passes them on. So every node gets the same
-    /// statuses even if two cannot reach each other.
+    /// The statuses of the members that answer this node, that another one passes on, or that they have sent themselves. So
+    /// all nodes get the same statuses as long as they are connected in any direction.
     async fn collect_statuses(&self, checksum_at: Option<u64>) -> BTreeMap<NodeId, StatusResponse> {
-        let ids: Vec<NodeId> = self
-            .group
-            .members()
-            .iter()
-            .map(|member| member.id)
-            .collect();
-        let plain = ids
-            .iter()
-            .map(|id| self.request_status(*id, StatusRequest::default()));
+        let members = self.group.members();
+        let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
+        let plain = members.iter().map(|member| self.exchange_statuses(member));
         let direct: Vec<_> = join_all(plain.collect::<Vec<_>>())
             .await
             .into_iter()
             .flatten()
             .collect();
         let mut further = Vec::new();
-        for id in ids {
+        for &id in &ids {
             let has_answered = direct.iter().any(|response| response.node == id);
             let can_relay = |other: &&StatusResponse| {
                 other.node != self.group.me()
@@ -294,10 +287,26 @@ impl Cluster {
                 ));
             }
         }
-        let all = direct
+        let further = join_all(further).await.into_iter().flatten();
+        let (now, applied) = (self.group.now(), self.group.applied());
+        let pushed = ids
             .into_iter()
-            .chain(join_all(further).await.into_iter().flatten());
+            .filter_map(|id| self.peers.pushed.get(id, now, applied));
+        // A later status of a node replaces an earlier one.
+        let all = pushed.chain(direct).chain(further);
         all.map(|response| (response.node, response)).collect()
+    }
+
+    async fn exchange_statuses(&self, member: &GroupMember) -> Option<StatusResponse> {
+        let mut request = StatusRequest::default();
+        if member
+            .address
+            .as_ref()
+            .is_some_and(|at| self.peers.is_failing_caller(at.uuid))
+        {
+            request.caller = Some(self.own_status(None, STATUS_TIMEOUT).await);
+        }
+        self.request_status(member.id, request).await
     }
 
     pub(crate) async fn request_status(

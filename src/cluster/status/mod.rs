@@ -2,6 +2,7 @@
 
 mod collect;
 pub(crate) mod names;
+pub(crate) mod pushed;
 
 use std::time::Duration;
 
