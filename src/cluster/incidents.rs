@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use hearth_base::telemetry::health::{Check, Severity};
+use hearth_base::telemetry::health::{Check, Severity, is_cluster_wide};
 use hearth_raft::NodeId;
 
 use crate::health_report::Verdict;
 use crate::{MemberStatus, Overview};
+
+/// How long a new leader may need to run the checks that only the leader runs.
+const TAKEOVER_TIME: Duration = Duration::from_secs(30);
 
 /// What identifies an incident while its message and its severity change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,6 +52,9 @@ pub struct Incidents {
     delay: Duration,
     /// Since when every verdict has covered all that can be known.
     watching_since: Instant,
+    /// The last leader, and when it has replaced another.
+    leader: Option<NodeId>,
+    takeover: Option<Instant>,
 }
 
 impl Incidents {
@@ -57,6 +63,8 @@ impl Incidents {
             by_key: BTreeMap::new(),
             delay,
             watching_since: now,
+            leader: None,
+            takeover: None,
         }
     }
 
@@ -71,8 +79,16 @@ impl Incidents {
         if verdict.has(Check::Quorum) {
             self.watching_since = now;
         }
+        if self.leader.is_some() && self.leader != overview.leader {
+            self.takeover = Some(now);
+        }
+        self.leader = overview.leader.or(self.leader);
+        let is_taking_over = self
+            .takeover
+            .is_some_and(|since| now - since < TAKEOVER_TIME);
         for (key, incident) in &mut self.by_key {
             if incident.ended.is_none()
+                && !(is_taking_over && is_cluster_wide(&key.check))
                 && !current.contains_key(key)
                 && is_observable(key, overview, verdict)
             {

@@ -146,23 +146,28 @@ impl Finding {
 
     /// Whether it concerns the whole cluster, although one node reports it.
     pub fn is_cluster_wide(&self) -> bool {
-        use Check::{
-            ArchiveSize, Components, Divergence, Federation, LdapSync, PendingRestart, Push,
-            UploadSpace, Webhooks,
-        };
-        let shared = [
-            ArchiveSize,
-            Components,
-            Divergence,
-            Federation,
-            LdapSync,
-            PendingRestart,
-            Push,
-            UploadSpace,
-            Webhooks,
-        ];
-        shared.into_iter().any(|check| self.is(check))
+        is_cluster_wide(&self.check)
     }
+}
+
+/// Whether one node, usually the leader, runs the check of this name for the whole cluster.
+pub fn is_cluster_wide(check: &str) -> bool {
+    use Check::{
+        ArchiveSize, Components, Divergence, Federation, LdapSync, PendingRestart, Push,
+        UploadSpace, Webhooks,
+    };
+    let shared = [
+        ArchiveSize,
+        Components,
+        Divergence,
+        Federation,
+        LdapSync,
+        PendingRestart,
+        Push,
+        UploadSpace,
+        Webhooks,
+    ];
+    shared.into_iter().any(|one| one.name() == check)
 }
 
 /// The current findings of one node, at most one for each check. Clones are handles to the same ones.

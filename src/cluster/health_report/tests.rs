@@ -5,6 +5,7 @@ use hearth_base::worker::WorkerStatus;
 use uuid::Uuid;
 
 use super::*;
+use crate::incidents::Incidents;
 
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
@@ -19,7 +20,7 @@ fn nodes_on_one_host_have_distinct_names() {
     assert_eq!(display_names(&nodes), names);
 }
 
-fn verdict(count: u64, change: Change) -> Verdict {
+fn overview(count: u64, change: Change) -> Overview {
     let member = |id: u64| MemberStatus {
         id,
         uuid: Uuid::nil(),
@@ -38,7 +39,7 @@ fn verdict(count: u64, change: Change) -> Verdict {
     };
     let mut members = (1..=count).map(member).collect();
     change(&mut members);
-    let overview = Overview {
+    Overview {
         cluster: Uuid::nil(),
         queried_node: 1,
         role: String::new(),
@@ -48,8 +49,11 @@ fn verdict(count: u64, change: Change) -> Verdict {
         applied: 0,
         format: 1,
         members,
-    };
-    Verdict::of(&overview, true, NOW)
+    }
+}
+
+fn verdict(count: u64, change: Change) -> Verdict {
+    Verdict::of(&overview(count, change), true, NOW)
 }
 
 fn second(members: &mut [MemberStatus]) -> &mut NodeReport {
@@ -123,6 +127,37 @@ fn only_voters_that_store_entries_count_as_redundancy() {
 fn a_link_that_fails_in_one_direction_is_named() {
     let verdict = verdict(3, |all| second(all).unreachable = vec![3]);
     assert_eq!(verdict.headline(), "Degraded: n2 cannot reach n3.");
+}
+
+#[test]
+fn a_stuck_component_is_critical_and_names_its_node() {
+    let verdict = verdict(3, |_| ()).with_stuck(&overview(3, |_| ()), Some("users"));
+    assert_eq!(verdict.headline(), "Critical: n1 is stuck in: users.");
+    assert!(verdict.impairs(1) && !verdict.impairs(2));
+}
+
+#[test]
+fn a_finding_of_the_leader_lasts_until_the_next_leader_has_had_time_to_check() {
+    let start = std::time::Instant::now();
+    let mut incidents = Incidents::new(Duration::ZERO, start);
+    let mut observe = |seconds, leader, change: Change| {
+        let overview = Overview {
+            leader: Some(leader),
+            ..overview(3, change)
+        };
+        let (verdict, now) = (
+            Verdict::of(&overview, true, NOW),
+            start + Duration::from_secs(seconds),
+        );
+        let transitions = incidents.observe(&overview, &verdict, now);
+        Vec::from_iter(transitions.into_iter().map(|one| one.severity))
+    };
+    let full: Change = |all| {
+        second(all).findings = vec![Finding::new(Check::UploadSpace, Severity::Warning, "full")]
+    };
+    assert_eq!(observe(0, 2, full), [Some(Severity::Warning)]);
+    assert_eq!(observe(5, 3, |_| ()), []);
+    assert_eq!(observe(40, 3, |_| ()), [None]);
 }
 
 #[test]
