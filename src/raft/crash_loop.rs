@@ -14,6 +14,7 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use openraft::storage::RaftLogReader;
@@ -147,7 +148,7 @@ impl ApplyTracker {
 
     /// Records that these entries are being applied, if they are tracked. Returns whether they are;
     /// then [`ApplyTracker::finish`] must follow.
-    pub(crate) fn begin(&self, first: u64, last: u64) -> bool {
+    pub(crate) async fn begin(self: &Arc<Self>, first: u64, last: u64) -> bool {
         if self.file.is_none() || first > self.tracked_until {
             return false;
         }
@@ -155,13 +156,13 @@ impl ApplyTracker {
         let earlier = earlier.filter(|crash| crash.entries.contains(&first));
         let count = earlier.map_or(0, |crash| crash.count).saturating_add(1);
         self.is_applying.store(true, Ordering::Relaxed);
-        self.write(first, last, count);
+        self.write(first, last, count).await;
         true
     }
 
     /// Records that the process has survived the entries.
-    pub(crate) fn finish(&self) {
-        self.write(0, 0, 0);
+    pub(crate) async fn finish(self: &Arc<Self>) {
+        self.write(0, 0, 0).await;
         self.is_applying.store(false, Ordering::Relaxed);
     }
 
@@ -173,12 +174,19 @@ impl ApplyTracker {
         }
     }
 
-    /// All records have the same length, so one write replaces the previous record.
-    fn write(&self, first: u64, last: u64, count: u64) {
-        let record = format!("{first:20} {last:20} {count:20}\n");
-        if let Some(file) = &self.file
-            && let Err(error) = file.write_all_at(record.as_bytes(), 0)
-        {
+    /// All records have the same length, so one write replaces the previous record. A stalled file system blocks it.
+    async fn write(self: &Arc<Self>, first: u64, last: u64, count: u64) {
+        let (tracker, record) = (
+            Arc::clone(self),
+            format!("{first:20} {last:20} {count:20}\n"),
+        );
+        let write = move || {
+            tracker
+                .file
+                .as_ref()
+                .map(|file| file.write_all_at(record.as_bytes(), 0))
+        };
+        if let Ok(Some(Err(error))) = tokio::task::spawn_blocking(write).await {
             tracing::debug!(%error, "cannot record the entries that are being applied");
         }
     }
@@ -189,29 +197,29 @@ impl ApplyTracker {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_crash_in_a_batch_is_narrowed_down_to_one_entry() {
+    #[tokio::test]
+    async fn a_crash_in_a_batch_is_narrowed_down_to_one_entry() {
         let dir = tempfile::tempdir().unwrap();
-        let start = || ApplyTracker::open(dir.path(), 10_000);
+        let start = || Arc::new(ApplyTracker::open(dir.path(), 10_000));
         let first = start();
         assert!(!first.is_suspect(10_000));
-        assert!(first.begin(1, 1024));
+        assert!(first.begin(1, 1024).await);
         let second = start();
         assert_eq!(Crash::read(dir.path()).unwrap().index(), None);
         assert!(second.is_suspect(700) && !second.is_suspect(1025) && second.is_suspect(10_000));
-        second.begin(700, 700);
+        second.begin(700, 700).await;
         let crash = Crash::read(dir.path()).unwrap();
         assert_eq!((crash.index(), crash.count), (Some(700), 2));
     }
 
-    #[test]
-    fn a_running_node_records_nothing_and_a_clean_stop_leaves_no_suspects() {
+    #[tokio::test]
+    async fn a_running_node_records_nothing_and_a_clean_stop_leaves_no_suspects() {
         let dir = tempfile::tempdir().unwrap();
-        let tracker = ApplyTracker::open(dir.path(), 10);
-        assert!(tracker.begin(1, 10));
-        tracker.finish();
+        let tracker = Arc::new(ApplyTracker::open(dir.path(), 10));
+        assert!(tracker.begin(1, 10).await);
+        tracker.finish().await;
         let later = 11 + TRACKED_AFTER_START;
-        assert!(!tracker.begin(later, later));
+        assert!(!tracker.begin(later, later).await);
         assert_eq!(Crash::read(dir.path()), None);
         tracker.close();
         assert!(!ApplyTracker::open(dir.path(), 10).is_suspect(10));

@@ -216,7 +216,7 @@ impl<R: Replica> StateMachine<R> {
     async fn apply_part(&self, mut part: Part, total: &mut u64) -> io::Result<Part> {
         let (started, first, last) = (Instant::now(), *part.indexes.start(), *part.indexes.end());
         hearth_base::telemetry::trace::note_apply_start(first, last);
-        let is_tracked = self.tracker.begin(first, last);
+        let is_tracked = self.tracker.begin(first, last).await;
         let proposals = std::mem::take(&mut part.proposals);
         let completion = BatchCompletion {
             tables: self.deps.tables.clone(),
@@ -242,7 +242,7 @@ impl<R: Replica> StateMachine<R> {
                 written = writer.barrier().await;
             }
             // Also after a disk error, which is not the fault of an entry.
-            self.tracker.finish();
+            self.tracker.finish().await;
         }
         written?;
         self.deps.note_tables();
