@@ -171,6 +171,42 @@ def test_every_node_reports_a_link_that_fails_in_one_direction_and_requests_over
     expect(nodes[callee], "connectivity", None)
 
 
+@pytest.mark.parametrize("direction", ["outgoing", "incoming"])
+def test_all_nodes_agree_when_all_links_of_one_fail_in_one_direction(cleanup, direction):
+    network = Network()
+    nodes = cluster(cleanup, network=network)
+    cut = next(at for at, node in enumerate(nodes) if not is_leader(node))
+    pairs = [(cut, other) if direction == "outgoing" else (other, cut) for other in range(3) if other != cut]
+    expected = {f"{node_name(nodes[caller])} cannot reach {node_name(nodes[callee])}" for caller, callee in pairs}
+    for pair in pairs:
+        network.link(*pair).clear()
+
+    def agree():
+        verdicts = [{one["message"] for one in overview(node)["health"]["findings"]} for node in nodes]
+        return expected <= verdicts[0] == verdicts[1] == verdicts[2]
+
+    eventually(agree, "the same findings at all nodes")
+
+
+def test_a_node_whose_tables_cannot_be_read_still_serves_its_metrics(cleanup):
+    disk = Disk()
+    node = Node("[store]\nsnapshot_log_entries = 1\n", faults=[disk]).serving()
+    cleanup.callback(node.kill)
+    create_user(node, "ann")
+    eventually(lambda: list(node.data.glob("tables/changes/*.segment")), "the change feed on disk")
+    node.restart()
+    with disk.stall(Operation.READ, path="tables/changes") as fault:
+        assert is_leader(node) and fault.hits
+
+
+def test_a_node_that_cannot_note_what_it_applies_still_reports_its_status(cleanup):
+    first, second, _ = cluster(cleanup)
+    with second.disk.stall(Operation.WRITE, path="applying") as fault:
+        create_user(first, "ann")
+        eventually(lambda: fault.hits, "the write")
+        assert not finding(first, "members")
+
+
 @pytest.mark.needs("promtool")
 def test_a_drain_raises_no_critical_alert_and_a_node_keeps_its_name_while_it_is_down(cleanup):
     nodes = first, second, third = cluster(cleanup)
@@ -245,7 +281,10 @@ def test_the_lost_quorum_of_one_node_is_cleared_only_when_it_is_back(cleanup, re
     name, links = node_name(nodes[at]), [network.link(at, other) for other in range(3) if other != at]
     for link in links:
         link.clear()
+    network.cut(at)
     eventually(lambda: notified(receiver, "quorum"), "the notification")
+    # The others can call it again, but it cannot call them.
+    network.heal(at)
     # Two rounds of the other nodes' health checks.
     time.sleep(11)
     assert [(one["status"], one["node"]) for one in notified(receiver, "quorum")] == [("firing", name)]

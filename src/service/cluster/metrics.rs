@@ -1,12 +1,10 @@
 //! Prometheus metrics for the Raft log, the cluster and the state.
 
-use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::metrics::{self, Page, catalog};
 use hearth_state::State;
-use hearth_store::file_ownership::dir_size;
 
 use super::ClusterManager;
 use crate::federation::{LinkReport, link_reports};
@@ -21,16 +19,7 @@ impl ClusterManager {
         self.write_health_metrics(page);
         self.write_state_metrics(page, &self.backend.local());
         Self::write_federation(page, &self.backend.local());
-        for part in ["log", "tables", "index", "snapshots", "files"] {
-            page.count(
-                catalog::DISK_BYTES,
-                [part],
-                dir_size(&self.backend.config().data_dir.join(part)),
-            );
-        }
-        if let Some(free) = free(&self.backend.config().data_dir) {
-            page.count(catalog::DISK_FREE_BYTES, [], free);
-        }
+        self.write_disk_metrics(page);
     }
 
     fn write_clock(page: &mut Page) {
@@ -51,7 +40,8 @@ impl ClusterManager {
         page.count(catalog::RAFT_SNAPSHOT_INDEX, [], raft.snapshot);
         page.count(catalog::RAFT_PURGED_INDEX, [], raft.purged);
         for (peer, lag) in raft.lags {
-            page.count(catalog::RAFT_LAG_ENTRIES, [&peer.to_string()], lag);
+            let name = self.backend.cluster.name_of(peer);
+            page.count(catalog::RAFT_LAG_ENTRIES, [&peer.to_string(), &name], lag);
         }
     }
 
@@ -95,11 +85,7 @@ impl ClusterManager {
             backed_up.try_into().unwrap_or(0),
         );
         page.number(catalog::CHANGES_STREAMS, self.feed.streams());
-        let kept = self
-            .feed
-            .oldest_change_age(state)
-            .map_or(0, |age| age.as_secs());
-        page.count(catalog::CHANGES_OLDEST_SECONDS, [], kept);
+
         for (id, webhook) in state.webhooks.iter() {
             let (id, behind) = (id.to_string(), webhook.status.lag_seconds(Timestamp::now()));
             page.count(catalog::WEBHOOK_DELAY_SECONDS, [&id], behind);
@@ -144,10 +130,4 @@ impl ClusterManager {
         page.number(catalog::NODE_SESSIONS, state.sessions.len_on(me));
         page.count(catalog::XMPP_GUESTS, [], state.sessions.guests().into());
     }
-}
-
-/// The disk space available to this process on a directory's file system, in bytes.
-fn free(dir: &Path) -> Option<u64> {
-    let found = rustix::fs::statvfs(dir).ok()?;
-    found.f_bavail.checked_mul(found.f_frsize)
 }

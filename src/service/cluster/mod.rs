@@ -12,6 +12,7 @@
 //! ```
 
 pub mod diagnostics;
+mod disk_gauges;
 pub mod health;
 mod health_checks;
 mod limits;
@@ -56,6 +57,7 @@ impl From<AdminError> for ServiceError {
 pub struct ClusterManager {
     backend: Arc<Backend>,
     feed: Arc<Feed>,
+    disk_gauges: Arc<disk_gauges::DiskGauges>,
     health: Health,
     notifier: Arc<Notifier>,
     startup_state: Arc<State>,
@@ -70,6 +72,7 @@ impl ClusterManager {
         Arc::new(Self {
             backend: Arc::clone(backend),
             feed: Arc::clone(feed),
+            disk_gauges: Arc::default(),
             health: Health::default(),
             notifier: Notifier::new(backend, messages),
             startup_state: backend.local(),

@@ -92,9 +92,9 @@ metrics! {
     RAFT_SNAPSHOT_INDEX: Gauge = "hearth_raft_snapshot_index";
     /// Index of the last entry that was purged from the log.
     RAFT_PURGED_INDEX: Gauge = "hearth_raft_purged_index";
-    /// Replication lag: entries that a peer has not yet acknowledged, by node id. Only the leader
-    /// reports it.
-    RAFT_LAG_ENTRIES: Gauge = "hearth_raft_lag_entries" [peer];
+    /// Replication lag: entries that a peer has not yet acknowledged, by its id and name. Only the
+    /// leader reports it.
+    RAFT_LAG_ENTRIES: Gauge = "hearth_raft_lag_entries" [peer, node];
     /// The worst finding of each health check in the whole cluster, at most a few seconds old: 0
     /// none, 1 warning, 2 degraded, 3 critical.
     HEALTH_CHECK_SEVERITY: Gauge = "hearth_health_check_severity" [check];
