@@ -30,9 +30,14 @@ fn check(property: &dyn AnyProperty, value: &str) -> Result<(), Invalid> {
 /// A key within this many edits of a real one is probably a mistake.
 const MAX_EDITS: usize = 2;
 /// The first words of the properties of Openfire's plugins and providers, which the registry does not list.
-const OPENFIRE_PREFIXES: [&str; 6] = [
+const OPENFIRE_PREFIXES: [&str; 11] = [
+    "clustering",
     "conversation",
+    "database",
+    "hazelcast",
+    "jdbcAdminProvider",
     "jdbcAuthProvider",
+    "jdbcGroupProvider",
     "jdbcProvider",
     "jdbcUserProvider",
     "monitoring",
@@ -51,23 +56,27 @@ pub fn warning(key: &str) -> Option<String> {
         return Some(ignored());
     }
     // Applications set their own properties at a high rate, and comparing with every key is slow.
-    let distance =
-        |one: &str, other: &str| strsim::osa_distance(&one.to_lowercase(), &other.to_lowercase());
-    let starts_alike = |real: &str| {
-        real.get(..1)
-            .zip(first.get(..1))
-            .is_some_and(|(one, other)| one.eq_ignore_ascii_case(other))
+    let is_alike = |real: &&str| {
+        let starts_alike = || {
+            real.get(..1)
+                .zip(key.get(..1))
+                .is_some_and(|(one, other)| one.eq_ignore_ascii_case(other))
+        };
+        let ends_alike = || real.rsplit('.').next() == key.rsplit('.').next();
+        real.len().abs_diff(key.len()) <= MAX_EDITS && (starts_alike() || ends_alike())
     };
-    let keys = ALL.iter().map(|property| property.key());
-    let similar =
-        keys.filter(|real| real.len().abs_diff(key.len()) <= MAX_EDITS && starts_alike(real));
-    match similar.map(|real| (distance(key, real), real)).min() {
+    let distance = |real: &str| strsim::osa_distance(&key.to_lowercase(), &real.to_lowercase());
+    let similar = KEYS.iter().copied().filter(is_alike);
+    match similar.map(|real| (distance(real), real)).min() {
         Some((..=MAX_EDITS, real)) => Some(format!("{key} has no effect; did you mean {real}?")),
         _ => PREFIXES
             .contains(first)
             .then(|| format!("{key} is not a property that Hearth knows, so it has no effect")),
     }
 }
+
+static KEYS: LazyLock<Vec<&str>> =
+    LazyLock::new(|| ALL.iter().map(|property| property.key()).collect());
 
 /// The first words of all known properties.
 static PREFIXES: LazyLock<HashSet<&str>> = LazyLock::new(|| {
@@ -105,6 +114,8 @@ mod tests {
     fn only_properties_that_look_effective_and_are_not_cause_a_warning() {
         for (key, words) in [
             ("xmpp.client.idel", "did you mean xmpp.client.idle?"),
+            ("mpp.client.idle", "did you mean xmpp.client.idle?"),
+            ("hazelcast.startup.delay.seconds", "an Openfire property"),
             ("LDAP.basedn", "did you mean ldap.baseDN?"),
             ("conversation.messageArchiving", "an Openfire property"),
             ("xmpp.jmx.port", "an Openfire property"),
