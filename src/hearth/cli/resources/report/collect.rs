@@ -115,12 +115,21 @@ fn add_status(report: &mut Report, response: ApiResponse) -> Result<(), Failure>
 }
 
 fn summary(status: &Value) -> Vec<String> {
-    let (cluster, node) = (text("", &status["clusterId"]), &status["nodeId"]);
-    let mut lines = vec![format!("Cluster {cluster}, as seen by node {node}")];
+    let nodes = || status["nodes"].as_array().into_iter().flatten();
+    // The folders of the archive are named after the ids. Older releases send no names.
+    let label = |id: &Value| match nodes()
+        .find(|node| node["id"] == *id)
+        .and_then(|node| node["name"].as_str())
+    {
+        Some(name) => format!("{name}, node {id}"),
+        None => format!("node {id}"),
+    };
+    let (cluster, node) = (text("", &status["clusterId"]), label(&status["nodeId"]));
+    let mut lines = vec![format!("Cluster {cluster}, as seen by {node}")];
     lines.extend(status["health"]["summary"].as_str().map(str::to_owned));
-    for node in status["nodes"].as_array().into_iter().flatten() {
+    for node in nodes() {
         let version = node["version"].as_str().unwrap_or("no response");
-        lines.push(format!("  node {}: {version}", node["id"]));
+        lines.push(format!("  {}: {version}", label(&node["id"])));
     }
     lines
 }
