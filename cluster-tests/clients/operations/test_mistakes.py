@@ -39,6 +39,22 @@ def test_config_check_rejects_what_serve_would(tmp_path, text, words):
     assert (done.returncode, result["valid"]) == (1, False) and words in result["error"] and "TOKEN" not in result["error"], done
 
 
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("", "no domain is set"),
+        ('domain = "example.org"\n[rest]\nlisten = "192.0.2.1:9090"', "rest.listen: this machine cannot listen on 192.0.2.1"),
+        ('domain = "example.org"\n[notifications]\nxmpp = ["ann", "ops@conference.example.org", "ann@myexample.org"]', "ann@myexample.org"),
+    ],
+)
+def test_config_check_warns_of_what_is_probably_wrong(tmp_path, text, words):
+    (tmp_path / "hearth.toml").write_text(f'data_dir = "{tmp_path}/data"\n{text}')
+    command = ["config", "check", "--config", tmp_path / "hearth.toml", "--json"]
+    (warning,) = json.loads(run_cli(None, *command).stdout)["warnings"]
+    assert words in warning
+    assert json.loads(run_cli(None, *command, "--require-domain").stdout)["valid"] == bool(text)
+
+
 def without_domain(**options):
     node = Node(start=False, **options)
     at = node.command.index("--domain")

@@ -125,8 +125,8 @@ impl Config {
         self.check_ports()
     }
 
-    /// A default port gives way to a configured one, so only those can conflict.
-    fn check_ports(&self) -> Result<(), Violation> {
+    /// The key and the address of each configured listener.
+    pub fn listeners(&self) -> Vec<(&'static str, SocketAddr)> {
         let xmpp = |address: Option<SocketAddr>| address.filter(|_| self.xmpp.enabled);
         let listeners = [
             ("rest.listen", Some(self.rest.listen)),
@@ -149,11 +149,20 @@ impl Config {
             ),
             ("cluster.listen", self.cluster.listen),
         ];
+        listeners
+            .into_iter()
+            .filter_map(|(key, address)| Some((key, address?)))
+            .collect()
+    }
+
+    /// A default port gives way to a configured one, so only those can conflict.
+    fn check_ports(&self) -> Result<(), Violation> {
         let mut taken: Vec<(&str, SocketAddr)> = Vec::new();
-        for (key, address) in listeners {
-            let Some(address) = address.filter(|address| address.port() != 0) else {
-                continue;
-            };
+        for (key, address) in self
+            .listeners()
+            .into_iter()
+            .filter(|(_, address)| address.port() != 0)
+        {
             if let Some((other, _)) = taken.iter().find(|(_, other)| overlap(address, *other)) {
                 return Err((
                     key,
@@ -210,8 +219,11 @@ impl Config {
 }
 
 fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
+    let is_dual_stack =
+        || std::fs::read("/proc/sys/net/ipv6/bindv6only").is_ok_and(|flag| flag.starts_with(b"0"));
     let covers = |wide: SocketAddr, narrow: SocketAddr| {
-        wide.ip().is_unspecified() && wide.is_ipv4() == narrow.is_ipv4()
+        wide.ip().is_unspecified()
+            && (wide.is_ipv4() == narrow.is_ipv4() || wide.is_ipv6() && is_dual_stack())
     };
     one.port() == other.port()
         && (one.ip() == other.ip() || covers(one, other) || covers(other, one))

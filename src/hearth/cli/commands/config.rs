@@ -1,11 +1,14 @@
 //! `hearth config`: checks configuration files.
 
+use std::net::TcpListener;
 use std::os::unix::fs::MetadataExt;
 
 use clap::Subcommand;
 use hearth_base::config::Config;
+use hearth_base::jid::Jid;
 use hearth_http::tls::{self, CertificateProblem};
 use hearth_http::{local, trust};
+use hearth_raft::Identity;
 use serde_json::json;
 
 use super::serve::NodeSettings;
@@ -63,6 +66,14 @@ fn check(settings: NodeSettings, warnings: &mut Vec<String>) -> Result<(), Failu
     if config.data_dir.exists() && !config.data_dir.is_dir() {
         return Err(format!("data_dir: {} is not a directory", config.data_dir.display()).into());
     }
+    if config.domain.is_none() && matches!(Identity::read(&config.data_dir), Ok(None)) {
+        // A node that joins a cluster gets the domain from there.
+        if config.cluster.listen.is_none() {
+            options.check_domain(&config)?;
+        }
+        warnings.push("no domain is set; a new installation needs `domain` or HEARTH_DOMAIN, which cannot be changed later".to_owned());
+    }
+    warnings.extend(unusable_addresses(&config).chain(remote_recipients(&config)));
     for problem in tls::check(&config)? {
         match problem {
             CertificateProblem::Expired(..) => return Err(problem.into()),
@@ -81,6 +92,32 @@ fn check(settings: NodeSettings, warnings: &mut Vec<String>) -> Result<(), Failu
         format!("the data directory is owned by {user}, who may not be able to read every file that root can; repeat the check with `sudo -u {user} hearth config check …`")
     }));
     Ok(())
+}
+
+/// They are only warnings, because the file may be meant for another machine. A running node holds the ports.
+fn unusable_addresses(config: &Config) -> impl Iterator<Item = String> {
+    config
+        .listeners()
+        .into_iter()
+        .filter_map(|(key, mut address)| {
+            address.set_port(0);
+            let error = TcpListener::bind(address).err()?;
+            Some(format!(
+                "{key}: this machine cannot listen on {}: {error}",
+                address.ip()
+            ))
+        })
+}
+
+fn remote_recipients(config: &Config) -> impl Iterator<Item = String> {
+    config.notifications.xmpp.iter().filter_map(|to| {
+        let (domain, jid) = (
+            config.domain.as_ref()?,
+            Jid::parse(to).ok().filter(|_| to.contains('@'))?,
+        );
+        let is_local = format!(".{}", jid.bare.domain()).ends_with(&format!(".{domain}"));
+        (!is_local).then(|| format!("notifications.xmpp: {to} is not a user or a room of {domain}"))
+    })
 }
 
 /// Loads the CA files that the configuration names, as a node does when it connects to a server.

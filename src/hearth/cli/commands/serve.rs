@@ -22,9 +22,7 @@ use crate::node::{Node, StartError, StartOptions};
 pub(crate) struct Serve {
     #[command(flatten)]
     settings: NodeSettings,
-    /// Refuse to create a store without a domain, instead of using localhost.
-    #[arg(long)]
-    require_domain: bool,
+
     /// Restore API access after a misconfiguration has locked everyone out: enable the API, remove
     /// plugin.restapi.allowedIPs and plugin.restapi.httpAuth, and set the API secret to
     /// HEARTH_API_SECRET. Use it for one start of one node.
@@ -39,6 +37,9 @@ pub(crate) struct NodeSettings {
     general: Settings,
     #[command(flatten)]
     cluster: ClusterSettings,
+    /// Refuse to create a store without a domain, instead of using localhost.
+    #[arg(long)]
+    require_domain: bool,
 }
 
 impl NodeSettings {
@@ -48,13 +49,18 @@ impl NodeSettings {
 
     /// The configuration, and the secrets from the environment.
     pub(super) fn load(self) -> Result<(Config, StartOptions), Failure> {
-        let Self { general, cluster } = self;
+        let Self {
+            general,
+            cluster,
+            require_domain,
+        } = self;
         let config = general.load_with(|config| cluster.apply_to(&mut config.cluster))?;
         let options = StartOptions {
             admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
             api_secret: secret("HEARTH_API_SECRET")?,
             cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
             accepted_secret: secret("HEARTH_CLUSTER_ACCEPTED_SECRET")?,
+            requires_domain: require_domain,
             ..StartOptions::default()
         };
         Ok((config, options))
@@ -103,8 +109,7 @@ impl ClusterSettings {
 impl Serve {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let (mut config, mut options) = self.settings.load()?;
-        (options.restore_access, options.requires_domain) =
-            (self.restore_access, self.require_domain);
+        options.restore_access = self.restore_access;
         telemetry::start(&config.log)?;
         telemetry::trace::set_enabled(config.telemetry.tracing);
         let _exporter = crate::otlp::Exporter::start(&config)?;

@@ -44,7 +44,7 @@ pub(crate) struct StartOptions {
 
 impl StartOptions {
     /// Call before the first store of a cluster is created.
-    pub(super) fn check_domain(&self, config: &Config) -> Result<(), StartError> {
+    pub(crate) fn check_domain(&self, config: &Config) -> Result<(), StartError> {
         match self.requires_domain && config.domain.is_none() {
             true => Err(StartError::NoDomain),
             false => Ok(()),
