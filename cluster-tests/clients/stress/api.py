@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import random
 import uuid
+from collections.abc import Coroutine
 
 import requests
 
@@ -17,7 +18,12 @@ TIMEOUT = 35
 
 
 class Unexpected(Exception):
-    """A response that the manual does not allow."""
+    """A response that the manual does not allow. It is in the history, and ends only the action that has got it."""
+
+
+async def tolerate(action: Coroutine) -> None:
+    with contextlib.suppress(Unexpected):
+        await action
 
 
 async def request(node: Node, method: str, path: str, key: str = "", headers: dict | None = None, **more) -> requests.Response | None:
@@ -44,7 +50,8 @@ class Api:
                 break
             await asyncio.sleep(0.5)
         if not response.ok and response.status_code not in also:
-            raise Unexpected(f"{method} {response.url}: {response.status_code} {response.text[:300]}")
+            event = self.history.record("unexpected", text=f"{method} {response.url}: {response.status_code} {response.text[:300]}")
+            raise Unexpected(event.text)
         return response
 
     async def get(self, path: str, **query: object) -> dict:

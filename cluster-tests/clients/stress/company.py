@@ -6,7 +6,7 @@ import itertools
 import random
 from collections.abc import Coroutine, Sequence
 
-from stress.api import HEARTH, Api
+from stress.api import HEARTH, Api, tolerate
 from stress.deployment import Deployment
 
 GROUP_SIZE = 50
@@ -40,8 +40,8 @@ class Company:
         self._tasks, self._serials = tasks, itertools.count()
 
     def spawn(self, work: Coroutine) -> asyncio.Task:
-        """Runs until the end of the run. An exception ends the run."""
-        task = self._tasks.create_task(work)
+        """Runs until the end of the run. Any other exception than `Unexpected` ends the run."""
+        task = self._tasks.create_task(tolerate(work))
         self.background.add(task)
         task.add_done_callback(self.background.discard)
         return task

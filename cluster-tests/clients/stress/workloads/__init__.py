@@ -1,7 +1,8 @@
 """What the company does. Each module has a class `Workload`."""
 
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Callable, Coroutine
 
+from stress.api import tolerate
 from stress.client import Client
 from stress.company import Company
 
@@ -26,10 +27,10 @@ class Base:
     async def inspect(self) -> None:
         """Records the final state, while no other workload is active."""
 
-    async def repeat(self, mean_pause: float, action: Callable[..., Awaitable], *arguments: object) -> None:
+    async def repeat(self, mean_pause: float, action: Callable[..., Coroutine], *arguments: object) -> None:
         while True:
             await self.company.pause(mean_pause)
-            await action(*arguments)
+            await tolerate(action(*arguments))
 
     async def start_client(self, name: str, kind: type[Client] = Client, **options) -> Client:
         """Creates an account with a client that stays online. It joins its shared group, if it has one."""
