@@ -94,6 +94,11 @@ impl Verifier {
         }
     }
 
+    /// The credential that verifies passwords.
+    pub const fn strongest(&self) -> &Credential {
+        &self.strongest
+    }
+
     /// The credential for a mechanism, if the account has one.
     pub fn credential(&self, hash: ScramHash) -> Option<&Credential> {
         [Some(&self.strongest), self.other.as_ref()]

@@ -9,12 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::keys::{Digest, Key};
 use crate::users::User;
-use crate::{Authority, Lookup, ReadSet, Refusal, encoding};
+use crate::{Authority, Lookup, ReadSet, Refusal};
 
-/// The format in which the parts of a credential are encoded for its digest. It never changes.
-const DIGEST_FORMAT: u8 = 4;
-
-/// A digest of what a caller has authenticated with. The [`Authority`] says whose it is.
+/// Identifies what a caller has authenticated with. The [`Authority`] says whose it is.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential([u8; 16]);
 
@@ -25,12 +22,13 @@ impl std::fmt::Debug for Credential {
 }
 
 impl Credential {
-    fn of(parts: &impl Serialize) -> Self {
-        let digest = digest(
-            &SHA256,
-            &encoding::encode(DIGEST_FORMAT, parts).unwrap_or_default(),
-        );
-        Self(digest.as_ref().first_chunk().copied().unwrap_or_default())
+    /// When the account or the key was created, and the start of its secret's hash. Every write computes this twice.
+    fn of(created: Timestamp, hash: &[u8]) -> Self {
+        let parts = [
+            created.0.to_be_bytes(),
+            hash.first_chunk().copied().unwrap_or_default(),
+        ];
+        Self(parts.as_flattened().try_into().unwrap_or_default())
     }
 
     pub fn of_key(key: &Key) -> Self {
@@ -38,16 +36,21 @@ impl Credential {
     }
 
     fn of_key_secret(key: &Key, secret: &Digest) -> Self {
-        Self::of(&(key.created, secret))
+        Self::of(key.created, &secret.0)
     }
 
     /// The directory checks the password of its accounts, and their stored verifier changes with logins.
     pub fn of_account(user: &User) -> Self {
-        Self::of(&(user.created, user.entry.is_none().then_some(&user.verifier)))
+        let hash = user
+            .entry
+            .is_none()
+            .then(|| user.verifier.strongest().stored_key());
+        Self::of(user.created, hash.unwrap_or_default())
     }
 
     pub fn of_shared_secret(secret: Option<&str>) -> Self {
-        Self::of(&secret)
+        let hash = digest(&SHA256, secret.unwrap_or_default().as_bytes());
+        Self::of(Timestamp(0), hash.as_ref())
     }
 
     /// What [`Self::check`] needs besides the lookups of the authority.

@@ -27,7 +27,7 @@ pub(crate) const MAX_KEYS: usize = 1000;
 
 /// SHA-256 of a secret.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Digest([u8; 32]);
+pub struct Digest(pub(crate) [u8; 32]);
 
 impl Digest {
     pub fn of(secret: &str) -> Self {
