@@ -17,8 +17,7 @@ use hearth_base::ids::{self, NoRandomness};
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{Secret, Verifier};
 use hearth_state::State;
-use hmac::{Hmac, Mac};
-use sha2::Sha256;
+use ring::hmac;
 
 use super::AuthManager;
 use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
@@ -29,7 +28,7 @@ type Digest = [u8; 32];
 /// A cache of recently verified passwords.
 #[derive(Debug)]
 pub(crate) struct CredentialCache {
-    key: Digest,
+    key: hmac::Key,
     capacity: usize,
     lifetime: Duration,
     verified: Mutex<HashMap<Digest, (Instant, Verifier)>>,
@@ -40,7 +39,7 @@ impl CredentialCache {
     /// The operating system's random number generator failed.
     pub(crate) fn new(config: &Hashing) -> Result<Self, NoRandomness> {
         Ok(Self {
-            key: ids::random_bytes()?,
+            key: hmac::Key::new(hmac::HMAC_SHA256, &ids::random_bytes::<32>()?),
             capacity: config.remembered,
             lifetime: config.cache_ttl(),
             verified: Mutex::default(),
@@ -48,11 +47,11 @@ impl CredentialCache {
     }
 
     fn digest(&self, name: &str, password: &str) -> Option<Digest> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(&self.key).ok()?;
+        let mut mac = hmac::Context::with_key(&self.key);
         mac.update(&(name.len() as u64).to_be_bytes());
         mac.update(name.as_bytes());
         mac.update(password.as_bytes());
-        Some(mac.finalize().into_bytes().into())
+        mac.sign().as_ref().try_into().ok()
     }
 
     fn is_cached(&self, digest: &Digest, verifier: &Verifier) -> bool {

@@ -56,17 +56,17 @@ pub fn warning(key: &str) -> Option<String> {
         return Some(ignored());
     }
     // Applications set their own properties at a high rate, and comparing with every key is slow.
-    let is_alike = |real: &&str| {
-        let starts_alike = || {
-            real.get(..1)
-                .zip(key.get(..1))
-                .is_some_and(|(one, other)| one.eq_ignore_ascii_case(other))
-        };
-        let ends_alike = || real.rsplit('.').next() == key.rsplit('.').next();
-        real.len().abs_diff(key.len()) <= MAX_EDITS && (starts_alike() || ends_alike())
-    };
+    let (initial, last_word) = (
+        key.bytes().next().map(|byte| byte.to_ascii_lowercase()),
+        key.rsplit('.').next().unwrap_or_default(),
+    );
+    let is_alike = |real: &&str| real.bytes().next() == initial || real.ends_with(last_word);
     let distance = |real: &str| strsim::osa_distance(&key.to_lowercase(), &real.to_lowercase());
-    let similar = KEYS.iter().copied().filter(is_alike);
+    let shortest = KEYS.partition_point(|real| real.len() + MAX_EDITS < key.len());
+    let candidates = KEYS.iter().skip(shortest).copied();
+    let similar = candidates
+        .take_while(|real| real.len() <= key.len() + MAX_EDITS)
+        .filter(is_alike);
     match similar.map(|real| (distance(real), real)).min() {
         Some((..=MAX_EDITS, real)) => Some(format!("{key} has no effect; did you mean {real}?")),
         _ => PREFIXES
@@ -75,8 +75,12 @@ pub fn warning(key: &str) -> Option<String> {
     }
 }
 
-static KEYS: LazyLock<Vec<&str>> =
-    LazyLock::new(|| ALL.iter().map(|property| property.key()).collect());
+/// The keys that Hearth acts on, shortest first.
+static KEYS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let mut keys: Vec<_> = ALL.iter().map(|property| property.key()).collect();
+    keys.sort_by_key(|key| key.len());
+    keys
+});
 
 /// The first words of all known properties.
 static PREFIXES: LazyLock<HashSet<&str>> = LazyLock::new(|| {

@@ -57,7 +57,8 @@ impl Properties {
     pub fn is_admin(&self, username: &Localpart, domain: &Domain) -> bool {
         let jid = LazyCell::new(|| BareJid::new(Some(username), domain));
         let is_same = |name: &str| {
-            name == jid.as_str() || BareJid::parse(name).is_ok_and(|listed| listed == *jid)
+            name.split_once('@') == Some((username.as_str(), domain.as_str()))
+                || BareJid::parse(name).is_ok_and(|listed| listed == *jid)
         };
         let mut listed = self.listed_admins().peekable();
         let is_listed = match listed.peek() {
