@@ -2,17 +2,21 @@
 
 import asyncio
 import random
+import re
 import signal
 
 import pytest
 
 from harness.cluster import leader, start_cluster
+from harness.faults import Disk, Operation
+from harness.health import overview
 from harness.network import Network
 from harness.node import DOMAIN
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.client import Raw
 from harness.xmpp.conversation import Talker, check, check_archives, check_room, check_seats
+from harness.xmpp.user import User, body
 
 PEOPLE = 6
 SERVICE = f"conference.{DOMAIN}"
@@ -139,3 +143,33 @@ def test_no_room_and_no_word_is_lost_while_all_nodes_are_restarted():
             assert answer.status_code == 200, answer.text + "".join(node.log[-20:])
 
     talk_while(restart, check_people, f"lab@{SERVICE}")
+
+
+def committed(node):
+    return overview(node)["committed"]
+
+
+def test_a_message_of_a_session_that_has_ended_is_not_acknowledged():
+    """A lagging follower proposes the messages before it learns that their sessions have ended."""
+    disks = [Disk() for _ in range(3)]
+    nodes = start_cluster(faults=lambda index: [disks[index]])
+    try:
+        first = leader(nodes)
+        follower, disk = next(pair for pair in zip(nodes, disks, strict=True) if pair[0] is not first)
+        create_user(first, "bob")
+        senders = [User(follower) for _ in range(10)]
+        for sender in senders:
+            sender.send("<enable xmlns='urn:xmpp:sm:3'/>").until("<enabled")
+        with disk.stall(Operation.WRITE, path="applying"):
+            for sender in senders:
+                assert first.api("DELETE", f"/sessions/{sender.user}").ok
+            ended = committed(first)
+            for sender in senders:
+                sender.message(f"bob@{DOMAIN}", body("lost")).send("<iq type='set' id='later'><ping xmlns='urn:xmpp:ping'/></iq><r xmlns='urn:xmpp:sm:3'/>")
+            eventually(lambda: committed(follower) >= ended + len(senders), "the proposals")
+        for sender in senders:
+            rest = sender.rest()
+            assert "internal-server-error" not in rest and "later" not in rest and not re.search("<a [^>]*h=.[1-9]", rest), rest
+    finally:
+        for node in nodes:
+            node.kill()

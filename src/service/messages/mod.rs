@@ -107,7 +107,7 @@ impl MessageManager {
     /// requires. Retries until the cluster has applied them.
     ///
     /// # Errors
-    /// The messages are rejected permanently, or this node has stopped.
+    /// The messages are rejected permanently, the session has ended, or this node has stopped.
     pub async fn send_messages(
         self: Arc<Self>,
         from: Jid,
@@ -135,7 +135,11 @@ impl MessageManager {
                 Err(error) => return Err(error),
             }
         }
-        Ok(())
+        // An untracked command has no outcome. It was refused if the session had ended by then.
+        match self.backend.local().sessions.get(&from) {
+            Some(session) if session.serial == serial => Ok(()),
+            _ => Err(hearth_state::Refusal::SessionNotFound(from.to_string()).into()),
+        }
     }
 
     /// Reads messages from the archive by id, skipping those that no longer exist.

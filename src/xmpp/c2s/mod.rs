@@ -19,6 +19,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Jid;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_service::ServiceError;
+use hearth_state::Refusal;
 use hearth_state::sessions::Activity;
 use hearth_xml::{Element, Received, StanzaText, StreamCondition, StreamError, ns};
 use tokio::time::timeout;
@@ -185,34 +186,36 @@ impl Session {
             let has_room = progress.messages.has_room();
             let is_idle = progress.backlog.is_empty();
             tokio::select! {
-                biased;
-                stop = outbox.disconnected() => return Err(stop),
-                resumption = outbox.resumed() => return Ok(resumption),
-                items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
-                part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
-                    progress.backlog.push_back(part);
-                }
-                done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
-                    done.map_err(commit_failed)?;
-                    self.acknowledge(channel, progress);
-                }
-                () = csi::wait_for_flush(due), if due.is_some() => {
-                    self.flush_deferred(channel, progress)?;
-                }
-                received = channel.receive(), if has_room => {
-                    self.client.touch();
-                    // Boxed for the same reason.
-                    Box::pin(self.handle_input(channel, progress, received?)).await?;
-                }
-                () = csi::wait_for_flush(ack_deadline), if ack_deadline.is_some() => {
-                    if let Some(management) = &mut progress.management {
-                        return Err(management.time_out().into());
-                    }
-                }
-                () = csi::wait_for_flush(sleeps_at), if sleeps_at.is_some() => {
-                    Box::pin(self.wake_if_missed(progress, Missed::WhileConnected)).await;
-                }
+                            biased;
+                            stop = outbox.disconnected() => return Err(stop),
+                            resumption = outbox.resumed() => return Ok(resumption),
+                            items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
+                            part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
+                                progress.backlog.push_back(part);
+                            }
+                            done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
+                                if let Err(error) = done {
+             return Err(Box::pin(self.commit_failed(error)).await);
             }
+                                self.acknowledge(channel, progress);
+                            }
+                            () = csi::wait_for_flush(due), if due.is_some() => {
+                                self.flush_deferred(channel, progress)?;
+                            }
+                            received = channel.receive(), if has_room => {
+                                self.client.touch();
+                                // Boxed for the same reason.
+                                Box::pin(self.handle_input(channel, progress, received?)).await?;
+                            }
+                            () = csi::wait_for_flush(ack_deadline), if ack_deadline.is_some() => {
+                                if let Some(management) = &mut progress.management {
+                                    return Err(management.time_out().into());
+                                }
+                            }
+                            () = csi::wait_for_flush(sleeps_at), if sleeps_at.is_some() => {
+                                Box::pin(self.wake_if_missed(progress, Missed::WhileConnected)).await;
+                            }
+                        }
         }
     }
 
@@ -393,9 +396,16 @@ fn close_in_background(mut old: Connection, reason: StreamEnd) {
     tokio::spawn(async move { old.channel.close(&reason).await });
 }
 
-/// The stream error for messages that could not be committed, so that the client does not assume
-/// they were sent.
-fn commit_failed(error: ServiceError) -> StreamError {
-    tracing::error!(%error, "cannot commit a client's messages");
-    StreamError::new(StreamCondition::InternalServerError)
+impl Session {
+    /// Ends a stream whose messages could not be committed, so that the client does not assume they were sent.
+    async fn commit_failed(&self, error: ServiceError) -> StreamEnd {
+        // The dispatcher is about to say why the session has ended.
+        if matches!(error, ServiceError::Refused(Refusal::SessionNotFound(_)))
+            && let Ok(end) = timeout(FINAL_COMMIT_TIMEOUT, self.client.outbox.ended()).await
+        {
+            return end;
+        }
+        tracing::error!(%error, "cannot commit a client's messages");
+        StreamCondition::InternalServerError.into()
+    }
 }

@@ -6,7 +6,7 @@ use hearth_service::domains::DomainOwner;
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError};
 
-use super::{commit_failed, iq};
+use super::iq;
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::handling::is_logged;
 use crate::delivery::submission::MessageOutcome;
@@ -34,10 +34,13 @@ impl Session {
             self.server.node.wait_until_dispatched().await;
             Ok::<_, ServiceError>(())
         };
-        tokio::select! {
+        let settled = tokio::select! {
             biased;
-            settled = settled => settled.map_err(commit_failed)?,
+            settled = settled => settled,
             stop = self.client.outbox.ended() => return Err(stop),
+        };
+        if let Err(error) = settled {
+            return Err(self.commit_failed(error).await);
         }
         progress.messages.has_undispatched = false;
         if has_sent {

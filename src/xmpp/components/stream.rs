@@ -178,6 +178,8 @@ impl<'s> ComponentStream<'s> {
                 .receive(&self.link.domain, self.serial, &messages)
                 .await
                 .map_err(failed)?;
+            // They were refused if the connection had ended by then, and no later response may suggest otherwise.
+            self.unwritten(&self.server.service.local())?;
             self.server.node.wait_until_dispatched().await;
         }
         Ok(())

@@ -32,6 +32,8 @@ pub(crate) struct Submission {
     bytes: usize,
     /// The sequence number of the first in-flight message, and the pending proposal.
     in_flight: Option<(u64, PendingProposal)>,
+    /// The sequence number of the first message whose proposal has failed.
+    failed: Option<u64>,
     /// Whether the last message may not have been dispatched to its recipients yet.
     pub has_undispatched: bool,
     /// The node of a component to which a stanza may still be on its way.
@@ -55,7 +57,9 @@ impl Submission {
 
     /// The sequence number of the first uncommitted message.
     pub(crate) fn first(&self) -> Option<u64> {
-        let first = self.in_flight.as_ref().map(|(first, _)| *first);
+        let first = self
+            .failed
+            .or(self.in_flight.as_ref().map(|(first, _)| *first));
         first.or_else(|| self.queued.first().map(|message| message.number))
     }
 
@@ -87,6 +91,9 @@ impl Submission {
             return std::future::pending().await;
         };
         let done = poll_fn(|cx| proposal.as_mut().poll(cx)).await;
+        if done.is_err() {
+            self.failed = self.first();
+        }
         self.in_flight = None;
         done
     }
