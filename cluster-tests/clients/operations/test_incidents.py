@@ -89,6 +89,7 @@ def test_a_leader_whose_disk_stalls_hands_over_and_is_no_redundancy(cleanup, rec
         refused = run_cli(others[0], "cluster", "next")
         assert refused.returncode == 5 and name in refused.stderr, refused
         eventually(lambda: first.api("GET", READINESS).status_code == 503, "the readiness probe")
+        eventually(lambda: not is_leader(first), "the end of its leadership")
         eventually(lambda: notified(receiver, "disk_stall"), "the notification")
     eventually(lambda: len(notified(receiver, "disk_stall")) > 1, "the second notification")
     assert [(one["status"], one["node"]) for one in notified(receiver, "disk_stall")] == [("firing", name), ("resolved", name)]

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::telemetry::metrics::{self, Page, catalog};
+use hearth_cluster::health_report::STALL_TIMEOUT;
 use hearth_state::State;
 
 use super::ClusterManager;
@@ -30,7 +31,14 @@ impl ClusterManager {
     fn write_raft(&self, page: &mut Page) {
         let raft = self.backend.gauges.read();
         page.count(catalog::RAFT_TERM, [], raft.term);
-        page.count(catalog::RAFT_IS_LEADER, [], raft.is_leader.into());
+        // Raft reports a new leader only once the disk has stored the vote for it.
+        let is_replaced =
+            self.backend.cluster.flush_delay() >= STALL_TIMEOUT && !self.backend.lease().is_valid();
+        page.count(
+            catalog::RAFT_IS_LEADER,
+            [],
+            (raft.is_leader && !is_replaced).into(),
+        );
         page.count(catalog::RAFT_LEADER, [], raft.leader.unwrap_or(0));
         page.number(catalog::RAFT_VOTERS, raft.voters);
         page.number(catalog::RAFT_LEARNERS, raft.learners);
