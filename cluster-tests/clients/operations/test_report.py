@@ -103,20 +103,21 @@ def test_a_report_has_every_part_of_every_node_that_responds(cleanup):
     status = json.loads(files["status.json"])
     assert status["workers"]
     assert "findings" in status["health"]
+    names = {member["id"]: member["name"] for member in status["nodes"]}
     for node, one in zip(nodes, ids, strict=True):
         assert tomllib.loads(files[f"nodes/{one}/hearth.toml"])["data_dir"] == str(node.data)
         assert "\nhearth_rest_connections " in files[f"nodes/{one}/metrics.txt"]
         version = next(member["version"] for member in status["nodes"] if member["id"] == one)
         assert f"version: {version}\n" in files[f"nodes/{one}/system.txt"]
-        assert f"node {one}: {version}" in files["README.txt"]
+        assert f"node {one} ({names[one]}): {version}" in files["README.txt"]
 
     nodes[1].process.send_signal(signal.SIGSTOP)
     nodes[2].kill()
     files, missing = report(nodes[0])
     assert reported_nodes(files) == {first}
     assert common <= set(files)
-    assert any(f"of node {frozen}: the node " in line for line in missing), missing
-    assert any(f"of node {dead}: the node is unavailable" in line for line in missing), missing
+    assert any(f"of node {frozen} ({names[frozen]}): the node " in line for line in missing), missing
+    assert any(f"of node {dead} ({names[dead]}): the node is unavailable" in line for line in missing), missing
 
 
 def test_a_report_contains_no_secret(cleanup, closed_port):

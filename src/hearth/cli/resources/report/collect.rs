@@ -63,10 +63,11 @@ pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
         _ => status,
     };
     let is_unavailable = Status::of_http(status.status()) == Status::Unavailable;
-    if let Err(error) = add_status(&mut report, status) {
+    let status = add_status(&mut report, status).unwrap_or_else(|error| {
         report.add_missing("the cluster status", &error.to_string());
-    }
-    if let Err(error) = add_diagnostics(&mut report, client) {
+        Value::Null
+    });
+    if let Err(error) = add_diagnostics(&mut report, client, &status) {
         let part = format!("each node's {NODE_PARTS}");
         report.add_missing(&part, &error.to_string());
         if let Err(error) = add_listed_properties(&mut report, client) {
@@ -106,48 +107,57 @@ fn body(response: ApiResponse) -> Result<String, Failure> {
     }
 }
 
-fn add_status(report: &mut Report, response: ApiResponse) -> Result<(), Failure> {
+fn add_status(report: &mut Report, response: ApiResponse) -> Result<Value, Failure> {
     let status: Value = serde_json::from_str(&body(response)?)?;
     report.summary = summary(&status);
     let about = "Leader, nodes, versions, health findings and workers";
     report.add("status.json", about, format!("{status:#}\n"));
-    Ok(())
+    Ok(status)
 }
 
-fn summary(status: &Value) -> Vec<String> {
-    let nodes = || status["nodes"].as_array().into_iter().flatten();
-    // The folders of the archive are named after the ids. Older releases send no names.
-    let label = |id: &Value| match nodes()
+fn nodes(status: &Value) -> impl Iterator<Item = &Value> {
+    status["nodes"].as_array().into_iter().flatten()
+}
+
+/// The folders of the archive are named after the ids. Older releases send no names.
+fn label(status: &Value, id: &Value) -> String {
+    match nodes(status)
         .find(|node| node["id"] == *id)
         .and_then(|node| node["name"].as_str())
     {
-        Some(name) => format!("{name}, node {id}"),
+        Some(name) => format!("node {id} ({name})"),
         None => format!("node {id}"),
-    };
-    let (cluster, node) = (text("", &status["clusterId"]), label(&status["nodeId"]));
+    }
+}
+
+fn summary(status: &Value) -> Vec<String> {
+    let (cluster, node) = (
+        text("", &status["clusterId"]),
+        label(status, &status["nodeId"]),
+    );
     let mut lines = vec![format!("Cluster {cluster}, as seen by {node}")];
     lines.extend(status["health"]["summary"].as_str().map(str::to_owned));
-    for node in nodes() {
+    for node in nodes(status) {
         let version = node["version"].as_str().unwrap_or("no response");
-        lines.push(format!("  {}: {version}", label(&node["id"])));
+        lines.push(format!("  {}: {version}", label(status, &node["id"])));
     }
     lines
 }
 
-fn add_diagnostics(report: &mut Report, client: &Client) -> Result<(), Failure> {
+fn add_diagnostics(report: &mut Report, client: &Client, status: &Value) -> Result<(), Failure> {
     let response = body(send(client, DIAGNOSTICS, "")?)?;
     let Diagnostics { nodes, properties } = serde_json::from_str(&response)?;
     add_properties(report, &properties)?;
     for node in nodes {
-        add_node(report, node);
+        add_node(report, &label(status, &node.id.into()), node);
     }
     Ok(())
 }
 
-fn add_node(report: &mut Report, node: Node) {
+fn add_node(report: &mut Report, label: &str, node: Node) {
     let id = node.id;
     if let Some(error) = &node.error {
-        report.add_missing(&format!("the {NODE_PARTS} of node {id}"), error);
+        report.add_missing(&format!("the {NODE_PARTS} of {label}"), error);
     }
     let warnings: Option<String> = node
         .warnings
