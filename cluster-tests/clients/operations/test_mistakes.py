@@ -42,17 +42,20 @@ def test_config_check_rejects_what_serve_would(tmp_path, text, words):
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("", "no domain is set"),
         ('domain = "example.org"\n[rest]\nlisten = "192.0.2.1:9090"', "rest.listen: this machine cannot listen on 192.0.2.1"),
         ('domain = "example.org"\n[notifications]\nxmpp = ["ann", "ops@conference.example.org", "ann@myexample.org"]', "ann@myexample.org"),
     ],
 )
 def test_config_check_warns_of_what_is_probably_wrong(tmp_path, text, words):
-    (tmp_path / "hearth.toml").write_text(f'data_dir = "{tmp_path}/data"\n{text}')
-    command = ["config", "check", "--config", tmp_path / "hearth.toml", "--json"]
-    (warning,) = json.loads(run_cli(None, *command).stdout)["warnings"]
+    (tmp_path / "hearth.toml").write_text(text)
+    (warning,) = json.loads(run_cli(None, "config", "check", "--config", tmp_path / "hearth.toml", "--json").stdout)["warnings"]
     assert words in warning
-    assert json.loads(run_cli(None, *command, "--require-domain").stdout)["valid"] == bool(text)
+
+
+def test_config_check_requires_a_domain_as_the_packaged_service_does(tmp_path):
+    (tmp_path / "hearth.toml").write_text(f'data_dir = "{tmp_path}/data"')
+    done = run_cli(None, "config", "check", "--config", tmp_path / "hearth.toml", "--require-domain")
+    assert done.returncode == 1 and "set `domain`" in done.stderr, done
 
 
 def without_domain(**options):

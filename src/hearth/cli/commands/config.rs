@@ -66,12 +66,9 @@ fn check(settings: NodeSettings, warnings: &mut Vec<String>) -> Result<(), Failu
     if config.data_dir.exists() && !config.data_dir.is_dir() {
         return Err(format!("data_dir: {} is not a directory", config.data_dir.display()).into());
     }
-    if config.domain.is_none() && matches!(Identity::read(&config.data_dir), Ok(None)) {
-        // A node that joins a cluster gets the domain from there.
-        if config.cluster.listen.is_none() {
-            options.check_domain(&config)?;
-        }
-        warnings.push("no domain is set; a new installation needs `domain` or HEARTH_DOMAIN, which cannot be changed later".to_owned());
+    // A node of a cluster may get the domain from the others.
+    if config.cluster.listen.is_none() && matches!(Identity::read(&config.data_dir), Ok(None)) {
+        options.check_domain(&config)?;
     }
     warnings.extend(unusable_addresses(&config).chain(remote_recipients(&config)));
     for problem in tls::check(&config)? {
