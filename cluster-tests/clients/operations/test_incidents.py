@@ -189,17 +189,6 @@ def test_all_nodes_agree_when_all_links_of_one_fail_in_one_direction(cleanup, di
     eventually(agree, "the same findings at all nodes")
 
 
-def test_a_node_whose_tables_cannot_be_read_still_serves_its_metrics(cleanup):
-    disk = Disk()
-    node = Node("[store]\nsnapshot_log_entries = 1\n", faults=[disk]).serving()
-    cleanup.callback(node.kill)
-    create_user(node, "ann")
-    eventually(lambda: list(node.data.glob("tables/changes/*.segment")), "the change feed on disk")
-    node.restart()
-    with disk.stall(Operation.READ, path="tables/changes") as fault:
-        assert is_leader(node) and fault.hits
-
-
 def test_a_node_that_cannot_note_what_it_applies_still_reports_its_status(cleanup):
     first, second, _ = cluster(cleanup)
     with second.disk.stall(Operation.WRITE, path="applying") as fault:

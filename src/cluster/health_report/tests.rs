@@ -133,7 +133,7 @@ fn a_link_that_fails_in_one_direction_is_named() {
 fn a_stuck_component_is_critical_and_names_its_node() {
     let verdict = verdict(3, |_| ()).with_stuck(&overview(3, |_| ()), Some("users"));
     assert_eq!(verdict.headline(), "Critical: n1 is stuck in: users.");
-    assert!(verdict.impairs(1) && !verdict.impairs(2));
+    assert_eq!(verdict.problems[0].named, [(1, "n1".to_owned())]);
 }
 
 #[test]

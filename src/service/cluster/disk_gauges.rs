@@ -86,3 +86,26 @@ impl ClusterManager {
         );
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn while_the_disk_hangs_a_scrape_gets_the_previous_values() {
+        let values = |free| Values {
+            part_bytes: [0; PARTS.len()],
+            free_bytes: Some(free),
+            oldest_change_age: Duration::ZERO,
+        };
+        let free = |values: Option<Values>| values?.free_bytes;
+        let (gauges, (_release, hang)) = (Arc::<DiskGauges>::default(), std::sync::mpsc::channel());
+        gauges.lock().last = Some(values(1));
+        assert_eq!(
+            free(gauges.refresh(move || values(hang.recv().unwrap_or(2)))),
+            Some(1)
+        );
+        // No second thread starts.
+        assert_eq!(free(gauges.refresh(move || values(3))), Some(1));
+    }
+}
