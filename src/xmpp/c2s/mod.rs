@@ -186,36 +186,36 @@ impl Session {
             let has_room = progress.messages.has_room();
             let is_idle = progress.backlog.is_empty();
             tokio::select! {
-                            biased;
-                            stop = outbox.disconnected() => return Err(stop),
-                            resumption = outbox.resumed() => return Ok(resumption),
-                            items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
-                            part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
-                                progress.backlog.push_back(part);
-                            }
-                            done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
-                                if let Err(error) = done {
-             return Err(Box::pin(self.commit_failed(error)).await);
+                biased;
+                stop = outbox.disconnected() => return Err(stop),
+                resumption = outbox.resumed() => return Ok(resumption),
+                items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
+                part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
+                    progress.backlog.push_back(part);
+                }
+                done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
+                    if let Err(error) = done {
+                        return Err(Box::pin(self.commit_failed(error)).await);
+                    }
+                    self.acknowledge(channel, progress);
+                }
+                () = csi::wait_for_flush(due), if due.is_some() => {
+                    self.flush_deferred(channel, progress)?;
+                }
+                received = channel.receive(), if has_room => {
+                    self.client.touch();
+                    // Boxed for the same reason.
+                    Box::pin(self.handle_input(channel, progress, received?)).await?;
+                }
+                () = csi::wait_for_flush(ack_deadline), if ack_deadline.is_some() => {
+                    if let Some(management) = &mut progress.management {
+                        return Err(management.time_out().into());
+                    }
+                }
+                () = csi::wait_for_flush(sleeps_at), if sleeps_at.is_some() => {
+                    Box::pin(self.wake_if_missed(progress, Missed::WhileConnected)).await;
+                }
             }
-                                self.acknowledge(channel, progress);
-                            }
-                            () = csi::wait_for_flush(due), if due.is_some() => {
-                                self.flush_deferred(channel, progress)?;
-                            }
-                            received = channel.receive(), if has_room => {
-                                self.client.touch();
-                                // Boxed for the same reason.
-                                Box::pin(self.handle_input(channel, progress, received?)).await?;
-                            }
-                            () = csi::wait_for_flush(ack_deadline), if ack_deadline.is_some() => {
-                                if let Some(management) = &mut progress.management {
-                                    return Err(management.time_out().into());
-                                }
-                            }
-                            () = csi::wait_for_flush(sleeps_at), if sleeps_at.is_some() => {
-                                Box::pin(self.wake_if_missed(progress, Missed::WhileConnected)).await;
-                            }
-                        }
         }
     }
 
