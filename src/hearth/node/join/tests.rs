@@ -18,6 +18,7 @@ use hearth_state::properties::Command as Property;
 use hearth_state::{Authority, Command, Proposal, RequestId};
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::*;
@@ -95,6 +96,12 @@ impl RunningNode {
         let opened = self.opened.take().unwrap();
         opened.cluster.leave().await;
         opened.raft.close().await.unwrap();
+        drop(opened);
+        // Waits for the tasks to be dropped, one of which holds the port that a restart needs.
+        let runtime = self.runtime.take().unwrap();
+        spawn_blocking(|| runtime.shutdown_timeout(TEST_TIMEOUT))
+            .await
+            .unwrap();
     }
 }
 
@@ -109,7 +116,9 @@ impl Deref for RunningNode {
 impl Drop for RunningNode {
     fn drop(&mut self) {
         self.opened = None;
-        self.runtime.take().unwrap().shutdown_background();
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 
