@@ -2,45 +2,62 @@
 
 import asyncio
 import logging
+import math
 import os
 import pathlib
 import random
 import shutil
 import signal
+import subprocess
 import sys
 import traceback
 
 from harness.needs import require
-from stress.company import Options
+from stress.company import GROUP_SIZE, Options
 from stress.discovery import modules
 from stress.history import History
 from stress.run import run
 
 # When the first process of these namespaces ends, so do all others, and the mounts with them.
-ISOLATION = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--setuid", "0"]
+ISOLATION = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--setuid", "0"]
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 SHOWN_VIOLATIONS = 5
 
 
 def read_options() -> Options:
     given = {name: value for name, value in os.environ.items() if value}
-    options = Options(
-        minutes=float(given.get("MINUTES", 10)),
-        seed=int(given.get("SEED", random.randrange(2**32))),
-        nodes=int(given.get("NODES", 3)),
-        users=int(given.get("USERS", 3000)),
-        binary=given["HEARTH_BIN"],
-        old=given.get("OLD", ""),
-        traffic=given["TRAFFIC_BIN"],
-    )
-    if options.nodes not in (1, 3):
-        sys.exit("NODES must be 1 or 3")
+    try:
+        options = Options(
+            minutes=float(given.get("MINUTES", 10)),
+            seed=int(given.get("SEED", random.randrange(2**32))),
+            nodes=int(given.get("NODES", 3)),
+            users=int(given.get("USERS", 3000)),
+            binary=given["HEARTH_BIN"],
+            old=given.get("OLD", ""),
+            traffic=given["TRAFFIC_BIN"],
+        )
+    except ValueError as error:
+        sys.exit(f"MINUTES, SEED, NODES and USERS must be numbers: {error}")
+    if options.nodes not in (1, 3) or options.users < GROUP_SIZE or not 0 < options.minutes < math.inf:
+        sys.exit(f"NODES must be 1 or 3, USERS at least {GROUP_SIZE}, and MINUTES more than 0")
+    for program in filter(None, (options.binary, options.old, options.traffic)):
+        if not shutil.which(program):
+            sys.exit(f"{program} is not a program")
     return options
+
+
+def run_isolated() -> int:
+    """Runs this program again in new namespaces. Signals go to the whole process group, because `unshare` does not forward them."""
+    require("namespaces", "loop", "dnsmasq")
+    child = subprocess.Popen([*ISOLATION, sys.executable, "-B", "-m", "stress"], process_group=0)
+    for number in STOP_SIGNALS:
+        signal.signal(number, lambda number, _: os.killpg(child.pid, number))
+    return child.wait()
 
 
 def main() -> int:
     if os.getpid() != 1:
-        require("namespaces", "loop", "dnsmasq")
-        os.execvp(ISOLATION[0], [*ISOLATION, sys.executable, "-B", "-m", "stress"])
+        return run_isolated()
     options = read_options()
     repetition = f"make stress SEED={options.seed} NODES={options.nodes} MINUTES={options.minutes:g} USERS={options.users}"
     print(repetition, flush=True)
@@ -52,7 +69,7 @@ def main() -> int:
     # Not `asyncio.run`, which would wait for the threads of unanswered requests.
     loop = asyncio.new_event_loop()
     running = loop.create_task(run(options, history, folder))
-    for number in (signal.SIGINT, signal.SIGTERM):
+    for number in STOP_SIGNALS:
         loop.add_signal_handler(number, running.cancel)
     try:
         loop.run_until_complete(running)
@@ -63,6 +80,7 @@ def main() -> int:
         report += [f"{name}: {text}" for text in found[:SHOWN_VIOLATIONS]]
         report += [f"{name}: and {len(found) - SHOWN_VIOLATIONS} more"] * (len(found) > SHOWN_VIOLATIONS)
     print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "uploaded", "revoked", "resumption")))
+    print(f"The highest memory use of a node was {max((event.mib for event in history.of('memory')), default=0)} MiB.")
     if not report:
         shutil.rmtree(folder)
         print(f"Passed: {repetition}")

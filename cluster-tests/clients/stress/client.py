@@ -178,9 +178,9 @@ class Client:
     def on_message(self, message: Element) -> None:
         if message.get("type") == "error":
             self.history.record("refused", text=message.get("id"), reason=condition(message.find("{*}error")))
-        elif text := message.findtext("{*}body"):
+        elif text := message.findtext("{*}body") or message.findtext("{*}event//{*}note"):
             stored = message.find("{urn:xmpp:sid:0}stanza-id")
-            self.history.record("read", reader=self.jid, text=text, id=text if stored is None else stored.get("id"))
+            self.history.record("read", reader=self.jid, text=text, id=(message if stored is None else stored).get("id"))
 
     def on_iq(self, iq: Element) -> None:
         if iq.get("type") in ("get", "set"):
@@ -208,8 +208,11 @@ class Client:
     async def ask(self, kind: str, payload: str, to: str = "") -> Element | None:
         """The result of a request, or `None` if it may have failed."""
         await self.online()
-        response = await self.exchange(kind, payload, to)
-        return response if response is not None and response.get("type") == "result" else None
+        since, response = self.history.now(), await self.exchange(kind, payload, to)
+        if response is not None and response.get("type") == "result":
+            return response
+        self.history.record("failed", since=since, text=payload, reason="no response" if response is None else condition(response))
+        return None
 
     async def say(self, to: str, kind: str = "chat", **expected) -> None:
         """Sends a message. The response to a later IQ `set`, even an error, acknowledges it. A plain ping would overtake it."""
@@ -223,5 +226,7 @@ class Client:
         stores = [self.company.archive(f"users/{other.name}")] if other.domain == DOMAIN else []
         await self.say(other.jid.partition("/")[0], readers=[other.jid], stores=stores, **expected)
 
-    async def say_in(self, room: str) -> None:
-        await self.say(f"{room}@conference.{DOMAIN}", "groupchat", stores=[self.company.archive(f"rooms/{room}")])
+    async def say_in(self, room: str, occupants: Sequence["Client"] = ()) -> None:
+        await self.online()
+        listeners = [one.jid for one in occupants if one.is_online.is_set() and one.occupant(room) in one.view]
+        await self.say(f"{room}@conference.{DOMAIN}", "groupchat", stores=[self.company.archive(f"rooms/{room}")], listeners=listeners)

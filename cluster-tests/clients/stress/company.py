@@ -52,11 +52,12 @@ class Company:
     async def pause(self, mean: float) -> None:
         await asyncio.sleep(self.rng.uniform(0, 2 * mean))
 
-    def new_message(self, sender: str, readers: Sequence[str] = (), stores: Sequence[str] = (), may_repeat: bool = False) -> str:
+    def new_message(self, sender: str, readers: Sequence[str] = (), stores: Sequence[str] = (), listeners: Sequence[str] = (), may_repeat: bool = False) -> str:
         """Records a message that is about to be sent, and returns its text. Once it is acknowledged, `readers` must receive it,
-        and `stores` must have it at the end. The messages of a sender must keep their order."""
+        and so must `listeners` unless they are disconnected. `stores` must have it at the end. The messages of a sender must
+        keep their order."""
         text = self.unique(sender)
-        self.history.record("sent", text=text, sender=sender, readers=list(readers), stores=list(stores), may_repeat=may_repeat)
+        self.history.record("sent", text=text, sender=sender, readers=list(readers), stores=list(stores), listeners=list(listeners), may_repeat=may_repeat)
         return text
 
     def archive(self, owner: str) -> str:

@@ -1,5 +1,6 @@
 """Everything that the clients and the monitor have observed, and every fault."""
 
+import contextvars
 import json
 import math
 import pathlib
@@ -9,6 +10,12 @@ from types import SimpleNamespace as Event
 
 # How long after its end a fault may still affect clients, in seconds.
 AFTERMATH = 20
+# The name of the workload that has started the current task.
+WORKLOAD = contextvars.ContextVar("workload", default="")
+
+
+def aftermath_end(fault: Event) -> float:
+    return getattr(fault, "until", math.inf) + AFTERMATH
 
 
 class History:
@@ -22,7 +29,7 @@ class History:
         return round(time.monotonic() - self.began, 3)
 
     def record(self, kind: str, **fields: object) -> Event:
-        event = Event(**{"at": self.now(), "kind": kind, **fields})
+        event = Event(**{"at": self.now(), "kind": kind, "workload": WORKLOAD.get(), **fields})
         self.events[kind].append(event)
         return event
 
@@ -31,12 +38,12 @@ class History:
 
     def faults(self, since: float, until: float) -> list[Event]:
         """The faults that may have had an effect in this period."""
-        return [fault for fault in self.of("fault") if fault.at <= until and since <= getattr(fault, "until", math.inf) + AFTERMATH]
+        return [fault for fault in self.of("fault") if fault.at <= until and since <= aftermath_end(fault)]
 
     def is_impaired(self, node: int, faults: list[Event]) -> bool:
-        """Whether these faults have hit a node, or enough others to leave it without a quorum."""
-        hit = {one for fault in faults for one in fault.nodes}
-        return node in hit or len(hit) * 2 > self.nodes
+        """Whether these faults have hit a node, or enough others at once to leave it without a quorum."""
+        at_once = [{one for other in faults if other.at <= fault.at <= aftermath_end(other) for one in other.nodes} for fault in faults]
+        return any(node in hit or len(hit) * 2 > self.nodes for hit in at_once)
 
     def save(self, path: pathlib.Path) -> None:
         events = sorted((event for events in self.events.values() for event in events), key=lambda event: event.at)

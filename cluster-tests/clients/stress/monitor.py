@@ -23,7 +23,7 @@ async def until(condition: Callable[[], object], timeout: float) -> None:
 
 
 def start(company: Company) -> list[asyncio.Task]:
-    return [company.spawn(watch(company, node)) for node in company.nodes for watch in (watch_status, watch_writes)]
+    return [company.spawn(watch(company, node)) for node in company.nodes for watch in (watch_status, watch_writes, watch_memory)]
 
 
 async def status(node: Member, query: str = "") -> dict:
@@ -44,9 +44,19 @@ async def watch_status(company: Company, node: Member) -> None:
 
 async def watch_writes(company: Company, node: Member) -> None:
     while True:
-        if await request(node, "POST", f"{OPENFIRE}/system/properties", json={"key": "stress.probe", "value": company.unique("value")}):
+        since = company.history.now()
+        if response := await request(node, "POST", f"{OPENFIRE}/system/properties", json={"key": "stress.probe", "value": company.unique("value")}):
             company.history.record("written", node=node.index)
+        else:
+            company.history.record("failed", since=since, text=f"a write at node {node.index}", reason=repr(response))
         await asyncio.sleep(2)
+
+
+async def watch_memory(company: Company, node: Member) -> None:
+    while True:
+        with contextlib.suppress(ProcessLookupError):
+            company.history.record("memory", node=node.index, mib=memory_usage(node.process.pid).resident // MIB)
+        await asyncio.sleep(5)
 
 
 async def recovers(company: Company) -> bool:
@@ -62,9 +72,6 @@ async def recovers(company: Company) -> bool:
     while any(complaints := [complaint(await status(node)) for node in company.nodes]) and company.history.now() < since + RECOVERY_TIMEOUT:
         await asyncio.sleep(1)
     company.history.record("recovery", since=since, complaints=complaints)
-    for node in company.nodes:
-        with contextlib.suppress(ProcessLookupError):
-            company.history.record("memory", node=node.index, mib=memory_usage(node.process.pid).resident // MIB)
     return not any(complaints)
 
 

@@ -3,18 +3,19 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import os
 import pathlib
 import tempfile
 
 from stress import monitor, schedule
-from stress.checkers import messages
+from stress.checkers import messages, progress
 from stress.company import Company, Options
 from stress.deployment import Deployment
 from stress.discovery import modules
-from stress.history import History
+from stress.history import AFTERMATH, WORKLOAD, History
 
 # The limits of the phases, in seconds.
-SETUP_TIMEOUT, ROUND_TIMEOUT, DELIVERY_TIMEOUT, INSPECTION_TIMEOUT = 600, 300, 120, 900
+SETUP_TIMEOUT, ROUND_TIMEOUT, PROGRESS_TIMEOUT, DELIVERY_TIMEOUT, INSPECTION_TIMEOUT = 600, 300, 180, 120, 900
 
 
 async def run(options: Options, history: History, folder: pathlib.Path) -> None:
@@ -24,6 +25,8 @@ async def run(options: Options, history: History, folder: pathlib.Path) -> None:
     (folder / "schedule.txt").write_text(str(plan))
     with contextlib.ExitStack() as cleanup:
         scratch = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="hearth-stress-")))
+        # The process exits without running the finalizers of other temporary folders.
+        tempfile.tempdir = os.environ["TMPDIR"] = str(scratch)
         site = Deployment(history, folder, scratch, options.old if plan.upgrades else options.binary, cleanup)
         async with asyncio.TaskGroup() as tasks:
             company = Company(options, site, tasks)
@@ -35,23 +38,33 @@ async def run(options: Options, history: History, folder: pathlib.Path) -> None:
 async def conduct(company: Company, plan: schedule.Schedule) -> None:
     for node in company.nodes:
         company.spawn(node.supervise())
-    workloads = [module.Workload(company) for module in modules("workloads").values()]
+    workloads = {name: module.Workload(company) for name, module in modules("workloads").items()}
     async with asyncio.timeout(SETUP_TIMEOUT):
         if not await monitor.recovers(company):
             return
-        for workload in sorted(workloads, key=lambda workload: workload.stage):
-            await workload.prepare()
+        for name in sorted(workloads, key=lambda name: workloads[name].stage):
+            WORKLOAD.set(name)
+            await workloads[name].prepare()
         await monitor.compare_views(company)
-    working = [company.spawn(loop) for workload in workloads for loop in workload.loops()] + monitor.start(company)
+    working = []
+    for name, workload in workloads.items():
+        WORKLOAD.set(name)
+        working += map(company.spawn, workload.loops())
+    WORKLOAD.set("")
+    working += monitor.start(company)
     if not await inject(company, plan):
         return
+    await asyncio.sleep(AFTERMATH)
+    for name, workload in workloads.items():
+        company.history.record("expected", name=name, kinds=workload.signs_of_progress)
+    await monitor.until(lambda: not any(progress.violations(company.history)), PROGRESS_TIMEOUT)
     for task in working:
         task.cancel()
     async with asyncio.timeout(INSPECTION_TIMEOUT):
-        await asyncio.gather(*(workload.stop() for workload in workloads))
+        await asyncio.gather(*(workload.stop() for workload in workloads.values()))
         await monitor.until(lambda: not any(messages.undelivered(company.history)), DELIVERY_TIMEOUT)
         await monitor.inspect_replicas(company)
-        for workload in workloads:
+        for workload in workloads.values():
             await workload.inspect()
 
 

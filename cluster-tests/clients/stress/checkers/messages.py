@@ -5,6 +5,9 @@ from collections.abc import Iterator
 
 from stress.history import History
 
+# A listener that loses its connection this soon after a message may miss it. In seconds.
+IN_FLIGHT = 90
+
 
 def acknowledged(history: History) -> dict:
     """The messages that were acknowledged and not returned, by text."""
@@ -14,8 +17,12 @@ def acknowledged(history: History) -> dict:
 
 def undelivered(history: History) -> Iterator[str]:
     read = {(event.reader, event.text) for event in history.of("read")}
+    interruptions = defaultdict(list)
+    for event in history.of("disconnected"):
+        interruptions[event.client].append(event.at)
     for message in acknowledged(history).values():
-        yield from (f"{reader} lacks {message.text}, sent at {message.at}" for reader in message.readers if (reader, message.text) not in read)
+        connected = [one for one in message.listeners if not any(message.at <= at < message.at + IN_FLIGHT for at in interruptions[one])]
+        yield from (f"{one} lacks {message.text}, sent at {message.at}" for one in message.readers + connected if (one, message.text) not in read)
 
 
 def violations(history: History) -> Iterator[str]:
@@ -30,6 +37,8 @@ def violations(history: History) -> Iterator[str]:
     # A run that has ended early has not waited for the deliveries.
     if history.of("stored"):
         yield from undelivered(history)
+        uninspected = {store for one in accepted.values() for store in one.stores} - {event.store for event in history.of("stored")}
+        yield from (f"no workload has recorded the content of {store}" for store in sorted(uninspected))
     for reader, messages in lists.items():
         ids, last = {}, {}
         for text, id in messages:

@@ -10,5 +10,5 @@ def violations(history: History) -> Iterator[str]:
     for event in history.of("read"):
         # A reader's name starts with that of its credential.
         at = revoked.get(event.reader.partition(" ")[0])
-        if at is not None and sent[event.text] > at:
+        if at is not None and sent.get(event.text, at) > at:
             yield f"{event.reader} was revoked at {at}, and has read {event.text}, sent at {sent[event.text]}"

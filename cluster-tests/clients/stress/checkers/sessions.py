@@ -4,14 +4,15 @@ from collections.abc import Iterator
 
 from stress.history import History
 
-# How long a client may need to notice a failure, in seconds.
+# How long a client may need to notice that its node is silent, in seconds.
 DETECTION = 30
 MAX_SLEEP_HOURS = 72
 
 
 def violations(history: History) -> Iterator[str]:
     for event in history.of("disconnected"):
-        if not history.is_impaired(event.node, history.faults(event.at - DETECTION, event.at)):
+        since = event.at - DETECTION if event.reason.startswith("TimeoutError") else event.at
+        if not history.is_impaired(event.node, history.faults(since, event.at)):
             yield f"{event.client} was disconnected from node {event.node} at {event.at}: {event.reason}"
     for event in history.of("resumption"):
         faults = [fault for fault in history.faults(event.since, event.at) if fault.name != "days"]

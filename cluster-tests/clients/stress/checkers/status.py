@@ -1,6 +1,7 @@
 """The status is not "Healthy" during an outage, and returns to it unaided."""
 
 import itertools
+import math
 from collections.abc import Iterator
 
 from stress.history import History
@@ -12,7 +13,7 @@ RESUMPTION = 5
 
 
 def violations(history: History) -> Iterator[str]:
-    for last, resumed in itertools.pairwise(event.at for event in history.of("written")):
+    for last, resumed in itertools.pairwise([*(event.at for event in history.of("written")), math.inf]):
         claims = [one for one in history.of("status") if one.is_healthy and last + DETECTION < one.since and one.at < resumed - RESUMPTION]
         if claims:
             yield f"nothing was written from {last} to {resumed}, but at {claims[0].at} node {claims[0].node} said: {claims[0].summary}"

@@ -10,6 +10,8 @@ from stress.company import Company
 class Base:
     # Workloads are prepared in this order.
     stage = 1
+    # The kinds of event that its tasks must record again after the last fault.
+    signs_of_progress: tuple[str, ...] = ("acknowledged", "read")
 
     def __init__(self, company: Company) -> None:
         self.company, self.api, self.history, self.rng = company, company.api, company.history, company.rng

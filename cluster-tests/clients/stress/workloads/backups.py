@@ -1,7 +1,6 @@
 """Backups run at any node. The last one is restored at the end."""
 
 import asyncio
-import contextlib
 import pathlib
 import subprocess
 
@@ -13,21 +12,27 @@ from stress.workloads.feeds import MAILBOX
 
 class Workload(Base):
     stage = 2
+    signs_of_progress = ("backup",)
 
     async def prepare(self) -> None:
         self.file: pathlib.Path | None = None
         await self.back_up()
 
     def loops(self):
-        return [self.repeat(30, self.back_up)]
+        return [self.repeat(20, self.back_up)]
 
     async def back_up(self) -> None:
         file, since = self.company.site.internet.folder / self.company.unique("backup"), self.history.now()
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            if (await asyncio.to_thread(run_cli, self.rng.choice(self.company.nodes), "backup", file)).returncode == 0:
-                if self.file:
-                    self.file.unlink()
-                self.file, self.since = file, since
+        try:
+            done = await asyncio.to_thread(run_cli, self.rng.choice(self.company.nodes), "backup", file)
+            done.check_returncode()
+        except subprocess.SubprocessError as error:
+            self.history.record("failed", since=since, text="a backup", reason=f"{error} {error.stderr}")
+            return
+        if self.file:
+            self.file.unlink()
+        self.file, self.since = file, since
+        self.history.record("backup")
 
     async def inspect(self) -> None:
         node = Node(start=False, faults=[self.company.site.clock])

@@ -11,6 +11,8 @@ from stress.workloads.feeds import MAILBOX
 
 
 class Workload(Base):
+    signs_of_progress = ("read", "revoked")
+
     def loops(self):
         return [self.repeat(1, self.issue_and_revoke)]
 

@@ -45,6 +45,8 @@ class Phone(Client):
 
 
 class Workload(Base):
+    signs_of_progress = ("acknowledged", "read", "resumption")
+
     async def prepare(self) -> None:
         self.phones = [await self.start_client(f"traveller{number}", Phone, group="department0", rooms=["lobby"]) for number in range(PHONES)]
 

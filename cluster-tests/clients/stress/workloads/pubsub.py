@@ -26,9 +26,11 @@ class Workload(Base):
         if await ask(self.publisher, "set", f"<create node='{topic}'/><configure>{settings}</configure>") is None:
             return
         self.topics.append(topic)
-        await ask(self.subscriber, "set", f"<subscribe node='{topic}' jid='subscriber@{DOMAIN}'/>")
+        is_subscribed = await ask(self.subscriber, "set", f"<subscribe node='{topic}' jid='subscriber@{DOMAIN}'/>") is not None
         for _ in range(ITEMS):
-            text = self.company.new_message("editor", stores=[topic])
+            await self.publisher.online()
+            is_listening = is_subscribed and self.subscriber.is_online.is_set() and self.subscriber.announced
+            text = self.company.new_message("editor", stores=[topic], listeners=[self.subscriber.jid] if is_listening else [])
             item = f"<item id='{text}'><note xmlns='urn:example:note'>{text}</note></item>"
             if await ask(self.publisher, "set", f"<publish node='{topic}'>{item}</publish>") is not None:
                 self.history.record("acknowledged", text=text)

@@ -8,6 +8,7 @@ from stress.workloads import Base
 
 class Workload(Base):
     stage = 2
+    signs_of_progress = ()
 
     async def prepare(self) -> None:
         options, addresses = self.company.options, [node.url.removeprefix("http://") for node in self.company.nodes]

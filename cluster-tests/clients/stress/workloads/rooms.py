@@ -12,4 +12,4 @@ class Workload(Base):
         self.occupants = [await self.start_client(f"occupant{number}", rooms=["all-hands"]) for number in range(count)]
 
     def loops(self):
-        return [self.repeat(4, one.say_in, "all-hands") for one in self.occupants[:TALKERS]]
+        return [self.repeat(4, one.say_in, "all-hands", self.occupants) for one in self.occupants[:TALKERS]]

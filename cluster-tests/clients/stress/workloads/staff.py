@@ -16,6 +16,8 @@ class Trainee(Client):
 
 
 class Workload(Base):
+    signs_of_progress = ("acknowledged", "revoked")
+
     def loops(self):
         return [self.repeat(4, self.employ)]
 
@@ -39,6 +41,9 @@ class Workload(Base):
                 await self.api.call("POST", f"{HEARTH}/users/{name}/erasure", also=(404,), params={"messages": "true"})
             else:
                 await self.api.call("DELETE", f"{OPENFIRE}/users/{name}")
+            self.history.record("revoked", reader=client.jid)
+            # If its session survives, it hears what is said in the lobby meanwhile.
+            await asyncio.wait([connection], timeout=10)
         finally:
             connection.cancel()
             await asyncio.gather(connection, return_exceptions=True)

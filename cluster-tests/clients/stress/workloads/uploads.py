@@ -18,6 +18,8 @@ async def https(node: Member, method: str, url: str, **more) -> urllib3.BaseHTTP
 
 
 class Workload(Base):
+    signs_of_progress = ("uploaded", "downloaded")
+
     async def prepare(self) -> None:
         self.client = await self.start_client("photographer")
 
@@ -30,9 +32,12 @@ class Workload(Base):
         if (slot := await self.client.ask("get", request, uploads.SERVICE)) is None:
             return
         headers = {header.get("name"): header.text for header in slot.iterfind(".//{*}header")} | {"Content-Type": "image/jpeg"}
+        since = self.history.now()
         response = await https(self.rng.choice(self.company.nodes), "PUT", slot.find(".//{*}put").get("url"), body=data, headers=headers)
         if response and response.status == 201:
             self.history.record("uploaded", url=slot.find(".//{*}get").get("url"), digest=hashlib.sha256(data).hexdigest())
+        else:
+            self.history.record("failed", since=since, text="an upload", reason=response and response.status)
 
     async def download_any(self) -> None:
         if files := self.history.of("uploaded"):
