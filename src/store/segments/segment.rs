@@ -23,7 +23,7 @@ pub(super) const EXTENSION: &str = "segment";
 
 /// A block ends at this many bytes of records. Reading one record decompresses all of them.
 const BLOCK_BYTES: usize = 8 << 10;
-const COMPRESSION_LEVEL: i32 = 3;
+
 const TRAILER_LEN: usize = 8;
 
 /// Records in ascending order.
@@ -155,6 +155,15 @@ fn read_at(file: &File, offset: u64, length: usize) -> io::Result<Vec<u8>> {
     }
 }
 
+/// Every write adds to the audit log and the change feed. Their records are field names, which repeat, and hashes, which
+/// do not compress, so only the users' text gains from entropy coding.
+const fn compression_level(space: Keyspace) -> i32 {
+    match space {
+        Keyspace::Archive | Keyspace::Payloads => 3,
+        _ => -1,
+    }
+}
+
 /// Writes a new segment. It is obsolete until a manifest lists it.
 pub(super) struct SegmentWriter {
     segment: Segment,
@@ -174,7 +183,7 @@ impl SegmentWriter {
         Ok(Self {
             file: BufWriter::with_capacity(256 << 10, File::create(&segment.path)?),
             segment,
-            compressor: zstd::bulk::Compressor::new(COMPRESSION_LEVEL)?,
+            compressor: zstd::bulk::Compressor::new(compression_level(space))?,
             index: Vec::new(),
             records: Vec::new(),
             record_bytes: 0,
