@@ -122,7 +122,7 @@ impl TargetEscaper {
     }
 
     fn pass_line(&mut self, bytes: &[u8], end: u8) -> usize {
-        let found = bytes.iter().position(|&byte| byte == end);
+        let found = memchr::memchr(end, bytes);
         let part = bytes.get(..found.unwrap_or(bytes.len())).unwrap_or(bytes);
         let room = MAX_LINE_BYTES - self.line.len();
         let examined = part.get(..room).unwrap_or(part);
