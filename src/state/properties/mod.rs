@@ -10,6 +10,7 @@ pub mod arbitrary;
 pub mod boolean;
 mod edit;
 mod group_references;
+mod key_filter;
 mod legacy_formats;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use self::admins::AdminList;
 pub use self::edit::Edit;
+use self::key_filter::KeyFilter;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::util::text::truncate;
@@ -171,6 +173,7 @@ pub fn is_secret(key: &str) -> bool {
 #[derive(Clone, Debug, Default)]
 pub struct Properties {
     stored: TrackedMap<String, Arc<StoredProperty>>,
+    filter: KeyFilter,
     /// See [`Properties::cluster_key`]. In format 1 it is a property that can be deleted.
     key: Option<Arc<str>>,
     /// The members of the group that [`ADMIN_GROUP`] names.
@@ -180,11 +183,12 @@ pub struct Properties {
 
 impl Properties {
     pub fn get(&self, key: &str) -> Option<&StoredProperty> {
-        self.stored.get(key).map(Arc::as_ref)
+        let stored = self.filter.may_contain(key).then(|| self.stored.get(key));
+        stored.flatten().map(Arc::as_ref)
     }
 
     pub fn value(&self, key: &str) -> Option<&str> {
-        self.stored.get(key).map(|stored| stored.value.as_str())
+        self.get(key).map(|stored| stored.value.as_str())
     }
 
     /// The welcome message for new accounts.
@@ -227,6 +231,7 @@ impl Properties {
     }
 
     fn store(&mut self, key: String, property: StoredProperty) -> Event {
+        self.filter.insert(&key);
         self.stored.insert(key.clone(), Arc::new(property));
         Event::PropertyChanged(key)
     }
@@ -495,7 +500,7 @@ impl Collection for Properties {
         } else if stored.hidden {
             self.key = Some(stored.value.into());
         } else {
-            self.stored.insert(key, Arc::new(stored));
+            self.store(key, stored);
         }
         Ok(())
     }
