@@ -121,10 +121,11 @@ impl SessionManager {
         self.backend.execute(Request::as_node(command)).await
     }
 
-    /// Replicates a session's presence.
+    /// Replicates a session's presence. It does not time out: clients never repeat a presence, and one that is applied
+    /// after an error would make a client available without the presence of its contacts.
     ///
     /// # Errors
-    /// The session has ended, or the cluster is unavailable.
+    /// The session has ended, or this node has stopped.
     pub async fn set_presence(
         &self,
         jid: Jid,
@@ -137,7 +138,7 @@ impl SessionManager {
             presence,
         };
         self.backend
-            .execute(Request::as_node(Command::Sessions(command)))
+            .execute(Request::as_node(Command::Sessions(command)).until_applied())
             .await
     }
 
