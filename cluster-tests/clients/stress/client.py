@@ -151,6 +151,9 @@ class Client:
     def occupant(self, room: str) -> str:
         return f"{room}@conference.{DOMAIN}/{self.name}-{self.resource}"
 
+    def is_in(self, room: str) -> bool:
+        return self.is_online.is_set() and self.occupant(room) in self.view
+
     def stanza(self, name: str, content: str, **attributes: str) -> str:
         return f"<{name}{''.join(f' {key}={value!r}' for key, value in attributes.items() if value)}>{content}</{name}>"
 
@@ -227,6 +230,7 @@ class Client:
         await self.say(other.jid.partition("/")[0], readers=[other.jid], stores=stores, **expected)
 
     async def say_in(self, room: str, occupants: Sequence["Client"] = ()) -> None:
-        await self.online()
-        listeners = [one.jid for one in occupants if one.is_online.is_set() and one.occupant(room) in one.view]
+        while not self.is_in(room):
+            await asyncio.sleep(0.2)
+        listeners = [one.jid for one in occupants if one.is_in(room)]
         await self.say(f"{room}@conference.{DOMAIN}", "groupchat", stores=[self.company.archive(f"rooms/{room}")], listeners=listeners)

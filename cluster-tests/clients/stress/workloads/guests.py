@@ -20,7 +20,6 @@ class Guest(Client):
 
     async def talk(self) -> None:
         for _ in range(3):
-            await self.online()
             await self.company.pause(1)
             await self.say_in("lobby")
 
