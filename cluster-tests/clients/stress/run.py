@@ -76,10 +76,14 @@ async def inject(company: Company, plan: schedule.Schedule) -> bool:
             company.is_upgraded.set()
             if company.history.now() >= end:
                 break
+        earlier = len(company.history.of("fault"))
         async with asyncio.timeout(ROUND_TIMEOUT), asyncio.TaskGroup() as faults:
             for step in steps:
                 faults.create_task(step.inject(company))
         if not await monitor.recovers(company):
             return False
+        # A fault lasts until the cluster has recovered from it.
+        for fault in company.history.of("fault")[earlier:]:
+            fault.until = company.history.now()
         await monitor.compare_views(company)
     return True

@@ -29,7 +29,6 @@ class Step:
         async with fault.inject(company, [company.nodes[at] for at in self.nodes], random.Random(self.seed)) as event.detail:
             print(f"{event.at:5.0f} s  {self.name} {self.nodes} for {self.duration} s: {event.detail}", flush=True)
             await asyncio.sleep(self.duration)
-        event.until = company.history.now()
 
 
 @dataclasses.dataclass(frozen=True)
