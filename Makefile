@@ -201,6 +201,10 @@ stress: venv $(OLD) ## Run a company's workload under random faults (needs root;
 	$(CARGO) build --locked --package test-features --package cluster-tests --bin traffic
 	PYTHONPATH=cluster-tests/clients TRAFFIC_BIN=$(TARGET)/debug/traffic STRESS_OUTPUT=$(TARGET)/stress $(CLIENTS)/bin/python -B -m stress
 
+# One node, because three unoptimised ones can starve each other of CPU time and lose their quorum.
+stress-short: server
+	$(MAKE) --no-print-directory stress HEARTH_BIN=$(SERVER) SEED=421 MINUTES=1 NODES=1 USERS=200
+
 sim: ## Run the cluster simulation with many seeds (SEEDS)
 	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO_TEST) --profile sim --package hearth-cluster --lib -- --ignored --nocapture hundreds_of_seeds
 

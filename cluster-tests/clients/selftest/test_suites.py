@@ -8,7 +8,7 @@ import pytest
 from harness.paths import ROOT
 
 QUICK = {"server", "smoke", "crate-tests", "black-box"}
-EXTENDED = {"server", "clients", "black-box-extended", "simulation", "release-binary", "upgrade-test"}
+EXTENDED = {"server", "clients", "black-box-extended", "simulation", "release-binary", "upgrade-test", "stress-short"}
 LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "shellcheck"}
 # A stand-in for make that records its target, reports as pytest and cargo do, and fails for the targets in FAILING.
 MAKE = r"""#!/usr/bin/env bash
