@@ -13,8 +13,8 @@ from harness.process import crash
 from harness.waiting import eventually
 from storage.support import add_reader, archive, compact, fill, flip_in_log, segments, small_disk
 
-# Enough messages for a store that is not migrated at once.
-MESSAGES, SIZE = 150, 30_000
+# A store of less than 16 MiB is migrated at once. These messages take about 20 MiB, depending on how sled batches them.
+MESSAGES, SIZE = 190, 30_000
 OLD_FORMAT = "[cluster]\nformat = 3\n"
 
 
