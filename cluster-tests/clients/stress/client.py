@@ -17,6 +17,8 @@ from stress.company import Company
 LOST = (OSError, ParseError)
 RESPONSE_TIMEOUT = 40
 KEEPALIVE = 10
+# The mean delay before a reconnection doubles with each failed attempt, up to this (RFC 6120, 3.3).
+MAX_BACKOFF = 8
 
 
 def name_of(element: Element) -> str:
@@ -49,7 +51,7 @@ class Client:
         self.domain, self.nodes = DOMAIN, company.nodes
         self.turn, self.ids = company.rng.randrange(len(self.nodes)), itertools.count()
         self.stream, self.previd, self.handled, self.left_at = None, None, 0, math.inf
-        self.is_online, self.pending = asyncio.Event(), {}
+        self.is_online, self.pending, self.backoff = asyncio.Event(), {}, 1
         # The status that it wants others to see, and the one that the server has confirmed.
         self.status, self.announced = "here", None
         # The statuses that it sees, by the full JID of a contact or an occupant.
@@ -74,7 +76,8 @@ class Client:
             except LOST as error:
                 self.history.record("reconnecting", client=self.jid, reason=repr(error))
                 self.turn += 1
-            await self.company.pause(1)
+            await self.company.pause(self.backoff)
+            self.backoff = min(2 * self.backoff, MAX_BACKOFF)
 
     async def serve(self) -> None:
         """Uses one connection until it fails."""
@@ -82,6 +85,7 @@ class Client:
             async with asyncio.timeout(RESPONSE_TIMEOUT):
                 self.stream = await self.connect()
                 await self.log_in()
+            self.backoff = 1
             await self.converse()
         finally:
             self.is_online.clear()

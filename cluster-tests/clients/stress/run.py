@@ -15,7 +15,7 @@ from stress.discovery import modules
 from stress.history import AFTERMATH, WORKLOAD, History
 
 # The limits of the phases, in seconds.
-SETUP_TIMEOUT, ROUND_TIMEOUT, PROGRESS_TIMEOUT, DELIVERY_TIMEOUT, INSPECTION_TIMEOUT = 600, 300, 180, 120, 900
+SETUP_TIMEOUT, ROUND_TIMEOUT, PROGRESS_TIMEOUT, DELIVERY_TIMEOUT, INSPECTION_TIMEOUT = 600, 300, 600, 120, 900
 
 
 async def run(options: Options, history: History, folder: pathlib.Path) -> None:

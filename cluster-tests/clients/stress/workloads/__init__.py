@@ -2,9 +2,11 @@
 
 from collections.abc import Callable, Coroutine
 
-from stress.api import tolerate
+from stress.api import OPENFIRE, tolerate
 from stress.client import Client
 from stress.company import Company
+
+WEEK = 7 * 24 * 3600
 
 
 class Base:
@@ -34,11 +36,15 @@ class Base:
             await self.company.pause(mean_pause)
             await tolerate(action(*arguments))
 
+    async def outlast_faults(self, timeout_property: str) -> None:
+        """Keeps a queue's messages for a week, so that none expires while days pass during an outage."""
+        await self.api.call("POST", f"{OPENFIRE}/system/properties", json={"key": timeout_property, "value": str(WEEK)})
+
     async def start_client(self, name: str, kind: type[Client] = Client, **options) -> Client:
         """Creates an account with a client that stays online. It joins its shared group, if it has one."""
         await self.api.create_users([name])
         if group := options.get("group"):
-            await self.api.call("POST", f"/plugins/restapi/v1/users/{name}/groups/{group}")
+            await self.api.call("POST", f"{OPENFIRE}/users/{name}/groups/{group}")
         client = kind(self.company, name, kind.__name__.lower(), **options)
         client.start()
         return client

@@ -9,6 +9,9 @@ from harness.node import Node
 from stress.workloads import Base
 from stress.workloads.feeds import MAILBOX
 
+# A node that is taking writes gives a backup 4 % of a core, at the lowest priority.
+TIMEOUT = 480
+
 
 class Workload(Base):
     stage = 2
@@ -24,7 +27,7 @@ class Workload(Base):
     async def back_up(self) -> None:
         file, since = self.company.site.internet.folder / self.company.unique("backup"), self.history.now()
         try:
-            done = await asyncio.to_thread(run_cli, self.rng.choice(self.company.nodes), "backup", file)
+            done = await asyncio.to_thread(run_cli, self.rng.choice(self.company.nodes), "backup", file, timeout=TIMEOUT)
             done.check_returncode()
         except subprocess.SubprocessError as error:
             self.history.record("failed", since=since, text="a backup", reason=f"{error} {error.stderr}")

@@ -35,6 +35,7 @@ class Gateway(Client):
 class Workload(Base):
     async def prepare(self) -> None:
         await self.api.call("POST", f"{HEARTH}/components", json={"name": "gateway", "secret": SECRET})
+        await self.outlast_faults("xmpp.component.queue.seconds")
         self.user, self.gateway = await self.start_client("operator"), Gateway(self.company, "bot", "")
         self.company.spawn(self.gateway.stay_online())
 

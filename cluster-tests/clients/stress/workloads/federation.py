@@ -20,6 +20,7 @@ class Partner(Client):
 class Workload(Base):
     async def prepare(self) -> None:
         await self.api.call("PUT", f"{HEARTH}/federation/domains/{PEER}", json={"policy": "allow"})
+        await self.outlast_faults("xmpp.server.queue.seconds")
         await asyncio.to_thread(self.company.site.peer.account, "supplier")
         self.buyer, self.supplier = await self.start_client("buyer"), Partner(self.company, "supplier", "desktop")
         self.supplier.start()
