@@ -116,7 +116,7 @@ mod tests {
         ] {
             let file = File {
                 id: FileId([0; 16]),
-                owner: Localpart::parse("ann").unwrap(),
+                owner: hearth_state::files::Owner::User(Localpart::parse("ann").unwrap()),
                 name: "a \"b\"\r\n.x".into(),
                 media_type: kind.into(),
                 size: 1,

@@ -126,6 +126,7 @@ fn status(reason: &UploadError<UploadAborted>) -> StatusCode {
             Refusal::File(FileRefusal::DailyQuotaExceeded(_)) => StatusCode::PAYLOAD_TOO_LARGE,
             _ => StatusCode::FORBIDDEN,
         },
+        UploadError::Slot(_) | UploadError::Disabled => StatusCode::FORBIDDEN,
         UploadError::Busy
         | UploadError::Storage(StoreFileError::NoQuorum)
         | UploadError::Refused(_) => StatusCode::SERVICE_UNAVAILABLE,

@@ -55,6 +55,7 @@ impl ComponentManager {
         caller: &Caller,
         name: &str,
         secret: &Secret,
+        may_upload: bool,
     ) -> Result<Domain, ServiceError> {
         let own = self.backend.domain();
         let domain = self.domain_of(name).ok_or_else(|| {
@@ -63,6 +64,9 @@ impl ComponentManager {
             ))
         })?;
         let credentials = credentials(domain.clone(), secret.expose())?;
+        if may_upload {
+            self.check_upload_format()?;
+        }
         let state = self.backend.read_for(caller).await?;
         // The state machine refuses a second component, unless the request is a retry.
         let owner = domains::owner(&state, own, &domain);
@@ -71,10 +75,52 @@ impl ComponentManager {
         }
         let text = AuditText::new(format!("created component {domain}"));
         let command = Command::Components(Change::Create(credentials));
+        // The idempotency key goes with the last entry, so that a retry completes the request.
+        let first = if may_upload {
+            caller.nth(0)
+        } else {
+            caller.clone()
+        };
         self.backend
-            .execute(Request::audited(caller, text, command))
+            .execute(Request::audited(&first, text, command))
             .await?;
+        if may_upload {
+            self.allow_upload(caller, &domain, true).await?;
+        }
         Ok(domain)
+    }
+
+    /// Changes a component's secret, whether it may upload files, or both.
+    ///
+    /// # Errors
+    /// There is nothing to change. Otherwise as [`Self::set_secret`].
+    pub async fn update(
+        &self,
+        caller: &Caller,
+        name: &str,
+        secret: Option<&Secret>,
+        may_upload: Option<bool>,
+    ) -> Result<(), ServiceError> {
+        match (secret, may_upload) {
+            (None, None) => Err(Invalid::Missing("secret").into()),
+            (Some(secret), None) => self.set_secret(caller, name, secret).await,
+            (secret, Some(may_upload)) => {
+                self.check_upload_format()?;
+                if let Some(secret) = secret {
+                    self.set_secret(&caller.nth(0), name, secret).await?;
+                }
+                self.allow_upload(caller, name, may_upload).await
+            }
+        }
+    }
+
+    fn check_upload_format(&self) -> Result<(), ServiceError> {
+        let reason =
+            "Uploads by components require store format 4; finish the cluster's upgrade first";
+        let is_supported = self.backend.local().rules().uploads_through_api();
+        is_supported
+            .then_some(())
+            .ok_or_else(|| ServiceError::Temporary(reason.to_owned()))
     }
 
     /// Replaces a component's secret, and closes its connection if the secret differs.
@@ -90,6 +136,25 @@ impl ComponentManager {
         let domain = self.named(name)?;
         let text = AuditText::new(format!("changed the secret of component {domain}"));
         let command = Command::Components(Change::SetSecret(credentials(domain, secret.expose())?));
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
+    }
+
+    /// Allows or forbids a component to upload files.
+    ///
+    /// # Errors
+    /// The component is unknown, or the cluster is unavailable.
+    pub async fn allow_upload(
+        &self,
+        caller: &Caller,
+        name: &str,
+        is_allowed: bool,
+    ) -> Result<(), ServiceError> {
+        let domain = self.named(name)?;
+        let verb = if is_allowed { "allowed" } else { "forbade" };
+        let text = AuditText::new(format!("{verb} component {domain} to upload files"));
+        let command = Command::Components(Change::AllowUpload((domain, is_allowed)));
         self.backend
             .execute(Request::audited(caller, text, command))
             .await

@@ -10,10 +10,14 @@ use crate::domains::{DomainOwner, owner};
 
 /// Whether `from` may send stanzas to `to`, on the server for `own`.
 pub(crate) fn may_reach(state: &State, own: &Domain, from: &BareJid, to: &BareJid) -> bool {
-    use DomainOwner::{Accounts, Component, PubSub, Remote, Rooms};
+    use DomainOwner::{Accounts, Component, PubSub, Remote, Rooms, Upload};
     let recipient = owner(state, own, to.domain());
     match owner(state, own, from.domain()) {
         Accounts if from.is_guest() => matches!(recipient, Accounts | Rooms),
+        Component if recipient == Upload => state
+            .components
+            .get(from.domain())
+            .is_some_and(|one| one.may_upload),
         Component => matches!(recipient, Accounts | Component),
         // Only a room passes a stanza from one server to another.
         Remote if recipient == Accounts => !to.is_guest(),

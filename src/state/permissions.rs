@@ -5,7 +5,9 @@ use std::net::IpAddr;
 
 use hearth_base::addresses::AddressList;
 use hearth_base::clock::Timestamp;
-use hearth_base::scopes::Scope;
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
+use hearth_base::scopes::{Area, Scope};
 use serde::{Deserialize, Serialize};
 
 /// An API key's rate limit: requests per time window, across all nodes.
@@ -24,11 +26,16 @@ pub struct Permissions {
     pub addresses: String,
     /// Only API keys have a rate limit.
     pub rate: Option<Rate>,
+    /// An API key can be limited to the messages of one account. It keeps that limit, and ends with the account.
+    #[serde(with = "Since::<4>")]
+    pub account: Option<Localpart>,
 }
 
 impl Permissions {
     pub fn allows(&self, scope: Scope) -> bool {
-        self.scopes.iter().any(|own| own.includes(scope))
+        let is_about_messages = matches!(scope.area, Area::Chat | Area::Archive);
+        (self.account.is_none() || is_about_messages)
+            && self.scopes.iter().any(|own| own.includes(scope))
     }
 
     /// Whether they are valid at this time and from this address.
@@ -83,6 +90,7 @@ impl Permissions {
     pub fn covers(&self, other: &Self) -> bool {
         let ends_before = |expire: Timestamp| other.expires.is_some_and(|other| other <= expire);
         self.has_scopes_of(other)
+            && (self.account.is_none() || self.account == other.account)
             && self.expires.is_none_or(ends_before)
             && AddressList::parse(&self.addresses).covers(&AddressList::parse(&other.addresses))
     }
@@ -90,7 +98,6 @@ impl Permissions {
 
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
-    use hearth_base::scopes::Area;
     use proptest::prelude::*;
 
     use super::*;
@@ -109,6 +116,7 @@ pub mod arbitrary {
                 expires,
                 addresses: addresses.into(),
                 rate: rate.map(|(requests, seconds)| Rate { requests, seconds }),
+                account: None,
             })
     }
 }

@@ -90,6 +90,23 @@ pub const RECEIPTS: &str = "urn:xmpp:receipts";
 pub const MARKERS: &str = "urn:xmpp:chat-markers:0";
 /// Reactions to messages (XEP-0444).
 pub const REACTIONS: &str = "urn:xmpp:reactions:0";
+/// Replies to messages (XEP-0461).
+pub const REPLY: &str = "urn:xmpp:reply:0";
+/// The parts of a body that only stand in for another element (XEP-0428).
+pub const FALLBACK: &str = "urn:xmpp:fallback:0";
+/// Out of band data, which clients use for attachments (XEP-0066).
+pub const OOB: &str = "jabber:x:oob";
+/// Stateless file sharing (XEP-0447), and the URLs in it (XEP-0103).
+pub const FILE_SHARING: &str = "urn:xmpp:sfs:0";
+pub const URL_DATA: &str = "http://jabber.org/protocol/url-data";
+/// JSON containers (XEP-0335).
+pub const JSON: &str = "urn:xmpp:json:0";
+/// JSON messages (XEP-0432), which wrap such a container.
+pub const JSON_MESSAGE: &str = "urn:xmpp:json-msg:0";
+/// The kind of end-to-end encryption that a message has (XEP-0380).
+pub const ENCRYPTION: &str = "urn:xmpp:eme:0";
+/// Hearth's own elements in the messages of its API.
+pub const HEARTH_CHAT: &str = "urn:hearth:chat:0";
 /// Corrections of messages (XEP-0308).
 pub const CORRECT: &str = "urn:xmpp:message-correct:0";
 /// Message retraction (XEP-0424).

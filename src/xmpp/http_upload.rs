@@ -1,14 +1,15 @@
 //! Slot requests for HTTP file upload (XEP-0363).
 
 use hearth_base::jid::BareJid;
+use hearth_service::domains::DomainOwner;
 use hearth_service::files::{self, SlotError, file_url, max_file_size};
 use hearth_state::State;
-use hearth_state::files::FileRefusal;
+use hearth_state::files::{FileRefusal, Owner};
 use hearth_xml::Element;
 use hearth_xml::forms::result_form;
 use hearth_xml::ns;
 
-use super::iq::{IqRequest, IqResult, IqTarget};
+use super::iq::{IqResult, IqTarget, PublicRequest};
 use crate::disco_info::{identity, info};
 use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -16,17 +17,10 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 /// The service's name in service discovery.
 pub(crate) const NAME: &str = "File Upload";
 
-/// The base URL of all files. `None` if clients cannot reach a file upload port.
-fn files_url(server: &Server, state: &State) -> Option<String> {
-    let domain = server.service.domain();
-    files::service(state, domain)?;
-    files::url(state, domain, server.files_port)
-}
-
 /// The JID of the upload service, if it is offered to clients.
 pub(crate) fn file_service(server: &Server) -> Option<BareJid> {
     let state = server.service.local();
-    files_url(server, &state)?;
+    server.service.files.base_url(&state)?;
     files::service(&state, server.service.domain())
 }
 
@@ -39,11 +33,18 @@ pub(crate) fn service_info(state: &State) -> Element {
     info([identity], &features).with_child(form)
 }
 
-impl IqRequest<'_> {
+impl PublicRequest<'_> {
     pub(crate) fn slot(&self) -> IqResult {
         self.require_get()?;
         self.require_target(&[IqTarget::Upload])?;
-        let (session, request) = (self.session, self.payload);
+        let (sender, request) = (self.sender, self.payload);
+        let owner = match self.session {
+            Some(session) => Owner::User(session.user.clone()),
+            None if sender.owner_of(&sender.jid) == DomainOwner::Component => {
+                Owner::Domain(sender.jid.bare.to_domain())
+            }
+            None => return Err(StanzaCondition::ServiceUnavailable.into()),
+        };
         // COMPAT(openfire): Spark sends child elements in place of attributes.
         let is_legacy = request.attr("filename").is_none();
         let parameter = |name: &str| match is_legacy {
@@ -55,12 +56,10 @@ impl IqRequest<'_> {
             return Err(StanzaCondition::BadRequest.into());
         };
         let kind = parameter("content-type").filter(|kind| !kind.is_empty());
-        let service = session.service();
-        let base = files_url(&session.server, &service.local());
+        let service = sender.service();
+        let base = service.files.base_url(&service.local());
         let base = base.ok_or(StanzaCondition::ServiceUnavailable)?;
-        let slot = service
-            .files
-            .new_slot(&session.user, &name, size, kind.as_deref());
+        let slot = service.files.new_slot(owner, &name, size, kind.as_deref());
         let (slot, token) = slot.map_err(|reason| slot_error(&reason, request))?;
         let url = file_url(&base, &slot.id, &slot.name);
         let header = Element::new("header", ns::UPLOAD)

@@ -1,10 +1,9 @@
 //! Message retraction (XEP-0424), in its current form and in version 0.3, which uses fastening
 //! (XEP-0422). A tombstone has the markers of both versions.
 
-use hearth_base::clock::Timestamp;
 use hearth_base::jid::Jid;
 use hearth_service::messages::retraction::{
-    Conversation, Request, RetractionError, has_tombstones, repeatable,
+    Conversation, Request, RetractionError, author_markers, has_tombstones,
 };
 use hearth_state::State;
 use hearth_xml::Element;
@@ -50,21 +49,6 @@ fn retracted_ids(stanza: &Element) -> Result<Vec<String>, StanzaError> {
     Ok(ids)
 }
 
-/// What replaces the content of the message that `retraction` names.
-fn markers(retraction: &Element) -> Vec<Element> {
-    let stamp = Timestamp::now().to_stamp();
-    let retracted = |namespace| Element::new("retracted", namespace).with_attr("stamp", &*stamp);
-    let fastened = retraction.child("apply-to", ns::FASTEN);
-    let named = fastened.or_else(|| references(retraction).next());
-    let origin_id = repeatable(named.and_then(|named| named.attr("id")));
-    let origin_id =
-        origin_id.map(|id| Element::new("origin-id", ns::STANZA_ID).with_attr("id", id));
-    vec![
-        retracted(ns::RETRACT).with_optional_attr("id", repeatable(retraction.attr("id"))),
-        retracted(ns::RETRACT_0).with_children(origin_id),
-    ]
-}
-
 impl Sender {
     /// If a chat message is a retraction, executes it.
     pub(crate) async fn retract_in_chat(
@@ -104,7 +88,7 @@ impl Sender {
             by: self.jid.clone(),
             serial: self.serial,
             conversation,
-            markers: markers(stanza),
+            markers: author_markers(stanza),
         };
         // Boxed, so that the future of every other message stays small.
         Box::pin(service.messages.retract_messages(request, ids)).await?;

@@ -32,8 +32,7 @@ pub(crate) struct Server {
     pub handovers: Handovers,
     /// Notified when a push notification has become due.
     pub push_due: Notify,
-    /// The port for HTTP file upload, if this node has one.
-    pub files_port: Option<u16>,
+
     pub admission: Admission,
     pub component_admission: Admission,
     /// Schedules the clients that are being sent long lists.
@@ -43,7 +42,7 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) fn new(
         service: Arc<Service>,
-        files_port: Option<u16>,
+
         connector: Option<Connector>,
         runtime: Handle,
     ) -> Self {
@@ -59,7 +58,7 @@ impl Server {
             bosh: Arc::new(BoshSessions::new(&service, &node)),
             handovers: Handovers::default(),
             push_due: Notify::new(),
-            files_port,
+
             admission: Admission::new(config),
             component_admission: Admission::new(config),
             turns: ListScheduler::new(config.worker_threads()),

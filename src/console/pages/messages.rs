@@ -2,7 +2,9 @@
 
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::ServiceError;
-use hearth_service::archive::{ChatMessage, ChatType, Conversation, Owner, Query, TextFilter};
+use hearth_service::archive::{
+    ChatMessage, ChatType, Conversation, Owner, Query, Selection, TextFilter,
+};
 use hearth_state::rooms::Address;
 use maud::{Markup, html};
 
@@ -29,6 +31,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         with: contact.transpose().map_err(ServiceError::from)?,
         text: TextFilter::parse(text).map_err(ServiceError::from)?,
         from_end: true,
+        selection: Selection::Written,
         limit: PAGE_SIZE,
         ..Query::default()
     };

@@ -121,6 +121,7 @@ pub(crate) fn parse_form(call: &Call) -> Result<Permissions> {
         expires,
         addresses: call.form.get("addresses").trim().to_owned(),
         rate: None,
+        account: None,
     })
 }
 

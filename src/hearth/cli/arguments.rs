@@ -212,7 +212,10 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
         "{owner}" => "Owner of the PubSub nodes",
         "{node}" => "PubSub node name",
         "{item}" => "Item id",
-        "{message}" => "Message id, as shown by `hearth room message list`",
+        "{message}" => {
+            "Message id, as shown by `hearth message list` or `hearth room message list`"
+        }
+        "{with}" => "The contact or room, as shown by `hearth message conversations`",
         "{nick}" => "Nickname of the occupant",
         "{login}" => "Token id, as shown by `hearth login-token list`",
         "body" => "Text of the message",

@@ -171,7 +171,7 @@ macro_rules! methods {
     };
 }
 
-methods!(get "GET", post "POST", put "PUT", delete "DELETE");
+methods!(get "GET", post "POST", put "PUT", patch "PATCH", delete "DELETE");
 
 pub(crate) const fn verb(name: &'static str, about: &'static str, target: Target) -> Verb {
     Verb::new(name, about, target)

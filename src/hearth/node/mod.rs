@@ -225,8 +225,10 @@ impl Node {
         register_watchdog_checks(&service, raft.clone(), actors);
         service.start_workers();
         let (xmpp, files) = if service.config().xmpp.enabled {
-            let files_port = ports.files.as_ref().map(FileListener::port);
-            let xmpp = Xmpp::start(&service, ports.xmpp, files_port, updates)?;
+            if let Some(listener) = &ports.files {
+                service.files.set_port(listener.port());
+            }
+            let xmpp = Xmpp::start(&service, ports.xmpp, updates)?;
             let start = |listener| FileServer::start(&service, listener);
             let files = ports.files.map(start).transpose()?;
             (Some(xmpp), files)

@@ -1,26 +1,60 @@
 //! JSON bodies for sending, reading and moderating messages.
 
-use hearth_service::archive::{ChatMessage, Conversation};
+use hearth_service::archive::{Attachment, ChatMessage};
 use hearth_service::feed::{ChangesLostEvent, FeedEvent, MessageEvent};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::changes::StreamPosition;
 
 /// A message to send. It has either `to` or `group`.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(crate) struct MessageRequest {
-    /// The recipient: a username, or the bare JID of a user or a room.
+    /// The recipient: a username, the bare JID of a user or a room, or the JID of an occupant in a room.
     pub to: Option<String>,
     /// A group, each of whose members gets the message.
     pub group: Option<String>,
-    /// The text, up to 32 KiB.
+    /// The text, up to 32 KiB. A message with attachments or metadata needs none.
+    #[serde(default)]
     pub body: String,
-    /// The user who sends it. Without one, it comes from the server.
+    /// The user who sends it. Without one, it comes from the account of the API key, or else from the server.
     pub from: Option<String>,
     /// The sender's nickname in the room.
     pub nick: Option<String>,
+    /// Up to 20 files that the message links to.
+    #[serde(default)]
+    pub attachments: Vec<Attachment>,
+    /// A JSON object of up to 16 KiB for applications, which clients do not show.
+    pub metadata: Option<Map<String, Value>>,
+    /// The archive id of the message that this one replies to, in the same conversation.
+    pub reply_to: Option<String>,
+    /// The thread that the message belongs to, up to 256 bytes.
+    pub thread: Option<String>,
+}
+
+/// The new text of a message.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MessageEdit {
+    /// The text, up to 32 KiB.
+    pub body: String,
+}
+
+/// How far a conversation is read.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(crate) struct ReadMarker {
+    /// The archive id of the last message that the user has seen. Without one, all messages are read.
+    pub up_to: Option<String>,
+}
+
+/// A file that the cluster has stored.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FileLink {
+    /// Where anybody who knows this URL can download the file.
+    pub url: String,
 }
 
 /// A message that the cluster has stored.
@@ -54,15 +88,6 @@ pub(crate) struct ArchivedMessages {
     pub messages: Vec<ChatMessage>,
     /// The `after` of the next page; null on the last one. A page of a search can be empty and still
     /// have a next one.
-    pub next: Option<String>,
-}
-
-/// One page of a user's conversations.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Conversations {
-    /// The conversations, the most recent first.
-    pub conversations: Vec<Conversation>,
-    /// The `after` of the next page; null on the last one.
     pub next: Option<String>,
 }
 

@@ -15,15 +15,20 @@ pub(crate) struct ComponentRequest {
     /// The secret of its handshake, 1 to 256 characters. It is never returned.
     #[schemars(with = "String")]
     pub secret: Secret,
+    /// Whether it may upload files.
+    #[serde(default)]
+    pub upload: bool,
 }
 
-/// The new secret of an external component.
+/// Changes to an external component. What is omitted stays as it is.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ComponentSecret {
     /// The secret of its handshake, 1 to 256 characters. It is never returned.
-    #[schemars(with = "String")]
-    pub secret: Secret,
+    #[schemars(with = "Option<String>")]
+    pub secret: Option<Secret>,
+    /// Whether it may upload files.
+    pub upload: Option<bool>,
 }
 
 /// The registered external components, sorted by domain.
@@ -42,6 +47,8 @@ pub(crate) struct Component {
     pub domain: String,
     /// When it was registered.
     pub created: DateTime,
+    /// Whether it may upload files.
+    pub upload: bool,
     /// Whether it is connected to a node.
     pub connected: bool,
     /// The UUID of the node that it is connected to; null while it is disconnected.

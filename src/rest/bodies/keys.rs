@@ -24,6 +24,8 @@ pub(crate) struct ApiKeyRequest {
     pub addresses: Vec<String>,
     /// The rate limit across all nodes.
     pub rate: Option<RateLimit>,
+    /// Limits a new key to the messages of this user. It cannot be changed.
+    pub account: Option<String>,
     /// Binds a new key to JWTs instead of a secret. It cannot be changed.
     pub jwt: Option<JwtClaims>,
 }
@@ -87,6 +89,9 @@ pub(crate) struct ApiKey {
     pub paused: bool,
     /// Until when the secret from before the last rotation is still accepted.
     pub old_secret_until: Option<DateTime>,
+    /// The user to whose messages the key is limited; absent if it has no such limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub account: Option<String>,
     /// The JWTs that stand for the key; absent if it has a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwt: Option<JwtClaims>,

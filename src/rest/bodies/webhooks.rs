@@ -1,5 +1,6 @@
 //! JSON bodies of `/hearth/v1/webhooks`.
 
+use hearth_service::feed::RequestedMessages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -21,23 +22,7 @@ pub(crate) struct WebhookRequest {
     /// string to remove it.
     pub authorization: Option<String>,
     /// Makes the webhook deliver the message feed instead of changes.
-    pub messages: Option<WebhookMessages>,
-}
-
-/// The messages that a webhook delivers, with the filters of `GET /messages`.
-#[derive(Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(inline)]
-pub(crate) struct WebhookMessages {
-    /// Messages to these users.
-    #[serde(default)]
-    pub to: Vec<String>,
-    /// Messages in these rooms.
-    #[serde(default)]
-    pub room: Vec<String>,
-    /// Only messages with a recipient who is offline, or absent from the room.
-    #[serde(default)]
-    pub offline: bool,
+    pub messages: Option<RequestedMessages>,
 }
 
 /// The webhooks that the caller may see.
@@ -58,7 +43,7 @@ pub(crate) struct Webhook {
     pub types: Vec<&'static str>,
     /// Present if the webhook delivers the message feed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub messages: Option<WebhookMessages>,
+    pub messages: Option<RequestedMessages>,
     /// Whether deliveries carry an `Authorization` header.
     pub has_authorization: bool,
     /// Whose permissions decide which events are delivered.

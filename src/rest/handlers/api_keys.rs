@@ -5,12 +5,14 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
+use hearth_base::userref::path_user;
 use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
 
 use super::permissions;
+use super::users::unknown_user;
 use crate::bodies::DateTime;
 use crate::bodies::keys::{
     ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, JwtClaims, RateLimit, SecretRotation,
@@ -52,7 +54,7 @@ pub(crate) async fn get_self(call: Call) -> Result<Response> {
 pub(crate) async fn create(call: Call) -> Result<Response> {
     let mut body: ApiKeyRequest = call.read_json()?;
     let (name, jwt) = (body.name.clone().unwrap_or_default(), body.jwt.take());
-    let permissions = requested_permissions(body, &name)?;
+    let permissions = requested_permissions(&call, body, &name)?;
     let (keys, caller) = (&call.service.api_keys, &call.caller);
     let created = match jwt {
         None => keys.create_key(caller, &name, permissions).await,
@@ -100,7 +102,7 @@ pub(crate) async fn update(call: Call) -> Result<Response> {
         let exception = "PreconditionRequiredException";
         return Err(ApiError::new(status, exception, message, name));
     }
-    let permissions = requested_permissions(body, name)?;
+    let permissions = requested_permissions(&call, body, name)?;
     let updated = call
         .service
         .api_keys
@@ -137,9 +139,16 @@ pub(crate) async fn rotate(call: Call) -> Result<Response> {
     ))
 }
 
-fn requested_permissions(body: ApiKeyRequest, name: &str) -> Result<Permissions> {
+fn requested_permissions(call: &Call, body: ApiKeyRequest, name: &str) -> Result<Permissions> {
     let rate = body.rate;
+    let account = |text: &str| {
+        path_user(text, call.service.domain())
+            .local()
+            .cloned()
+            .ok_or_else(|| unknown_user(text))
+    };
     Ok(Permissions {
+        account: body.account.as_deref().map(account).transpose()?,
         rate: rate.map(|RateLimit { requests, seconds }| Rate { requests, seconds }),
         ..permissions::parse(&body.scopes, &body.expires, &body.addresses, name)?
     })
@@ -157,6 +166,7 @@ fn entity(name: &str, key: &Key) -> ApiKey {
         assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
         paused: key.is_paused,
         old_secret_until: key.overlap(Timestamp::now()).map(DateTime),
+        account: key.permissions.account.as_ref().map(ToString::to_string),
         jwt: jwt_claims(key),
     }
 }
@@ -188,6 +198,7 @@ fn key_not_found(name: &str) -> ApiError {
 
 fn api_error(error: ServiceError, name: &str) -> ApiError {
     map(error, |error| match error {
+        ServiceError::Refused(Refusal::UserNotFound(user)) => Some(unknown_user(user)),
         ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(key_not_found(name)),
         ServiceError::Refused(refusal @ Refusal::TooMany(what)) if what != "keys" => Some(
             ApiError::conflict("TooManyException", refusal.to_string(), name),

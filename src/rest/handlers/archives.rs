@@ -4,35 +4,70 @@ use actix_web::http::StatusCode;
 use chrono::DateTime;
 use hearth_base::clock::Timestamp;
 use hearth_service::ServiceError;
-use hearth_service::archive::{Owner, PAGE_MAX, Query, TextFilter};
+use hearth_service::archive::{Owner, PAGE_MAX, Query, Selection, TextFilter};
 
-use super::chat::chat_error;
+use super::chat::{chat_error, unknown_message};
 use super::rooms::room;
 use super::users::{local_user, unknown_user};
-use crate::bodies::chat::{ArchivedMessages, Conversations};
+use crate::bodies::chat::ArchivedMessages;
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
 
 const DEFAULT_LIMIT: usize = 50;
-const PARAMETERS: [&str; 7] = ["with", "start", "end", "text", "order", "limit", "after"];
+const PARAMETERS: [&str; 8] = [
+    "with", "start", "end", "text", "updates", "order", "limit", "after",
+];
 
 /// `GET /hearth/v1/users/{username}/messages`
 pub(crate) async fn of_user(call: Call) -> Result<Response> {
     call.query.allow_only(&PARAMETERS)?;
-    let name = local_user(&call, unknown_user)?;
-    if !call.state().await?.users.contains(&name) {
-        return Err(unknown_user(call.param(0)));
-    }
-    page(&call, Owner::User(name)).await
+    page(&call, user_archive(&call).await?).await
 }
 
 /// `GET /hearth/v1/rooms/{roomName}/messages`
 pub(crate) async fn of_room(call: Call) -> Result<Response> {
     call.query
         .allow_only(&[&PARAMETERS[..], &["servicename"]].concat())?;
+    page(&call, room_archive(&call).await?).await
+}
+
+/// `GET /hearth/v1/users/{username}/messages/{message}`
+pub(crate) async fn message_of_user(call: Call) -> Result<Response> {
+    message(&call, user_archive(&call).await?).await
+}
+
+/// `GET /hearth/v1/rooms/{roomName}/messages/{message}`
+pub(crate) async fn message_of_room(call: Call) -> Result<Response> {
+    message(&call, room_archive(&call).await?).await
+}
+
+/// The archive of the user that the path names. An API key for another account does not learn whether it exists.
+pub(super) async fn user_archive(call: &Call) -> Result<Owner> {
+    let name = local_user(call, unknown_user)?;
+    if call.caller.account().is_none() && !call.state().await?.users.contains(&name) {
+        return Err(unknown_user(call.param(0)));
+    }
+    Ok(Owner::User(name))
+}
+
+/// The archive of the room that the path names.
+pub(super) async fn room_archive(call: &Call) -> Result<Owner> {
     let state = call.state().await?;
-    let (address, room) = room(&call, &state)?;
-    page(&call, Owner::Room(address.jid(), room.since)).await
+    let (address, room) = room(call, &state)?;
+    Ok(Owner::Room(address.jid(), room.since))
+}
+
+async fn message(call: &Call, owner: Owner) -> Result<Response> {
+    let id = call.param(1);
+    let found = call
+        .service
+        .archive
+        .read_message(&call.caller, owner, id.to_owned())
+        .await?;
+    Ok(Response::json(
+        StatusCode::OK,
+        &found.ok_or_else(|| unknown_message(id))?,
+    ))
 }
 
 /// `GET /hearth/v1/users/{username}/conversations`
@@ -45,12 +80,10 @@ pub(crate) async fn conversations(call: Call) -> Result<Response> {
         .service
         .archive
         .conversations(&call.caller, name, after, limit);
-    let found = found.await.map_err(chat_error)?;
-    let body = Conversations {
-        conversations: found.conversations,
-        next: found.next,
-    };
-    Ok(Response::json(StatusCode::OK, &body))
+    Ok(Response::json(
+        StatusCode::OK,
+        &found.await.map_err(chat_error)?,
+    ))
 }
 
 async fn page(call: &Call, owner: Owner) -> Result<Response> {
@@ -68,6 +101,10 @@ async fn page(call: &Call, owner: Owner) -> Result<Response> {
             Some(other) => return Err(ApiError::illegal("order must be oldest or newest", other)),
         },
         limit: call.query.number("limit", DEFAULT_LIMIT, 1..=PAGE_MAX)?,
+        selection: match call.query.boolean("updates")? {
+            true => Selection::Messages,
+            false => Selection::Written,
+        },
         ..Query::default()
     };
     let found = archive.read_messages(&call.caller, owner, query, value(call, "after"));

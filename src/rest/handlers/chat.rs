@@ -1,16 +1,20 @@
-//! Sends messages and moderates rooms.
+//! Sends, edits and removes messages, marks them as read, and moderates rooms.
 
 use actix_web::http::StatusCode;
 use hearth_base::jid::Resource;
 use hearth_service::ServiceError;
+use hearth_service::archive::{Extras, Owner};
 use hearth_service::messages::retraction::{Moderation, RetractionError};
-use hearth_service::messages::{Destination, OutgoingMessage};
+use hearth_service::messages::{ChangeError, Destination, OutgoingMessage};
 use hearth_state::Refusal;
 use hearth_state::rooms::Role;
 
+use super::archives::{room_archive, user_archive};
 use super::rooms::{common_error, named_room, room};
-use super::users::unknown_user;
-use crate::bodies::chat::{MessageRequest, OccupantRole, Rejection, RoleChange, SentMessage};
+use super::users::{local_user, unknown_user};
+use crate::bodies::chat::{
+    MessageEdit, MessageRequest, OccupantRole, ReadMarker, Rejection, RoleChange, SentMessage,
+};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
@@ -27,6 +31,12 @@ pub(crate) async fn send(call: Call) -> Result<Response> {
         from: body.from.as_deref(),
         nick: body.nick.as_deref(),
         body: &body.body,
+        reply_to: body.reply_to.as_deref(),
+        extras: Extras {
+            attachments: body.attachments,
+            metadata: body.metadata,
+            thread: body.thread,
+        },
     };
     let service = &call.service;
     let posted = service.messages.post(&call.caller, message).await;
@@ -48,8 +58,84 @@ pub(crate) async fn send(call: Call) -> Result<Response> {
     ))
 }
 
+/// `PATCH /hearth/v1/users/{username}/messages/{message}`
+pub(crate) async fn edit_in_chat(call: Call) -> Result<Response> {
+    edit(&call, user_archive(&call).await?).await
+}
+
+/// `PATCH /hearth/v1/rooms/{roomName}/messages/{message}`
+pub(crate) async fn edit_in_room(call: Call) -> Result<Response> {
+    edit(&call, room_archive(&call).await?).await
+}
+
+async fn edit(call: &Call, owner: Owner) -> Result<Response> {
+    let (MessageEdit { body }, id) = (call.read_json()?, call.param(1));
+    let edited = call
+        .service
+        .messages
+        .edit(&call.caller, owner, id.to_owned(), body);
+    edited.await.map_err(|error| change_error(error, id))?;
+    Ok(DONE)
+}
+
+/// `DELETE /hearth/v1/users/{username}/messages/{message}`
+pub(crate) async fn retract_in_chat(call: Call) -> Result<Response> {
+    retract(&call, user_archive(&call).await?).await
+}
+
+async fn retract(call: &Call, owner: Owner) -> Result<Response> {
+    let id = call.param(1);
+    let retracted = call
+        .service
+        .messages
+        .retract_as_author(&call.caller, owner, id.to_owned());
+    retracted.await.map_err(|error| change_error(error, id))?;
+    Ok(DONE)
+}
+
+/// `PUT /hearth/v1/users/{username}/conversations/{with}/read`
+pub(crate) async fn mark_read(call: Call) -> Result<Response> {
+    let ReadMarker { up_to } = match call.body.is_empty() {
+        true => ReadMarker::default(),
+        false => call.read_json()?,
+    };
+    let (user, with) = (local_user(&call, unknown_user)?, call.param(1));
+    let marked = call
+        .service
+        .messages
+        .mark_read(&call.caller, user, with, up_to);
+    marked.await.map_err(|error| match error {
+        ChangeError::NotFound => ApiError::not_found(
+            "ConversationNotFoundException",
+            "The user has no such conversation",
+            with,
+        ),
+        error => change_error(error, with),
+    })?;
+    Ok(DONE)
+}
+
+/// `DELETE /hearth/v1/rooms/{roomName}/messages`
+pub(crate) async fn clear_room(call: Call) -> Result<Response> {
+    // An ignored filter would delete more than the caller meant.
+    call.query.allow_only(&["servicename"])?;
+    if call.path.ends_with('/') {
+        return Err(unknown_message(""));
+    }
+    let (address, _) = room(&call, &*call.state().await?)?;
+    let cleared = call
+        .service
+        .messages
+        .clear_room(&call.caller, address, || call.deadline.extend());
+    cleared.await.map_err(chat_error)?;
+    Ok(DONE)
+}
+
 /// `DELETE /hearth/v1/rooms/{roomName}/messages/{message}`
 pub(crate) async fn remove_message(call: Call) -> Result<Response> {
+    if call.caller.account().is_some() {
+        return retract(&call, room_archive(&call).await?).await;
+    }
     let (address, _) = room(&call, &*call.state().await?)?;
     let (id, reason) = (call.param(1), call.query.get("reason").map(str::to_owned));
     let moderation = Moderation::new(address, id.to_owned(), reason).map_err(ServiceError::from)?;
@@ -61,10 +147,7 @@ pub(crate) async fn remove_message(call: Call) -> Result<Response> {
     {
         Ok(()) => Ok(DONE),
         Err(RetractionError::Service(error)) => Err(chat_error(error)),
-        Err(_) => {
-            let message = "The room has no message with this id";
-            Err(ApiError::not_found("MessageNotFoundException", message, id))
-        }
+        Err(_) => Err(unknown_message(id)),
     }
 }
 
@@ -110,6 +193,22 @@ async fn change_role(call: &Call, role: Option<Role>, reason: Option<&str>) -> R
     Ok(DONE)
 }
 
+pub(super) fn unknown_message(id: &str) -> ApiError {
+    ApiError::not_found(
+        "MessageNotFoundException",
+        "The archive has no message with this id",
+        id,
+    )
+}
+
+fn change_error(error: ChangeError, id: &str) -> ApiError {
+    match error {
+        ChangeError::NotFound => unknown_message(id),
+        ChangeError::NotAllowed(reason) => ApiError::conflict("NotAllowedException", reason, id),
+        ChangeError::Service(error) => chat_error(error),
+    }
+}
+
 /// Maps the errors about things that a chat request names but that do not exist.
 pub(crate) fn chat_error(error: ServiceError) -> ApiError {
     map(error, |error| {
@@ -119,7 +218,7 @@ pub(crate) fn chat_error(error: ServiceError) -> ApiError {
         let (exception, message, name) = match refusal {
             Refusal::UserNotFound(jid) if jid.contains('@') => (
                 "UserNotFoundException",
-                "Could not get user: the JID must belong to an account on this server",
+                "Could not get user: the JID must be that of an account, a guest, an occupant, a component or an allowed server",
                 jid,
             ),
             Refusal::UserNotFound(name) => return Some(unknown_user(name)),

@@ -35,17 +35,26 @@ pub(crate) async fn get(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/components`
 pub(crate) async fn create(call: Call) -> Result<Response> {
-    let ComponentRequest { name, secret } = call.read_json()?;
-    let created = call.service.components.create(&call.caller, &name, &secret);
+    let ComponentRequest {
+        name,
+        secret,
+        upload,
+    } = call.read_json()?;
+    let created = call
+        .service
+        .components
+        .create(&call.caller, &name, &secret, upload);
     created.await.map_err(|error| map_error(error, &name))?;
     Ok(CREATED)
 }
 
 /// `PUT /hearth/v1/components/{component}`
-pub(crate) async fn set_secret(call: Call) -> Result<Response> {
-    let (name, ComponentSecret { secret }) = (call.param(0), call.read_json()?);
-    let components = &call.service.components;
-    let changed = components.set_secret(&call.caller, name, &secret);
+pub(crate) async fn update(call: Call) -> Result<Response> {
+    let (name, ComponentSecret { secret, upload }) = (call.param(0), call.read_json()?);
+    let changed = call
+        .service
+        .components
+        .update(&call.caller, name, secret.as_ref(), upload);
     changed.await.map_err(|error| map_error(error, name))?;
     Ok(DONE)
 }
@@ -69,6 +78,7 @@ fn entity(call: &Call, state: &State, domain: &Domain, component: &Component) ->
         name: name.to_owned(),
         domain: domain.to_string(),
         created: DateTime(component.created),
+        upload: component.may_upload,
         connected: connection.is_some(),
         node: connection.map(|connection| connection.endpoint.node.to_string()),
         connected_since: connection.map(|connection| DateTime(connection.opened)),

@@ -103,5 +103,6 @@ pub(crate) fn parse(
         expires,
         addresses: addresses.join(", "),
         rate: None,
+        account: None,
     })
 }

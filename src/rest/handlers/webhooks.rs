@@ -15,9 +15,7 @@ use super::feed::{kinds, position};
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
 use crate::bodies::webhooks as body;
-use crate::bodies::webhooks::{
-    WebhookMessages, WebhookRequest, WebhookSecret, WebhookState, Webhooks,
-};
+use crate::bodies::webhooks::{WebhookRequest, WebhookSecret, WebhookState, Webhooks};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
@@ -116,14 +114,14 @@ async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
     let url = body.url.clone();
     let authorization = body.authorization.clone().map(Authorization);
     let messages = match &body.messages {
-        Some(WebhookMessages { to, room, offline }) => {
+        Some(requested) => {
             // The errors of a filter reveal which users and rooms exist.
             if !call.caller.has_scope(Area::Archive.read()) {
                 return Err(ServiceError::from(Refusal::LacksScope(Area::Archive.read())).into());
             }
             let (state, feed) = (call.state().await?, &call.service.feed);
             Some(
-                feed.message_filter(&state, to, room, *offline, false)
+                feed.message_filter(&state, &call.caller, requested, false)
                     .map_err(chat_error)?,
             )
         }
@@ -155,11 +153,7 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body:
         id,
         url: settings.url.clone(),
         types: types.collect(),
-        messages: settings.messages.as_ref().map(|filter| WebhookMessages {
-            to: filter.users.iter().map(ToString::to_string).collect(),
-            room: filter.rooms.iter().map(ToString::to_string).collect(),
-            offline: filter.offline,
-        }),
+        messages: settings.messages.as_ref().map(Into::into),
         has_authorization: settings.authorization.is_some(),
         owner: webhook.owner.issuer.name.clone(),
         issued_by: webhook.owner.recorded().map(|issuer| issuer.name.clone()),

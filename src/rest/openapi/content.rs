@@ -37,6 +37,9 @@ pub(crate) fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>
             lines["example"] = format!("{line}\n").into();
             json!({ "application/x-ndjson": lines, "text/csv": { "schema": string } })
         }
+        RequestKind::File => {
+            json!({ "application/octet-stream": { "schema": { "type": "string", "format": "binary" } } })
+        }
         RequestKind::Lines => {
             let lines = stream(schemas.request(JsonType::of::<ImportLine>()));
             json!({ "application/x-ndjson": lines })

@@ -145,6 +145,7 @@ impl From<ServiceError> for ApiError {
                 | Refusal::AdministratorRevoked
                 | Refusal::CredentialsRevoked
                 | Refusal::LacksScope(_)
+                | Refusal::LimitedToAccount
                 | Refusal::ExceedsOwnPermissions),
             ) => Self {
                 message: refusal.to_string().into(),

@@ -60,6 +60,8 @@ pub struct Call {
     pub body: Bytes,
     /// The streamed body, for handlers that read it themselves.
     pub upload: Option<Payload>,
+    /// What the headers say about a body that is a file.
+    pub file: Option<Box<FileHeaders>>,
     /// Whether the body is CSV.
     pub is_csv: bool,
     /// The format of the body; `None` without a Content-Type.
@@ -80,6 +82,12 @@ pub struct Call {
     pub read_index: Rc<Cell<Option<u64>>>,
     /// Set if the client requested server-sent events.
     pub live: Option<EventStreamRequest>,
+}
+
+pub struct FileHeaders {
+    /// In bytes.
+    pub size: u64,
+    pub media_type: Option<String>,
 }
 
 /// A request for server-sent events.

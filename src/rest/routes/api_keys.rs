@@ -25,7 +25,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             post(KEYS, "Create an API key", handler!(api_keys::create))
                 .takes_json::<bodies::keys::ApiKeyRequest>()
                 .gives_json::<bodies::keys::ApiKeySecret>()
-                .refusals(&[409]),
+                .refusals(&[404, 409]),
         ],
     },
     Route {

@@ -2,14 +2,15 @@
 //! and logging users in.
 
 use hearth_base::scopes::Area;
+use hearth_service::archive::{ChatMessage, ConversationPage};
 
-use super::endpoint::{boolean, delete, get, handler, integer, post, put, section, string};
+use super::endpoint::{boolean, delete, get, handler, integer, patch, post, put, section, string};
 use super::rooms::SERVICE;
 use super::{Parameter, Route, Section};
 use crate::bodies::{chat as bodies, login_tokens as tokens};
 use crate::handlers::{archives, chat, feed, login_tokens};
 
-const CHAT: Section = section("Chat", Area::Chat);
+pub(super) const CHAT: Section = section("Chat", Area::Chat);
 const ARCHIVE: Section = section("Chat", Area::Archive);
 const LOGINS: Section = section("Login Tokens", Area::Logins);
 
@@ -28,6 +29,10 @@ const LIMIT: Parameter = integer(
     "limit",
     "The maximum number of items, up to 100; the default is 50",
 );
+const UPDATES: Parameter = boolean(
+    "updates",
+    "Return each message in its current state, and include those that have only a payload",
+);
 const AFTER: Parameter = string("after", "The `next` of the previous page");
 const REASON: Parameter = string("reason", "The reason, which the occupants see");
 
@@ -45,7 +50,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
                 handler!(feed::read_messages),
             )
             .gives_feed::<bodies::MessageBatch, bodies::MessageStreamData>()
-            .refusals(&[404, 410])
+            .refusals(&[404, 409, 410])
             .query(&[
                 string(
                     "after",
@@ -57,7 +62,8 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
                     "offline",
                     "Only messages with a recipient who is offline, or absent from the room",
                 ),
-                integer(
+                boolean("updates", "Also report edits, reactions and retractions, and messages that have only a payload"),
+integer(
                     "limit",
                     "The maximum number of events, up to 1000; the default is 100",
                 ),
@@ -72,26 +78,36 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             "Read the archive of a user",
             handler!(archives::of_user),
         )
-        .gives_json::<bodies::ArchivedMessages>()
-        .refusals(&[404])
+        .gives_json::<bodies::ArchivedMessages>().refusals(&[404, 409])
         .query(&[
             string("with", "Only messages exchanged with this user or JID"),
             START,
             END,
-            TEXT,
-            ORDER,
+            TEXT, UPDATES, ORDER,
             LIMIT,
             AFTER,
         ])],
     },
     Route {
+    path: "/users/{username}/messages/{message}",
+    endpoints: &[
+        get(ARCHIVE, "Read a message of a user", handler!(archives::message_of_user)).gives_json::<ChatMessage>().refusals(&[404, 409]),
+        patch(CHAT, "Edit a message of a user", handler!(chat::edit_in_chat)).takes_json::<bodies::MessageEdit>().without_dry_run().refusals(&[404, 409]),
+        delete(CHAT, "Retract a message of a user", handler!(chat::retract_in_chat)).without_dry_run().refusals(&[404, 409]),
+    ],
+},
+Route {
+    path: "/users/{username}/conversations/{with}/read",
+    endpoints: &[put(CHAT, "Mark a conversation as read", handler!(chat::mark_read)).takes_optional_json::<bodies::ReadMarker>().without_dry_run().refusals(&[404, 409])],
+},
+Route {
         path: "/users/{username}/conversations",
         endpoints: &[get(
             ARCHIVE,
             "List the conversations of a user",
             handler!(archives::conversations),
         )
-        .gives_json::<bodies::Conversations>()
+        .gives_json::<ConversationPage>()
         .refusals(&[404, 409])
         .query(&[LIMIT, AFTER])],
     },
@@ -102,27 +118,22 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             "Read the archive of a room",
             handler!(archives::of_room),
         )
-        .gives_json::<bodies::ArchivedMessages>()
-        .refusals(&[404])
+        .gives_json::<bodies::ArchivedMessages>().refusals(&[404, 409])
         .query(&[
             SERVICE,
             string("with", "Only messages from this user or JID"),
             START,
             END,
-            TEXT,
-            ORDER,
-            LIMIT,
-            AFTER,
-        ])],
-    },
-    Route {
-        path: "/rooms/{roomName}/messages/{message}",
-        endpoints: &[delete(
+            TEXT, UPDATES, ORDER,
+            LIMIT, AFTER, ]),
+delete(CHAT, "Clear the archive of a room", handler!(chat::clear_room)).without_dry_run().refusals(&[404]).query(&[SERVICE]),
+], }, Route { path: "/rooms/{roomName}/messages/{message}", endpoints: &[
+get(ARCHIVE, "Read a message of a room", handler!(archives::message_of_room)).gives_json::<ChatMessage>().refusals(&[404, 409]).query(&[SERVICE]),
+patch(CHAT, "Edit a message of a room", handler!(chat::edit_in_room)).takes_json::<bodies::MessageEdit>().without_dry_run().refusals(&[404, 409]).query(&[SERVICE]),
+delete(
             CHAT,
             "Remove a message from a room",
-            handler!(chat::remove_message),
-        )
-        .refusals(&[404])
+            handler!(chat::remove_message)).refusals(&[404, 409])
         .query(&[SERVICE, REASON])],
     },
     Route {

@@ -41,8 +41,8 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             .refusals(&[404]),
             put(
                 COMPONENTS,
-                "Change the secret of an external component",
-                handler!(components::set_secret),
+                "Change an external component",
+                handler!(components::update),
             )
             .takes_json::<ComponentSecret>()
             .refusals(&[404]),

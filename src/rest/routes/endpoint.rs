@@ -55,6 +55,8 @@ pub enum RequestKind {
     /// Like [`RequestKind::Lines`] or [`RequestKind::Table`], but streamed to the handler because it can be
     /// very large.
     Upload,
+    /// A file of any type, which is streamed to the handler.
+    File,
 }
 
 /// The response body of an endpoint. Entities are named as in the OpenAPI document.
@@ -198,6 +200,10 @@ pub(crate) const fn put(section: Section, summary: &'static str, handler: Handle
     endpoint(Method::PUT, section, summary, handler)
 }
 
+pub(crate) const fn patch(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
+    endpoint(Method::PATCH, section, summary, handler)
+}
+
 pub(crate) const fn delete(section: Section, summary: &'static str, handler: Handler) -> Endpoint {
     endpoint(Method::DELETE, section, summary, handler)
 }
@@ -275,6 +281,10 @@ impl Endpoint {
 
     pub(crate) const fn takes_upload(self) -> Self {
         with!(self, takes: RequestKind::Upload)
+    }
+
+    pub(crate) const fn takes_file(self) -> Self {
+        with!(self, takes: RequestKind::File)
     }
 
     pub const fn gives<E: Entity>(self) -> Self {

@@ -175,8 +175,9 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
                 string("username", "Only the files of this user"),
                 string("search", "Only files with this text in their names"),
                 boolean("largest", "Sort by size, largest first, instead of by date"),
-                boolean("unavailable", "Only files that no reachable node stores"),
-            ])],
+                boolean("unavailable", "Only files that no reachable node stores"), ]),
+post(super::chat::CHAT, "Upload a file", handler!(files::upload)).takes_file().gives_json::<bodies::chat::FileLink>().without_dry_run().refusals(&[404, 409, 411])
+.query(&[string("name", "The name of the file"), string("from", "The user who owns it; the default is the account of the API key, or else the server")])],
     },
     Route {
         path: "/files/{file}",

@@ -27,7 +27,7 @@ use super::{dry_run, pagination, permission};
 use crate::entities::Format;
 use crate::request::error::{ApiError, Result};
 use crate::request::path::{Query, segments};
-use crate::request::{Call, Deadline, EventStreamRequest, Headers, Response};
+use crate::request::{Call, Deadline, EventStreamRequest, FileHeaders, Headers, Response};
 use crate::routes::{
     Access, Base, Endpoint, RequestKind, ResponseKind, Route, find, is_below_public,
 };
@@ -58,6 +58,11 @@ pub(super) trait Request {
 
     fn is_csv(&self) -> bool {
         false
+    }
+
+    /// `None` without a `Content-Length`.
+    fn file(&self) -> Option<FileHeaders> {
+        None
     }
 
     /// The `charset` parameter of a CSV body's `Content-Type`.
@@ -157,7 +162,7 @@ pub(super) async fn dispatch<R: Request>(
     let limits = &service.config().limits;
     let (body, upload) = match endpoint.takes {
         RequestKind::Nothing => (Bytes::new(), None),
-        RequestKind::Upload => (Bytes::new(), request.upload()),
+        RequestKind::Upload | RequestKind::File => (Bytes::new(), request.upload()),
         RequestKind::Bulk(_) | RequestKind::Lines | RequestKind::Table => {
             (request.body(endpoint, limits.bulk_body_bytes).await?, None)
         }
@@ -189,6 +194,9 @@ pub(super) async fn dispatch<R: Request>(
         headers: headers.clone(),
         upload,
         is_csv: request.is_csv(),
+        file: matches!(endpoint.takes, RequestKind::File)
+            .then(|| request.file().map(Box::new))
+            .flatten(),
         read: None,
         page: None,
         read_index: Rc::clone(&read_index),

@@ -25,9 +25,9 @@ use super::respond::{RequestInfo, error_response, respond, with_headers};
 use super::{idempotency, position, request_metrics};
 use crate::auth::{self, Identity, allows_address, authenticate, client_address};
 use crate::entities::Format;
-use crate::request::EventStreamRequest;
 use crate::request::error::{ApiError, Result};
 use crate::request::negotiation::{self, BadContentType};
+use crate::request::{EventStreamRequest, FileHeaders};
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
@@ -91,7 +91,12 @@ impl Api {
         if let Some((route, _)) = &target.route
             && *request.method() == Method::OPTIONS
         {
-            return Ok(with_headers(StatusCode::OK)
+            let mut response = with_headers(StatusCode::OK);
+            // The common header has only the methods of Openfire's API.
+            if route.endpoint(&Method::PATCH).is_some() {
+                response.insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, route.allow()));
+            }
+            return Ok(response
                 .insert_header((header::ALLOW, route.allow()))
                 .finish());
         }
@@ -229,7 +234,7 @@ fn start_span(request: &HttpRequest, target: Option<&Target>) -> HttpSpan {
 fn is_long_running(endpoint: &Endpoint) -> bool {
     matches!(
         endpoint.takes,
-        RequestKind::Upload | RequestKind::Lines | RequestKind::Table
+        RequestKind::Upload | RequestKind::File | RequestKind::Lines | RequestKind::Table
     ) || matches!(
         endpoint.gives,
         ResponseKind::Feed { .. } | ResponseKind::Download
@@ -279,6 +284,14 @@ impl Request for Incoming<'_> {
 
     fn upload(&mut self) -> Option<Payload> {
         self.payload.take()
+    }
+
+    fn file(&self) -> Option<FileHeaders> {
+        let length = self.request.headers().get(header::CONTENT_LENGTH)?;
+        Some(FileHeaders {
+            size: length.to_str().ok()?.parse().ok()?,
+            media_type: self.heads.content_type.clone(),
+        })
     }
 
     fn conditions(&self) -> Result<Option<Conditions>> {
@@ -339,7 +352,11 @@ fn request_format(
     let plain = |status| Err(ApiError::plain(status, &heads.path));
     if matches!(
         endpoint.takes,
-        RequestKind::Nothing | RequestKind::Lines | RequestKind::Table | RequestKind::Upload
+        RequestKind::Nothing
+            | RequestKind::Lines
+            | RequestKind::Table
+            | RequestKind::Upload
+            | RequestKind::File
     ) {
         return Ok(None);
     }

@@ -87,7 +87,7 @@ impl ApiKeyManager {
         check(&permissions)?;
         check_jwt(&jwt)?;
         oidc::check_format(&self.backend.local())?;
-        let mut details = describe(&permissions).to_vec();
+        let mut details = describe(&permissions);
         details.extend([
             format!("issuer = {}", jwt.issuer),
             format!("subject = {}", jwt.subject),
@@ -112,8 +112,16 @@ impl ApiKeyManager {
         &self,
         caller: &Caller,
         name: &str,
-        permissions: Permissions,
+        mut permissions: Permissions,
     ) -> Result<(), ServiceError> {
+        if let Some(key) = self.backend.read_for(caller).await?.keys.get(name) {
+            let account = key.permissions.account.clone();
+            if std::mem::replace(&mut permissions.account, account)
+                .is_some_and(|wanted| Some(wanted) != key.permissions.account)
+            {
+                return Err(Invalid::Key("a key keeps its account").into());
+            }
+        }
         check(&permissions)?;
         let text =
             AuditText::with_details(format!("changed API key {name}"), describe(&permissions));

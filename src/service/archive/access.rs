@@ -1,15 +1,20 @@
 //! Reads archives on behalf of API callers and administrators. Such reads are audited.
 
 use std::collections::HashMap;
+use std::io;
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hearth_base::jid::{Jid, Localpart};
 use hearth_base::scopes::Area;
+use hearth_state::messages::Purpose;
 use hearth_state::{Command, Refusal, audit};
 
-use super::{ArchiveError, ArchiveManager, ChatMessage, Content, Owner, Query};
+use super::{
+    ArchiveError, ArchiveManager, ChatMessage, Owner, PAGE_READS_MAX, Presenter, Query, Selection,
+    Stored,
+};
 use crate::backend::Request;
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
@@ -46,8 +51,7 @@ impl ArchiveManager {
         jid.map_err(|_| Invalid::Jid(text.to_owned()))
     }
 
-    /// Reads the messages that people wrote, without receipts and markers. The page continues from
-    /// the archive id `cursor`, in the direction of the query.
+    /// Reads a page of messages. It continues from the archive id `cursor`, in the direction of the query.
     ///
     /// # Errors
     /// The caller may not read archives, the cursor is unknown, or the cluster is unavailable.
@@ -58,6 +62,7 @@ impl ArchiveManager {
         mut query: Query,
         cursor: Option<&str>,
     ) -> Result<MessagePage, ServiceError> {
+        self.check_query(caller, &owner, &query).await?;
         self.audit_read(caller, audit_text(&owner, &query)).await?;
         if let Some(cursor) = cursor {
             let number = self.ids(&*self.backend.read().await?).number(cursor);
@@ -67,21 +72,73 @@ impl ArchiveManager {
                 false => query.after.push(number),
             }
         }
-        query.only_listed = true;
-        let is_newest_first = query.from_end;
-        let mut page = self.page(owner, query).await??;
+        let (is_newest_first, selection, is_search) =
+            (query.from_end, query.selection, query.text.is_some());
+        let page = self.page(owner, query).await??;
+        let mut numbers: Vec<u64> = page.messages.iter().map(|(number, _)| *number).collect();
         if is_newest_first {
-            page.messages.reverse();
+            numbers.reverse();
         }
-        let state = self.backend.local();
-        let ids = self.ids(&state);
-        let last = page.resume.or(page.messages.last().map(|(id, _)| *id));
-        let shown = page.messages.iter();
-        let shown = shown.map(|(id, one)| ChatMessage::new(&ids, *id, one, &Content::of(one)));
-        Ok(MessagePage {
-            messages: shown.collect(),
-            next: last.filter(|_| !page.is_complete).map(|id| ids.of(id)),
+        let mut next = page
+            .resume
+            .or(numbers.last().copied())
+            .filter(|_| !page.is_complete);
+        self.present(caller, self.backend.local(), move |presenter| {
+            let (resolver, mut messages) = (&presenter.resolver, Vec::new());
+            for number in numbers {
+                let shown = show(presenter, number, selection, is_search);
+                messages.extend(shown.map_err(ArchiveError::from)?);
+                if resolver.reads() > PAGE_READS_MAX {
+                    next = Some(number);
+                    break;
+                }
+            }
+            let next = next.map(|number| resolver.ids.of(number));
+            Ok(MessagePage { messages, next })
         })
+        .await
+    }
+
+    /// Reads the current state of a message, by the archive id of any of its versions.
+    ///
+    /// # Errors
+    /// As [`Self::read_messages`].
+    pub async fn read_message(
+        &self,
+        caller: &Caller,
+        owner: Owner,
+        id: String,
+    ) -> Result<Option<ChatMessage>, ServiceError> {
+        let state = self.backend.read().await?;
+        self.viewer(caller).check(&state, &owner)?;
+        self.audit_read(caller, audit_text(&owner, &Query::default()))
+            .await?;
+        self.present(caller, state, move |presenter| {
+            let found = presenter.message(&owner, &id).map_err(ArchiveError::from)?;
+            let current = found.map(|original| presenter.current(&original));
+            Ok(current.transpose().map_err(ArchiveError::from)?)
+        })
+        .await
+    }
+
+    async fn check_query(
+        &self,
+        caller: &Caller,
+        owner: &Owner,
+        query: &Query,
+    ) -> Result<(), ServiceError> {
+        if caller.account().is_none() {
+            return Ok(());
+        }
+        let (viewer, state) = (self.viewer(caller), self.backend.read().await?);
+        if let (Owner::Room(room, _), Some(with)) = (owner, &query.with)
+            && with.bare != *room
+            && !viewer.sees_user(&with.bare)
+            && !viewer.sees_real_jids(&state, room)
+        {
+            return Err(Refusal::LimitedToAccount.into());
+        }
+        Ok(viewer.check(&state, owner)?)
     }
 
     /// Checks that the caller may read messages, and writes the audit entry before it does.
@@ -118,6 +175,44 @@ impl ArchiveManager {
         audited.insert(read, Instant::now());
         Ok(())
     }
+}
+
+impl Presenter<'_> {
+    /// The first version of the message with this archive id, if that archive has it.
+    pub(crate) fn message(&self, owner: &Owner, id: &str) -> io::Result<Option<Stored>> {
+        let found = self.resolver.by_id(id)?;
+        let is_listed = |one: &Stored| {
+            owner.has(&self.resolver.archive.state, one) && one.content().is_message()
+        };
+        let Some(found) = found.filter(is_listed) else {
+            return Ok(None);
+        };
+        Ok(Some(self.resolver.original(&found)?.unwrap_or(found)))
+    }
+}
+
+/// What a list has in place of one record. With current states, it has each message once: where its first
+/// version is, or in a search, where its latest is.
+fn show(
+    presenter: &Presenter,
+    number: u64,
+    selection: Selection,
+    is_search: bool,
+) -> io::Result<Option<ChatMessage>> {
+    let Some(one) = presenter.resolver.get(number)? else {
+        return Ok(None);
+    };
+    if selection != Selection::Messages {
+        return presenter.as_sent(&one).map(Some);
+    }
+    let is_correction = matches!(one.purpose(), Purpose::Correction(_));
+    let original = is_correction.then(|| presenter.resolver.original(&one));
+    let original = original.transpose()?.flatten();
+    if original.is_some() && !is_search {
+        return Ok(None);
+    }
+    let (message, latest) = presenter.current_version(&original.unwrap_or(one))?;
+    Ok((!is_search || latest == number).then_some(message))
 }
 
 /// The search text is left out, because it may reveal the content of a message.

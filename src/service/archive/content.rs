@@ -1,23 +1,92 @@
-//! What an archived message says, and the form in which the API shows it.
-//!
-//! The names and doc comments of the public types appear in the OpenAPI document.
+//! What the stanza of a message says.
 
-use hearth_state::messages::Archived;
+use hearth_state::FormatRules;
+use hearth_state::messages::{Archived, Purpose, Reference};
 use hearth_xml::{Element, StanzaText, ns};
-use schemars::JsonSchema;
-use serde::Serialize;
 
-use super::ArchiveIds;
-use crate::DateTime;
+/// The namespaces of elements that say something about a message or a conversation, and are no payload.
+const SIGNALS: [&str; 19] = [
+    ns::CARBONS,
+    ns::CHAT_STATES,
+    ns::CLIENT,
+    ns::CORRECT,
+    ns::DELAY,
+    ns::ENCRYPTION,
+    ns::FALLBACK,
+    ns::FASTEN,
+    ns::HEARTH_CHAT,
+    ns::HINTS,
+    ns::MARKERS,
+    ns::MESSAGE_EVENTS,
+    ns::MUC_USER,
+    ns::OCCUPANT_ID,
+    ns::REACTIONS,
+    ns::RECEIPTS,
+    ns::REPLY,
+    ns::RETRACT,
+    ns::STANZA_ID,
+];
 
-/// The parsed stanza of an archived message.
+/// A parsed stanza.
 pub(crate) struct Content(pub Element);
+
+/// The purpose with which a message enters a log that has these rules.
+pub fn purpose(stanza: &Element, rules: FormatRules) -> Purpose {
+    match rules.indexes_message_purposes() {
+        true => classify(stanza),
+        false => Purpose::Unknown,
+    }
+}
+
+fn classify(stanza: &Element) -> Purpose {
+    let reference = |name, namespace| child_id(stanza, name, namespace).map(Reference::of);
+    if retraction(stanza).is_some() {
+        Purpose::Other
+    } else if let Some(reference) = reference("reactions", ns::REACTIONS) {
+        Purpose::Reaction(reference)
+    } else if !is_written(stanza) && !is_tombstone(stanza) {
+        Purpose::Other
+    } else {
+        reference("replace", ns::CORRECT).map_or(Purpose::Text, Purpose::Correction)
+    }
+}
+
+fn child_id<'e>(stanza: &'e Element, name: &str, namespace: &str) -> Option<&'e str> {
+    stanza.child(name, namespace)?.attr("id")
+}
+
+fn retraction(stanza: &Element) -> Option<&Element> {
+    let current = stanza.child("retract", ns::RETRACT);
+    current.or_else(|| stanza.child("apply-to", ns::FASTEN))
+}
+
+fn is_written(stanza: &Element) -> bool {
+    (stanza.child("body", ns::CLIENT).is_some() || is_encrypted(stanza))
+        && retraction(stanza).is_none()
+}
+
+fn is_tombstone(stanza: &Element) -> bool {
+    stanza.child("retracted", ns::RETRACT).is_some()
+}
+
+/// OMEMO messages without a payload only exchange keys.
+fn is_encrypted(stanza: &Element) -> bool {
+    stanza.children().any(|child| match child.name() {
+        "encrypted" => child.children().any(|part| part.name() == "payload"),
+        "openpgp" => true,
+        _ => child.is("x", "jabber:x:encrypted"),
+    })
+}
 
 impl Content {
     /// A stanza that cannot be parsed counts as empty.
     pub(crate) fn of(archived: &Archived) -> Self {
         let text = StanzaText::from_serialized(archived.message.stanza.to_string()).to_document();
         Self(Element::stored(&text).unwrap_or_else(|_| Element::new("message", ns::CLIENT)))
+    }
+
+    pub(crate) fn purpose(&self) -> Purpose {
+        classify(&self.0)
     }
 
     /// The text in every language that the message has.
@@ -28,9 +97,7 @@ impl Content {
 
     /// Whether a person wrote it, in contrast to a receipt, a marker or a retraction request.
     pub(crate) fn is_written(&self) -> bool {
-        let is_retraction = self.0.child("retract", ns::RETRACT).is_some()
-            || self.0.child("apply-to", ns::FASTEN).is_some();
-        (self.bodies().next().is_some() || self.is_encrypted()) && !is_retraction
+        is_written(&self.0)
     }
 
     /// Whether an archive lists it: it was written by a person, and may have been retracted since.
@@ -38,92 +105,66 @@ impl Content {
         self.is_written() || self.is_tombstone()
     }
 
-    /// Whether it replaces the text of an earlier message (XEP-0308).
-    pub(crate) fn is_correction(&self) -> bool {
-        self.0
-            .child("replace", "urn:xmpp:message-correct:0")
-            .is_some()
+    /// Whether it is a version of a text or a payload, and not only about another message.
+    pub(crate) fn is_message(&self) -> bool {
+        let is_payload =
+            |child: &Element| child.name() != "encrypted" && !SIGNALS.contains(&child.namespace());
+        let has_payload = || retraction(&self.0).is_none() && self.0.children().any(is_payload);
+        self.reacts_to().is_none() && (self.is_listed() || has_payload())
     }
 
-    fn is_tombstone(&self) -> bool {
-        self.0.child("retracted", ns::RETRACT).is_some()
+    pub(crate) fn is_tombstone(&self) -> bool {
+        is_tombstone(&self.0)
     }
 
-    /// OMEMO messages without a payload only exchange keys.
-    fn is_encrypted(&self) -> bool {
-        self.0.children().any(|child| match child.name() {
-            "encrypted" => child.children().any(|part| part.name() == "payload"),
-            "openpgp" => true,
-            _ => child.is("x", "jabber:x:encrypted"),
-        })
+    pub(crate) fn is_encrypted(&self) -> bool {
+        is_encrypted(&self.0)
+    }
+
+    /// Whether it has the mark of a private message between the occupants of a room (XEP-0045 §7.5).
+    pub(crate) fn is_marked_private(&self) -> bool {
+        self.0.child("x", ns::MUC_USER).is_some()
+    }
+
+    pub(crate) fn child_id(&self, name: &str, namespace: &str) -> Option<&str> {
+        child_id(&self.0, name, namespace)
+    }
+
+    /// The ids that the sending client gave it: the origin id (XEP-0359) and the `id` attribute.
+    pub(crate) fn client_ids(&self) -> impl Iterator<Item = &str> {
+        let origin_id = self.child_id("origin-id", ns::STANZA_ID);
+        origin_id.into_iter().chain(self.0.attr("id"))
+    }
+
+    /// The client id of the message that this one corrects (XEP-0308).
+    pub(crate) fn corrects(&self) -> Option<&str> {
+        self.child_id("replace", ns::CORRECT)
+    }
+
+    /// The id of the message that this one retracts or moderates (XEP-0424, XEP-0425).
+    pub(crate) fn retracts(&self) -> Option<&str> {
+        retraction(&self.0)?.attr("id")
+    }
+
+    /// The id of the message that its reactions are for (XEP-0444).
+    pub(crate) fn reacts_to(&self) -> Option<&str> {
+        self.child_id("reactions", ns::REACTIONS)
+    }
+
+    /// The id of the message that this one marks as displayed (XEP-0333).
+    pub(crate) fn displayed(&self) -> Option<&str> {
+        self.child_id("displayed", ns::MARKERS)
+    }
+
+    /// The archive ids of the messages that it claims to refer to. See [`archive_reference`].
+    pub(crate) fn archive_references(&self) -> impl Iterator<Item = &str> {
+        let children = self.0.children();
+        let references = children.filter(|child| child.is("reference", ns::HEARTH_CHAT));
+        references.filter_map(|one| one.attr("id"))
     }
 }
 
-/// A message between users, or in a room.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct ChatMessage {
-    /// The archive id. XMPP clients know it as the stanza id (XEP-0359).
-    pub id: String,
-    /// When the server accepted the message.
-    pub time: DateTime,
-    #[serde(rename = "type")]
-    pub kind: ChatType,
-    /// The bare JID of the sender, or the domain if the server sent it. A private message from a
-    /// room's occupant has the JID of the room.
-    pub from: String,
-    /// The bare JID of the recipient, or of the room.
-    pub to: String,
-    /// The sender's nickname in the room.
-    pub nick: Option<String>,
-    /// The text. An encrypted message has at most a fallback text, and a retracted one has none.
-    pub body: Option<String>,
-    /// Whether the message is end-to-end encrypted.
-    pub encrypted: bool,
-    /// Whether the author or a moderator has removed the message.
-    pub retracted: bool,
-    /// Who sent it through the API, such as `API key portal`; null for an XMPP client.
-    pub sent_by: Option<String>,
-    /// The whole message as XML.
-    pub stanza: String,
-}
-
-/// `chat` between two parties, or `groupchat` in a room.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ChatType {
-    Chat,
-    Groupchat,
-}
-
-impl ChatMessage {
-    pub(crate) fn new(ids: &ArchiveIds, id: u64, archived: &Archived, content: &Content) -> Self {
-        let message = &archived.message;
-        let (from, to) = (message.from.to_string(), message.to.to_string());
-        let sender = archived.publisher.as_ref().unwrap_or(&message.from);
-        let is_from_room = message.from.bare == message.to.bare && archived.publisher.is_some();
-        let is_private = content.0.child("x", ns::MUC_USER).is_some()
-            && message.from.domain() != message.to.domain()
-            && message.from.domain().ends_with(message.to.domain());
-        let nick = message.from.resource.as_ref();
-        let caller = archived.feed.as_ref().and_then(|feed| feed.caller.as_ref());
-        Self {
-            id: ids.of(id),
-            time: DateTime(archived.at),
-            kind: match is_from_room {
-                true => ChatType::Groupchat,
-                false => ChatType::Chat,
-            },
-            from: sender.bare.to_string(),
-            to: message.to.bare.to_string(),
-            nick: nick
-                .filter(|_| is_from_room || is_private)
-                .map(ToString::to_string),
-            body: content.bodies().next().map(|body| body.text().into_owned()),
-            encrypted: content.is_encrypted(),
-            retracted: content.is_tombstone(),
-            sent_by: caller.map(ToString::to_string),
-            stanza: StanzaText::archived(&message.stanza, &from, Some(&to), &[]).to_document(),
-        }
-    }
+/// The API adds this to a stanza that names a message by its client id, which would have to be searched for.
+pub(crate) fn archive_reference(id: String) -> Element {
+    Element::new("reference", ns::HEARTH_CHAT).with_attr("id", id)
 }

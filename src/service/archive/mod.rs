@@ -1,4 +1,13 @@
-//! Queries on the message archive (MAM, XEP-0313) of a user or room: by contact, time, text and id.
+//! The message archive (MAM, XEP-0313) of users and rooms: queries, and the messages of the chat API.
+//!
+//! ```text
+//! reader, text, timeline   find the records of one archive by contact, time, text and id
+//! stored, content, extras  what a record and its stanza say
+//! resolver                 follows corrections, reactions, replies and retractions
+//! presenter, viewer        the API's form of a message, and who may read it
+//! access, conversations    the API's reads
+//! retention, verify        purge and check the archive
+//! ```
 
 mod access;
 #[cfg(test)]
@@ -6,16 +15,22 @@ mod backfill_tests;
 mod by_user;
 mod content;
 mod conversations;
+mod extras;
 mod ids;
 mod legacy_formats;
+mod presenter;
 mod reader;
 mod record;
+mod resolver;
 mod retention;
+pub(crate) mod scan;
+mod stored;
 #[cfg(test)]
 pub mod tests;
 mod text;
 mod timeline;
 mod verify;
+mod viewer;
 
 use std::io;
 use std::sync::Arc;
@@ -29,18 +44,28 @@ use tokio::sync::Semaphore;
 
 pub use self::access::MessagePage;
 pub(crate) use self::by_user::{Archive, IndexedMessage};
-pub(crate) use self::content::Content;
-pub use self::content::{ChatMessage, ChatType};
+pub use self::content::purpose;
+pub(crate) use self::content::{Content, archive_reference};
+pub(crate) use self::conversations::Summariser;
 pub use self::conversations::{Conversation, ConversationPage};
+pub(crate) use self::extras::check_text;
+pub use self::extras::{Attachment, Extras};
 pub use self::ids::ArchiveIds;
+pub(crate) use self::presenter::Presenter;
+pub use self::presenter::{ChatMessage, ChatType, Reaction};
 use self::reader::Reader;
+pub(crate) use self::resolver::Resolver;
+pub(crate) use self::stored::{Author, Stored};
 pub use self::text::TextFilter;
 pub(crate) use self::verify::ExpectedMessage;
+pub(crate) use self::viewer::{Viewer, room_of};
 use super::ServiceError;
-use crate::Backend;
+use crate::{Backend, Caller};
 
 /// The maximum number of messages in one page.
 pub const PAGE_MAX: usize = 100;
+/// A page of the API ends when this many messages have been read for its corrections and reactions.
+pub(crate) const PAGE_READS_MAX: usize = 50_000;
 /// How many queries run at once. Each blocks a thread.
 const MAX_CONCURRENT_QUERIES: usize = 8;
 
@@ -52,6 +77,17 @@ pub enum Owner {
     User(Localpart),
     /// The room that was created at this log index.
     Room(BareJid, u64),
+}
+
+/// Which kinds of stanza a query returns.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Selection {
+    #[default]
+    All,
+    /// Those that people wrote, without receipts and markers.
+    Written,
+    /// The versions of texts and payloads, without reactions. The API shows each message in its current state.
+    Messages,
 }
 
 /// The filters and paging of an archive query.
@@ -66,8 +102,7 @@ pub struct Query {
     pub end: Option<Timestamp>,
     /// Only messages with this text.
     pub text: Option<TextFilter>,
-    /// Only messages that people wrote, without receipts and markers.
-    pub only_listed: bool,
+    pub selection: Selection,
     /// Only messages after all of these.
     pub after: Vec<u64>,
     /// Only messages before all of these.
@@ -122,6 +157,7 @@ impl From<io::Error> for ArchiveError {
 pub struct ArchiveManager {
     backend: Arc<Backend>,
     audited: access::AuditedReads,
+    inboxes: conversations::Inboxes,
 }
 
 impl ArchiveManager {
@@ -129,6 +165,7 @@ impl ArchiveManager {
         Arc::new(Self {
             backend: Arc::clone(backend),
             audited: access::AuditedReads::default(),
+            inboxes: conversations::Inboxes::default(),
         })
     }
 
@@ -168,6 +205,44 @@ impl ArchiveManager {
         }
         let index = Arc::new(index.clone());
         Ok(Archive { index, state })
+    }
+
+    pub(crate) fn viewer(&self, caller: &Caller) -> Viewer {
+        Viewer::of(caller, self.backend.domain())
+    }
+
+    /// Runs `work` on a blocking thread, with the archive as of this state.
+    pub(crate) async fn present<T: Send + 'static>(
+        &self,
+        caller: &Caller,
+        state: Arc<State>,
+        work: impl FnOnce(&Presenter) -> Result<T, ServiceError> + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        if !self.backend.archive_index.is_ready().await {
+            return Err(ArchiveError::IndexNotReady.into());
+        }
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        trace::spawn_blocking(self.with_presenter(caller, state, work))
+            .await
+            .map_err(ServiceError::internal)?
+    }
+
+    /// Wraps `work` for a blocking thread.
+    pub(crate) fn with_presenter<T, W: FnOnce(&Presenter) -> T>(
+        &self,
+        caller: &Caller,
+        state: Arc<State>,
+        work: W,
+    ) -> impl FnOnce() -> T + use<T, W> {
+        let index = Arc::new(self.backend.archive_index.view(state.messages.archived()));
+        let (archive, viewer) = (Archive { index, state }, self.viewer(caller));
+        let domain = self.backend.domain().clone();
+        move || {
+            work(&Presenter {
+                resolver: Resolver::new(&archive, &domain),
+                viewer: &viewer,
+            })
+        }
     }
 
     async fn read_archive<T: Send + 'static>(

@@ -14,7 +14,7 @@ use hearth_store::{FindByIndexKey, Keyspace, Order, TableReader};
 
 use super::record::decode;
 use super::timeline::Timeline;
-use super::{ArchiveBound, ArchiveError, Content, Owner, PAGE_MAX, Page, Query};
+use super::{ArchiveBound, ArchiveError, Content, Owner, PAGE_MAX, Page, Query, Selection};
 
 /// A page ends when its messages have this many bytes.
 const PAGE_BYTES: usize = 256 * 1024;
@@ -101,7 +101,7 @@ impl Reader {
         };
         let (mut page, mut bytes) = (Page::default(), 0);
         let (mut read, mut read_bytes) = (0, 0);
-        let is_scan = query.text.is_some() || query.only_listed;
+        let is_scan = query.text.is_some() || query.selection != Selection::All;
         loop {
             let wanted = match is_scan && read > 0 {
                 true => (read * SCAN_GROWTH)
@@ -339,6 +339,10 @@ impl Query {
             && self.end.is_none_or(|end| archived.at <= end)
             && self.with.as_ref().is_none_or(is_party)
             && self.text.as_ref().is_none_or(|text| text.matches(archived))
-            && (!self.only_listed || Content::of(archived).is_listed())
+            && match self.selection {
+                Selection::All => true,
+                Selection::Written => Content::of(archived).is_listed(),
+                Selection::Messages => Content::of(archived).is_message(),
+            }
     }
 }

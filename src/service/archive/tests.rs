@@ -186,7 +186,7 @@ fn query() -> impl Strategy<Value = Query> {
     let parts = (with, time(), time(), id(), id(), any::<bool>(), 1..12_usize);
     parts.prop_map(|(with, start, end, after, before, from_end, limit)| Query {
         text: None,
-        only_listed: false,
+        selection: Selection::All,
         with: with.map(|(name, client)| jid(name, client)),
         start,
         end,

@@ -94,6 +94,13 @@ pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
     if permissions.scopes.is_empty() {
         return invalid("scopes are missing");
     }
+    if !permissions
+        .scopes
+        .iter()
+        .all(|scope| permissions.allows(*scope))
+    {
+        return invalid("a key for one account can have only the scopes of chat and archive");
+    }
     if permissions.is_expired(Timestamp::now()) {
         return invalid("expires lies in the past");
     }
@@ -121,16 +128,23 @@ pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
 }
 
 /// Describes permissions for the audit log.
-pub(crate) fn describe(permissions: &Permissions) -> [String; 3] {
+pub(crate) fn describe(permissions: &Permissions) -> Vec<String> {
     let scopes: Vec<String> = permissions.scopes.iter().map(Scope::to_string).collect();
     let until = permissions.expires.map(Timestamp::to_stamp);
     let addresses = match permissions.addresses.as_str() {
         "" => "all",
         addresses => addresses,
     };
+    let account = permissions
+        .account
+        .iter()
+        .map(|name| format!("account = {name}"));
     [
         format!("scopes = {}", scopes.join(", ")),
         format!("expires = {}", until.as_deref().unwrap_or("never")),
         format!("addresses = {addresses}"),
     ]
+    .into_iter()
+    .chain(account)
+    .collect()
 }

@@ -139,6 +139,11 @@ impl Caller {
         of_key.or(self.delegated_permissions.as_deref())
     }
 
+    /// The account to which the caller's API key is limited.
+    pub fn account(&self) -> Option<&Localpart> {
+        self.permissions()?.account.as_ref()
+    }
+
     pub fn has_scope(&self, scope: Scope) -> bool {
         self.permissions()
             .is_none_or(|permissions| permissions.allows(scope))

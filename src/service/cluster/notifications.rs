@@ -360,12 +360,7 @@ impl Notifier {
                     .chars()
                     .filter(|c| hearth_base::xml::is_allowed(*c))
                     .collect();
-                let message = OutgoingMessage {
-                    to: Destination::Address(to),
-                    from: None,
-                    nick: None,
-                    body: &body,
-                };
+                let message = OutgoingMessage::new(Destination::Address(to), &body);
                 self.messages
                     .post(&caller, message)
                     .await

@@ -60,7 +60,10 @@ pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
             xml.text("own-photo", &[("type", &photo.media_type)], &photo.data)?;
         }
     }
-    for (_, file) in state.files.of(account.username) {
+    for (_, file) in state
+        .files
+        .of(&hearth_state::files::Owner::User(account.username.clone()))
+    {
         let attributes = [
             ("name", &*file.name),
             ("type", &file.media_type),

@@ -1,61 +1,24 @@
 //! The message feed. It is the archive, read in order; a position is the number of a message.
-//!
-//! The names and doc comments of the public types appear in the OpenAPI document.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::mem;
+use std::ops::Range;
 use std::sync::Arc;
 
-use hearth_base::clock::Timestamp;
-use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::position::{Epoch, Position};
 use hearth_base::telemetry::trace;
-use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::messages::{Archived, room_index_key};
-use hearth_state::rooms::{Address, Room};
 use hearth_state::webhooks::MessageFilter;
-use hearth_state::{IndexKey, State, encoding};
-use schemars::JsonSchema;
-use serde::Serialize;
+use hearth_state::{State, encoding};
+use hearth_store::ArchiveIndex;
 use uuid::Uuid;
 
-use super::event::{CLOUDEVENTS_VERSION, source};
-use super::{Batch, Feed, FeedEvent, FollowError, PositionExpired};
-use crate::archive::{ArchiveIds, ChatMessage, Content};
-use crate::rooms::occupant_id_secret;
-use crate::{DateTime, ServiceError};
+use super::selector::Selector;
+use super::{Batch, Feed, FollowError, PositionExpired};
+use crate::archive::{ArchiveError, IndexedMessage, PAGE_READS_MAX, Presenter, Stored};
+use crate::{Caller, ServiceError};
 
 /// How many messages are read at a time. Each may have the size of the largest stanza.
 const READ_MAX: usize = 64;
-
-/// A message that was sent, as a CloudEvent.
-#[derive(Serialize, JsonSchema)]
-pub struct MessageEvent {
-    /// The CloudEvents version, `1.0`.
-    pub specversion: &'static str,
-    /// The position of the event in the feed.
-    pub id: String,
-    /// Identifies the feed of this cluster. It changes when a backup is restored.
-    pub source: String,
-    /// `messages.created`
-    #[serde(rename = "type")]
-    pub kind: &'static str,
-    /// `messages/` and the archive id.
-    pub subject: String,
-    /// When the server accepted the message.
-    pub time: DateTime,
-    pub data: MessageEventData,
-}
-
-/// A message, and who did not get it immediately.
-#[derive(Serialize, JsonSchema)]
-pub struct MessageEventData {
-    #[serde(flatten)]
-    pub message: ChatMessage,
-    /// With the `offline` filter: the bare JID of the recipient who was offline, or those of the
-    /// room's members who are absent.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub offline: Option<Vec<String>>,
-}
 
 /// A reader of the message feed.
 pub(super) struct MessageReader {
@@ -127,42 +90,39 @@ impl MessageReader {
     }
 
     /// See [`Subscription::fill`](super::Subscription::fill).
-    pub(super) async fn fill(&mut self, batch: &mut Batch) -> Result<usize, FollowError> {
+    pub(super) async fn fill(
+        &mut self,
+        batch: &mut Batch,
+        caller: &Caller,
+    ) -> Result<usize, FollowError> {
         let backend = Arc::clone(&self.feed.backend);
         let state = backend.local();
         let numbers = self.last + 1..state.messages.archived().end;
         if numbers.is_empty() {
             return Ok(0);
         }
-        let (index, range) = (backend.archive_index.clone(), numbers.clone());
-        let read = move || index.read_range(range, READ_MAX);
-        let found = trace::spawn_blocking(read).await;
-        let found = found.map_err(ServiceError::internal)?;
-        let found = found.map_err(ServiceError::internal)?;
-        self.check_retained(&backend.local())?;
-        let mut selector = Selector {
-            ids: ArchiveIds::new(&occupant_id_secret(&state), &state.messages),
-            state: &state,
-            domain: backend.domain(),
-            filter: &self.filter,
-            absent: BTreeMap::new(),
+        let (index, filter, epoch) = (
+            backend.archive_index.clone(),
+            Arc::clone(&self.filter),
+            self.position().epoch,
+        );
+        let mut filled = mem::replace(batch, Batch::new(0, 0));
+        let work = move |presenter: &Presenter| {
+            let last = examine(
+                &index,
+                numbers,
+                Selector::new(presenter, &filter, epoch),
+                &mut filled,
+            );
+            (filled, last)
         };
-        let epoch = self.position().epoch;
-        for (number, stored, index_keys) in &found {
-            let archived = encoding::decode(stored).map_err(ServiceError::internal)?;
-            let event = selector.event(epoch, *number, &archived, index_keys);
-            if event.is_none_or(|(event, at)| batch.add(event, at)) {
-                self.last = *number;
-            }
-            if batch.is_full() {
-                return Ok(found.len());
-            }
-        }
-        // Erased messages leave gaps.
-        if found.len() < READ_MAX {
-            self.last = numbers.end - 1;
-        }
-        Ok(found.len().max(1))
+        let work = trace::spawn_blocking(self.feed.archive.with_presenter(caller, state, work));
+        let last;
+        (*batch, last) = work.await.map_err(ServiceError::internal)?;
+        let last = last.map_err(|error| ServiceError::from(ArchiveError::from(error)))?;
+        self.check_retained(&backend.local())?;
+        let examined = usize::try_from(last - mem::replace(&mut self.last, last));
+        Ok(examined.unwrap_or(READ_MAX).clamp(1, READ_MAX))
     }
 
     /// Waits until the archive has a message that the reader has not examined.
@@ -181,120 +141,30 @@ impl MessageReader {
     }
 }
 
-/// Turns archived messages into the events that a filter selects.
-struct Selector<'a> {
-    state: &'a State,
-    ids: ArchiveIds<'a>,
-    domain: &'a Domain,
-    filter: &'a MessageFilter,
-    /// A cache of [`absent_members`].
-    absent: BTreeMap<BareJid, BTreeSet<BareJid>>,
-}
-
-impl Selector<'_> {
-    fn event(
-        &mut self,
-        epoch: Epoch,
-        number: u64,
-        archived: &Archived,
-        index_keys: &[IndexKey],
-    ) -> Option<(FeedEvent, Timestamp)> {
-        let info = archived.feed.as_ref();
-        let info = info.filter(|_| !self.state.messages.erased.contains(number))?;
-        let (filter, to) = (self.filter, &archived.message.to.bare);
-        let is_for_all = filter.users.is_empty() && filter.rooms.is_empty();
-        let domain = self.domain;
-        let is_named = |jid: &BareJid| {
-            let user: Option<Localpart> = jid.local_user(domain);
-            user.is_some_and(|user| filter.users.contains(&user))
-        };
-        let archives = &self.state.messages.archives;
-        let has_received = |user| archives.is_recipient(user, &archived.message, index_keys);
-        let is_selected = is_for_all
-            || match archived.publisher {
-                Some(_) => filter.rooms.contains(to) && !self.is_of_earlier_room(to, index_keys),
-                None => filter.users.iter().any(has_received),
-            };
-        let offline: Vec<String> = match &archived.publisher {
-            _ if !filter.offline => Vec::new(),
-            None if is_selected && info.is_offline => vec![to.to_string()],
-            None => Vec::new(),
-            Some(_) if !is_selected && filter.users.is_empty() => Vec::new(),
-            Some(sender) => {
-                let absent = self.absent_from(to).iter();
-                let absent = absent.filter(|member| **member != sender.bare);
-                let absent = absent.filter(|member| is_selected || is_named(member));
-                absent.map(ToString::to_string).collect()
-            }
-        };
-        let is_wanted = if filter.offline {
-            !offline.is_empty()
-        } else {
-            is_selected
-        };
-        let content = is_wanted.then(|| Content::of(archived));
-        let content = content.filter(Content::is_written)?;
-        let message = ChatMessage::new(&self.ids, number, archived, &content);
-        let position = Position {
-            epoch,
-            index: number,
-            event: None,
-        };
-        let event = MessageEvent {
-            specversion: CLOUDEVENTS_VERSION,
-            id: position.to_string(),
-            source: source(epoch),
-            kind: "messages.created",
-            subject: format!("messages/{}", message.id),
-            time: message.time,
-            data: MessageEventData {
-                message,
-                offline: filter.offline.then_some(offline),
-            },
-        };
-        Some((FeedEvent::Message(Box::new(event)), archived.at))
-    }
-
-    /// Whether a message is from a destroyed room whose name another room has now.
-    fn is_of_earlier_room(&self, jid: &BareJid, index_keys: &[IndexKey]) -> bool {
-        let room = Address::of(jid).and_then(|at| self.state.rooms.get(&at.service, &at.room));
-        room.is_some_and(|room| !index_keys.contains(&room_index_key(jid, room.since, None)))
-    }
-
-    fn absent_from(&mut self, jid: &BareJid) -> &BTreeSet<BareJid> {
-        let (state, domain) = (self.state, self.domain);
-        self.absent.entry(jid.clone()).or_insert_with(|| {
-            let address = Address::of(jid);
-            let room = address.and_then(|at| state.rooms.get(&at.service, &at.room));
-            room.map(|room| absent_members(state, domain, room))
-                .unwrap_or_default()
-        })
-    }
-}
-
-/// The accounts that are owners, admins or members of a room, also through a group, and have no
-/// connected client in it.
-fn absent_members(state: &State, domain: &Domain, room: &Room) -> BTreeSet<BareJid> {
-    let mut members = BTreeSet::new();
-    for (affiliate, _) in room.affiliations.in_order() {
-        match affiliate {
-            Affiliate::User(user) => members.extend([user]),
-            Affiliate::Group(name) => {
-                let group = state.groups.get(name).into_iter();
-                members.extend(group.flat_map(|group| group.members()));
-            }
+/// Adds the events of the first messages to a batch. Returns the number of the last one that is done with. Blocks.
+fn examine(
+    index: &ArchiveIndex,
+    numbers: Range<u64>,
+    mut selector: Selector,
+    batch: &mut Batch,
+) -> io::Result<u64> {
+    let found = index.read_range(numbers.clone(), READ_MAX)?;
+    let (is_all, mut last) = (found.len() < READ_MAX, numbers.start - 1);
+    for (id, stored, index_keys) in found {
+        let archived = encoding::decode(&stored).map_err(io::Error::other)?;
+        let one = Stored::from(IndexedMessage {
+            id,
+            archived,
+            index_keys,
+        });
+        let event = selector.event(&one)?;
+        if event.is_none_or(|event| batch.add(event, one.found.archived.at)) {
+            last = id;
+        }
+        if batch.is_full() || selector.reads() > PAGE_READS_MAX {
+            return Ok(last);
         }
     }
-    for occupant in room.iter() {
-        let session = state.sessions.get(&occupant.session);
-        if session.is_some_and(|session| session.detached.is_none()) {
-            members.remove(&occupant.session.bare);
-        }
-    }
-    let is_member = |jid: &&BareJid| {
-        let user = jid.local_user(domain);
-        user.is_some_and(|user| state.users.contains(&user) && !state.lockouts.contains(&user))
-            && room.affiliations.effective(jid, state.groups.of(jid)) != Some(Affiliation::Outcast)
-    };
-    members.into_iter().filter(is_member).cloned().collect()
+    // Erased messages leave gaps.
+    Ok(if is_all { numbers.end - 1 } else { last })
 }

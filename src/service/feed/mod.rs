@@ -17,6 +17,7 @@ mod messages;
 mod recent;
 #[cfg(test)]
 mod roster_tests;
+mod selector;
 mod subscription;
 #[cfg(test)]
 mod tests;
@@ -34,10 +35,10 @@ use hearth_base::telemetry::trace;
 use hearth_state::State;
 use hearth_state::changes::{Changes, Entry};
 use hearth_store::{Keyspace, Order, TableReader};
-pub use messages::MessageEvent;
 use recent::Recent;
+pub use selector::MessageEvent;
 pub(crate) use subscription::describe;
-pub use subscription::{Subscription, Topic};
+pub use subscription::{RequestedMessages, Subscription, Topic};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use super::ServiceError;

@@ -10,9 +10,12 @@ use hearth_state::changes::Kind;
 use hearth_state::rooms::Address;
 use hearth_state::webhooks::{MessageFilter, Settings};
 use hearth_state::{Refusal, State};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use super::messages::MessageReader;
 use super::{Batch, Feed, Filter, FollowError, Reader};
+use crate::archive::{Owner, Viewer};
 use crate::rooms::{NamedRoom, services};
 use crate::{AuditText, Caller, Invalid, ServiceError};
 
@@ -34,6 +37,36 @@ impl From<&Settings> for Topic {
             .messages
             .clone()
             .map_or_else(changes, Self::Messages)
+    }
+}
+
+/// The messages that a webhook delivers, with the filters of `GET /messages`.
+#[derive(Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub struct RequestedMessages {
+    /// Messages to these users.
+    #[serde(default)]
+    pub to: Vec<String>,
+    /// Messages in these rooms.
+    #[serde(default)]
+    pub room: Vec<String>,
+    /// Only messages with a recipient who is offline, or absent from the room.
+    #[serde(default)]
+    pub offline: bool,
+    /// Also edits, reactions and retractions, and messages that have only a payload.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub updates: bool,
+}
+
+impl From<&MessageFilter> for RequestedMessages {
+    fn from(filter: &MessageFilter) -> Self {
+        Self {
+            to: filter.users.iter().map(ToString::to_string).collect(),
+            room: filter.rooms.iter().map(ToString::to_string).collect(),
+            offline: filter.offline,
+            updates: filter.updates,
+        }
     }
 }
 
@@ -77,33 +110,39 @@ impl Feed {
     pub fn message_filter(
         &self,
         state: &State,
-        users: &[String],
-        rooms: &[String],
-        offline: bool,
+        caller: &Caller,
+        requested: &RequestedMessages,
         resumes: bool,
     ) -> Result<MessageFilter, ServiceError> {
+        let (users, rooms) = (&requested.to, &requested.room);
+        let viewer = self.archive.viewer(caller);
         if users.len() + rooms.len() > FILTER_MAX {
             let rule = format!("a filter can name at most {FILTER_MAX} users and rooms");
             return Err(Invalid::Request(rule).into());
         }
         let user = |name: &String| {
             let user = path_user(name, self.backend.domain()).local().cloned();
+            if let Some(user) = &user {
+                viewer.check(state, &Owner::User(user.clone()))?;
+            }
             let user = user.filter(|user| state.users.contains(user));
             user.ok_or_else(|| Refusal::UserNotFound(name.clone()))
         };
         let rooms = rooms
             .iter()
-            .map(|name| self.logged_room(state, name, resumes));
+            .map(|name| self.logged_room(state, &viewer, name, resumes));
         Ok(MessageFilter {
             users: users.iter().map(user).collect::<Result<_, _>>()?,
             rooms: rooms.collect::<Result<_, _>>()?,
-            offline,
+            offline: requested.offline,
+            updates: requested.updates,
         })
     }
 
     fn logged_room(
         &self,
         state: &State,
+        viewer: &Viewer,
         name: &str,
         resumes: bool,
     ) -> Result<BareJid, ServiceError> {
@@ -114,7 +153,9 @@ impl Feed {
         let missing = || Refusal::RoomNotFound(name.to_owned());
         let address = address.ok_or_else(missing)?;
         let room = state.rooms.get(&address.service, &address.room);
-        if !room.ok_or_else(missing)?.settings.log_enabled && !resumes {
+        let room = room.ok_or_else(missing)?;
+        viewer.check(state, &Owner::Room(address.jid(), room.since))?;
+        if !room.settings.log_enabled && !resumes {
             let rule = format!("the room {name} does not log its messages; set its logEnabled");
             return Err(Invalid::Request(rule).into());
         }
@@ -167,7 +208,7 @@ impl Subscription {
             Cursor::Changes(reader, kinds) => {
                 batch.fill(reader, &Filter::permitted(kinds, caller)).await
             }
-            Cursor::Messages(reader) => reader.fill(batch).await,
+            Cursor::Messages(reader) => reader.fill(batch, caller).await,
         }
     }
 

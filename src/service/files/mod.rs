@@ -13,7 +13,7 @@ mod upload;
 
 use std::cmp::Reverse;
 use std::fmt::Display;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::{BareJid, Domain};
@@ -107,7 +107,7 @@ pub fn list_files(
     let text = text.to_lowercase();
     let files = state.files.iter().rev();
     let files = files.filter(|(_, file)| {
-        let is_theirs = user.is_none_or(|user| *file.owner == *user);
+        let is_theirs = user.is_none_or(|user| file.owner.name() == user);
         is_theirs && (text.is_empty() || file.name.to_lowercase().contains(&text))
     });
     let files = files.map(|(number, file)| (number, Arc::clone(file)));
@@ -137,6 +137,8 @@ fn space_available_at(state: &State, size: u64) -> Option<Timestamp> {
 pub struct FileManager {
     backend: Arc<Backend>,
     uploads: Uploads,
+    /// The port of this node's file server.
+    port: OnceLock<u16>,
 }
 
 impl FileManager {
@@ -144,7 +146,19 @@ impl FileManager {
         Arc::new(Self {
             backend: Arc::clone(backend),
             uploads: Uploads::default(),
+            port: OnceLock::new(),
         })
+    }
+
+    /// Records the port of this node's file server, for the URLs of uploads.
+    pub fn set_port(&self, port: u16) {
+        self.port.get_or_init(|| port);
+    }
+
+    /// The base URL of all files. `None` if uploads are turned off, or clients cannot reach a file server.
+    pub fn base_url(&self, state: &State) -> Option<String> {
+        service(state, self.backend.domain())?;
+        url(state, self.backend.domain(), self.port.get().copied())
     }
 
     /// Keeps only the files of which no reachable node has a copy.
@@ -162,11 +176,16 @@ impl FileManager {
         let state = self.backend.read().await?;
         let file = state.files.get(number).ok_or_else(not_found)?;
         let File { name, owner, .. } = &**file;
-        let text = AuditText::with_details(
-            format!("removed file {number} of user {owner}"),
-            format!("name = {name}"),
-        )
-        .personal(&[owner], "name = ", name);
+        let text = |owner| {
+            AuditText::with_details(
+                format!("removed file {number} of {owner}"),
+                format!("name = {name}"),
+            )
+        };
+        let text = match owner.user() {
+            Some(user) => text(format!("user {user}")).personal(&[user], "name = ", name),
+            None => text(owner.name().to_owned()),
+        };
         let remove = Command::Files(Change::Remove(vec![number]));
         match self
             .backend

@@ -8,10 +8,10 @@ use std::time::Duration;
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids::random_bytes;
-use hearth_base::jid::Localpart;
+
 use hearth_base::secrets::ScramHash;
 use hearth_state::State;
-use hearth_state::files::{FileId, FileRefusal};
+use hearth_state::files::{FileId, FileRefusal, Owner};
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
@@ -31,7 +31,7 @@ const SIGNATURE_LEN: usize = 32;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Slot {
     pub id: FileId,
-    pub owner: Localpart,
+    pub owner: Owner,
     pub name: Box<str>,
     /// The media type, if the client specified one.
     pub kind: Option<Box<str>>,
@@ -62,7 +62,7 @@ impl FileManager {
     /// See [`SlotError`].
     pub fn new_slot(
         &self,
-        owner: &Localpart,
+        owner: Owner,
         name: &str,
         size: u64,
         kind: Option<&str>,
@@ -77,11 +77,11 @@ impl FileManager {
             size if size > max_size => return Err(SlotError::TooLarge(max_size)),
             _ => {}
         }
-        let admission = state.files.admit(owner, size, &limits(&state), now);
+        let admission = state.files.admit(&owner, size, &limits(&state), now);
         admission.map_err(|fault| SlotError::Full(fault, free_at(&state, fault, size)))?;
         let slot = Slot {
             id: FileId(random_bytes().map_err(|_| SlotError::Internal)?),
-            owner: owner.clone(),
+            owner,
             name: name.into(),
             kind: kind.and_then(media_type).map(Into::into),
             size,
@@ -134,7 +134,7 @@ mod tests {
     fn only_tokens_signed_with_the_cluster_key_are_valid() {
         let slot = Slot {
             id: FileId([7; 16]),
-            owner: Localpart::parse("ann").unwrap(),
+            owner: Owner::User(hearth_state::testing::name("ann")),
             name: "très cool.jpg".into(),
             kind: Some("image/jpeg".into()),
             size: 23_456,

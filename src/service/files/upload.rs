@@ -6,15 +6,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 use futures_util::Stream;
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::BareJid;
 use hearth_cluster::{ChunkStream, StoreFileError};
-use hearth_state::Command;
-use hearth_state::files::{Command as Change, File, FileId, Upload};
+use hearth_state::files::{Command as Change, File, FileId, Owner, Upload};
+use hearth_state::{Command, Refusal};
 
 use super::FileManager;
-use super::{Slot, limits};
-use crate::ServiceError;
+use super::{Slot, SlotError, file_url, limits};
 use crate::backend::Request;
+use crate::{Caller, ServiceError};
 
 /// The maximum number of concurrent uploads per node.
 const CONCURRENT_UPLOADS_MAX: usize = 64;
@@ -29,6 +29,10 @@ pub enum UploadError<E> {
     #[error("too many uploads are in progress")]
     Busy,
     #[error("{0}")]
+    Slot(#[from] SlotError),
+    #[error("this server does not accept uploads")]
+    Disabled,
+    #[error("{0}")]
     Storage(#[from] StoreFileError<E>),
     #[error("the upload was rejected: {0}")]
     Refused(#[from] ServiceError),
@@ -36,13 +40,13 @@ pub enum UploadError<E> {
 
 /// The owners of the uploads in progress on this node.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Uploads(Arc<Mutex<Vec<Localpart>>>);
+pub(crate) struct Uploads(Arc<Mutex<Vec<Owner>>>);
 
 /// Counts an upload as in progress until it is dropped.
-struct UploadPermit(Uploads, Localpart);
+struct UploadPermit(Uploads, Owner);
 
 impl Uploads {
-    fn begin(&self, owner: &Localpart) -> Option<UploadPermit> {
+    fn begin(&self, owner: &Owner) -> Option<UploadPermit> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let own = all.iter().filter(|other| *other == owner).count();
         if all.len() >= CONCURRENT_UPLOADS_MAX || own >= CONCURRENT_UPLOADS_PER_USER_MAX {
@@ -74,6 +78,64 @@ impl FileManager {
         kind: Option<&str>,
         chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<(), UploadError<E>> {
+        let upload = self.receive(slot, kind, chunks).await?;
+        self.backend
+            .execute(Request::as_node(Command::Files(Change::Add(upload))))
+            .await?;
+        Ok(())
+    }
+
+    /// Like [`Self::store_upload`], for an API caller, who needs no slot. Returns the file's URL.
+    ///
+    /// # Errors
+    /// See [`UploadError`].
+    pub async fn upload<E>(
+        &self,
+        caller: &Caller,
+        owner: &BareJid,
+        (name, size, kind): (&str, u64, Option<&str>),
+        chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<String, UploadError<E>> {
+        let (state, domain) = (self.backend.read().await?, self.backend.domain());
+        let base = self.base_url(&state).ok_or(UploadError::Disabled)?;
+        if !state.rules().uploads_through_api() {
+            let reason = "Uploading through the API requires store format 4; finish the cluster's upgrade first";
+            return Err(ServiceError::Temporary(reason.to_owned()).into());
+        }
+        let owner = owner
+            .local_user(domain)
+            .map_or_else(|| Owner::Domain(domain.clone()), Owner::User);
+        if let Some(user) = owner.user().filter(|user| !state.users.contains(user)) {
+            return Err(ServiceError::from(Refusal::UserNotFound(user.to_string())).into());
+        }
+        drop(state);
+        let (mut slot, _) = self.new_slot(owner, name, size, kind)?;
+        // A retry with the same idempotency key gets the same URL.
+        let id = self.backend.secret_bytes(caller, b"file")?;
+        slot.id = id.first_chunk().copied().map_or(slot.id, FileId);
+        let upload = self.receive(slot, None, chunks).await?;
+        let (id, hash) = (upload.file.id, upload.file.hash);
+        self.backend
+            .execute(Request::metered(
+                caller,
+                Command::Files(Change::Add(upload)),
+            ))
+            .await?;
+        match self.backend.local().files.with_id(&id) {
+            Some(file) if file.hash != hash => {
+                Err(ServiceError::from(Refusal::RequestMismatch).into())
+            }
+            _ => Ok(file_url(&base, &id, name)),
+        }
+    }
+
+    /// Stores the content on a quorum, and returns what the log must record.
+    async fn receive<E>(
+        &self,
+        slot: Slot,
+        kind: Option<&str>,
+        chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    ) -> Result<Upload, UploadError<E>> {
         let _permit = self.uploads.begin(&slot.owner).ok_or(UploadError::Busy)?;
         let hash = self.backend.cluster.store_upload(slot.size, chunks).await?;
         let kind = slot.kind.as_deref().or(kind).unwrap_or(DEFAULT_MEDIA_TYPE);
@@ -87,9 +149,7 @@ impl FileManager {
             uploaded: Timestamp::now(),
         };
         let limits = limits(&self.backend.local());
-        let add = Command::Files(Change::Add(Upload { file, limits }));
-        self.backend.execute(Request::as_node(add)).await?;
-        Ok(())
+        Ok(Upload { file, limits })
     }
 
     /// Finds a file by id, even if it was just uploaded through another node.

@@ -2,10 +2,14 @@
 //!
 //! ```text
 //! post         messages that API callers send
+//! changes      their edits and retractions, and clearing a room
+//! read_state   their read markers
 //! retraction   retraction by the author (XEP-0424) or by a moderator (XEP-0425)
 //! ```
 
+mod changes;
 mod post;
+mod read_state;
 pub mod retraction;
 
 use std::sync::Arc;
@@ -21,6 +25,7 @@ use hearth_state::{Command, encoding};
 use hearth_store::{Keyspace, TableReader};
 use uuid::Uuid;
 
+pub use self::changes::ChangeError;
 pub use self::post::{Destination, OutgoingMessage};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;

@@ -1,34 +1,61 @@
-//! Sends messages on behalf of API callers: to a user, to the members of a group, or to a room.
+//! Sends messages on behalf of API callers: to a user, to the members of a group, to a room or one of its
+//! occupants, and to components and other servers.
+
+use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_base::userref::{PathUser, path_user};
-use hearth_state::messages::{self, Post, Posted, Recipient, RoomPost};
+use hearth_state::blocks::StanzaKind;
+use hearth_state::federation::LinkId;
+use hearth_state::messages::{self, Post, Posted, Recipient, RoomPost, conversation_keys_in};
 use hearth_state::rooms::{Address, BODY_MAX};
-use hearth_state::{Command, Refusal, Reply};
+use hearth_state::{Command, Refusal, Reply, State};
 use hearth_xml::{Element, StanzaText, ns};
 use uuid::Uuid;
 
 use super::MessageManager;
+use crate::archive::{
+    ArchiveError, Extras, Owner, Presenter, Stored, archive_reference, check_text, purpose, room_of,
+};
 use crate::backend::Request;
-use crate::rooms::HISTORY_LENGTH;
+use crate::domains::{self, DomainOwner};
+use crate::reach::may_reach;
+use crate::rooms::{HISTORY_LENGTH, occupant_id_element};
 use crate::{Caller, Invalid, ServiceError};
 
 /// Where a message goes.
 #[derive(Clone, Copy, Debug)]
 pub enum Destination<'a> {
-    /// A username, or the bare JID of a user or a room.
+    /// A username or a JID.
     Address(&'a str),
     Group(&'a str),
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct OutgoingMessage<'a> {
     pub to: Destination<'a>,
-    /// A username or bare JID. `None` for the server.
+    /// A username or bare JID. `None` for the account of the caller's API key, or else the server.
     pub from: Option<&'a str>,
     /// The sender's nickname in a room.
     pub nick: Option<&'a str>,
     pub body: &'a str,
+    pub extras: Extras,
+    /// The archive id of a message in the same conversation.
+    pub reply_to: Option<&'a str>,
+}
+
+impl<'a> OutgoingMessage<'a> {
+    /// A plain text from the server.
+    pub fn new(to: Destination<'a>, body: &'a str) -> Self {
+        Self {
+            to,
+            from: None,
+            nick: None,
+            body,
+            extras: Extras::default(),
+            reply_to: None,
+        }
+    }
 }
 
 impl MessageManager {
@@ -41,25 +68,79 @@ impl MessageManager {
         caller: &Caller,
         message: OutgoingMessage<'_>,
     ) -> Result<Posted, ServiceError> {
-        check_body(message.body)?;
-        let to = self.recipient(&message)?;
-        let kind = match &to {
-            Recipient::Room(_) => "groupchat",
-            _ if message.nick.is_some() => {
-                return Err(Invalid::Request("nick applies only to a room".into()).into());
-            }
-            _ => "chat",
+        check_content(message.body, &message.extras)?;
+        let from = self.sender(caller, message.from)?;
+        let mut to = match message.to {
+            Destination::Group(name) => Recipient::Group(name.to_owned()),
+            Destination::Address(address) => self.recipient(&from, address).await?,
         };
-        let stanza = Element::new("message", ns::CLIENT)
-            .with_attr("type", kind)
-            .with_attr("id", Uuid::new_v4().to_string())
-            .with_child(Element::new("body", ns::CLIENT).with_text(message.body));
-        let post = Post {
-            from: self.sender(message.from)?,
+        match (&mut to, message.nick) {
+            (_, None) => {}
+            (Recipient::Room(room), Some(nick)) => {
+                let bad_nick = |_| Invalid::Request("nick is not a valid nickname".into());
+                room.nick = Some(Resource::parse(nick).map_err(bad_nick)?);
+            }
+            _ => return Err(Invalid::Request("nick applies only to a room".into()).into()),
+        }
+        let mut children = message.extras.to_elements(message.body);
+        if let Some(id) = message.reply_to {
+            children.extend(Box::pin(self.reply(caller, &from, &to, id)).await?);
+        }
+        self.send(
+            caller,
+            self.new_post(caller, from, to, new_stanza(children)),
+        )
+        .await
+    }
+
+    /// Completes a stanza for its recipient.
+    pub(super) fn new_post(
+        &self,
+        caller: &Caller,
+        from: BareJid,
+        mut to: Recipient,
+        mut stanza: Element,
+    ) -> Post {
+        let state = self.backend.local();
+        let is_for_room = match &to {
+            Recipient::OwnArchive(jid) => {
+                jid.resource.is_none() && room_of(&state, &jid.bare).is_some()
+            }
+            other => matches!(other, Recipient::Room(_)),
+        };
+        stanza.set_attr("type", if is_for_room { "groupchat" } else { "chat" });
+        let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
+        let is_bodiless = body.is_none();
+        match &mut to {
+            Recipient::Room(room) => room.body = body.as_deref().unwrap_or_default().into(),
+            Recipient::Occupant((address, _)) => {
+                stanza.push(occupant_id_element(&state, &address.jid(), &from));
+                stanza.push(Element::new("x", ns::MUC_USER));
+            }
+            Recipient::Foreign(jid) if jid.resource.is_some() => {
+                stanza.push(Element::new("x", ns::MUC_USER))
+            }
+            _ => {}
+        }
+        if is_bodiless {
+            stanza.push(Element::new("store", ns::HINTS));
+        }
+        Post {
+            from,
             to,
+            purpose: purpose(&stanza, state.rules()),
             stanza: StanzaText::new(stanza).as_str().into(),
             caller: caller.name.as_str().into(),
-        };
+            retraction: None,
+        }
+    }
+
+    pub(super) async fn send(&self, caller: &Caller, post: Post) -> Result<Posted, ServiceError> {
+        if matches!(&post.to, Recipient::Room(room) if room.body.len() > BODY_MAX) {
+            let rule =
+                format!("body and the URLs of the attachments are longer than {BODY_MAX} bytes");
+            return Err(Invalid::Request(rule).into());
+        }
         let command = Command::Messages(messages::Command::Post(Box::new(post)));
         match self
             .backend
@@ -71,61 +152,197 @@ impl MessageManager {
         }
     }
 
-    fn sender(&self, from: Option<&str>) -> Result<BareJid, ServiceError> {
+    /// The JID in whose name a caller acts.
+    ///
+    /// # Errors
+    /// `from` is not a local user's address, or the caller is limited to another account.
+    pub fn sender(&self, caller: &Caller, from: Option<&str>) -> Result<BareJid, ServiceError> {
         let domain = self.backend.domain();
         let Some(from) = from else {
-            return Ok(BareJid::new(None, domain));
+            return Ok(BareJid::new(caller.account(), domain));
         };
-        reject_resource("from", from)?;
+        if from.contains('/') {
+            return Err(has_resource("from"));
+        }
         match path_user(from, domain) {
-            PathUser::Local(user) => Ok(self.backend.jid(&user)),
+            PathUser::Local(user) if caller.account().is_none_or(|own| *own == user) => {
+                Ok(self.backend.jid(&user))
+            }
+            PathUser::Local(_) => Err(Refusal::LimitedToAccount.into()),
             _ => Err(Refusal::UserNotFound(from.to_owned()).into()),
         }
     }
 
-    fn recipient(&self, message: &OutgoingMessage) -> Result<Recipient, ServiceError> {
-        let to = match message.to {
-            Destination::Group(name) => return Ok(Recipient::Group(name.to_owned())),
-            Destination::Address(to) => to,
+    /// The recipient that an address names. A name without `@` is a user's, unless there is no such user
+    /// and it is the domain of a component or of a server that has a rule.
+    pub(super) async fn recipient(
+        &self,
+        from: &BareJid,
+        to: &str,
+    ) -> Result<Recipient, ServiceError> {
+        let (own, state) = (self.backend.domain(), self.backend.local());
+        let is_domain = || {
+            state.components.get(to).is_some()
+                || !to.contains('@') && state.federation.rule_for(to).is_some()
         };
-        reject_resource("to", to)?;
-        let domain = self.backend.domain();
-        if let PathUser::Local(user) = path_user(to, domain) {
+        if let PathUser::Local(user) = path_user(to, own)
+            && !to.contains('/')
+            && (state.users.contains(&user) || !is_domain())
+        {
             return Ok(Recipient::User(user));
         }
-        let jid = Jid::parse(to).ok();
-        let address = jid.and_then(|jid| Address::of(&jid.bare));
-        let address = address.filter(|room| room.service.ends_with(&format!(".{domain}")));
-        let bad_nick = |_| Invalid::Request("nick is not a valid nickname".into());
-        Ok(Recipient::Room(RoomPost {
-            address: address.ok_or_else(|| Refusal::UserNotFound(to.to_owned()))?,
-            nick: message
-                .nick
-                .map(Resource::parse)
-                .transpose()
-                .map_err(bad_nick)?,
-            body: message.body.into(),
-            history: HISTORY_LENGTH,
-        }))
+        let jid = Jid::parse(to).map_err(|_| Refusal::UserNotFound(to.to_owned()))?;
+        match self.route(&state, from, &jid) {
+            Ok(recipient) => Ok(recipient),
+            // This node may not know yet of a new service, component, rule or occupant.
+            Err(_) => self.route(&*Box::pin(self.backend.read()).await?, from, &jid),
+        }
+    }
+
+    fn route(&self, state: &State, from: &BareJid, to: &Jid) -> Result<Recipient, ServiceError> {
+        let own = self.backend.domain();
+        let unknown = || Refusal::UserNotFound(to.to_string());
+        match (
+            domains::owner(state, own, to.domain()),
+            Address::of(&to.bare),
+            &to.resource,
+        ) {
+            (DomainOwner::Rooms, Some(address), None) => Ok(Recipient::Room(RoomPost {
+                address,
+                nick: None,
+                body: Box::default(),
+                history: HISTORY_LENGTH,
+            })),
+            (DomainOwner::Rooms, Some(address), Some(nick)) => {
+                self.check_private(state, from, to, nick)?;
+                Ok(Recipient::Occupant((address, nick.clone())))
+            }
+            (DomainOwner::Accounts, _, Some(_)) => Err(has_resource("to")),
+            (DomainOwner::Component, ..) => Ok(Recipient::Foreign(to.clone())),
+            (DomainOwner::Remote, room, _) => match domains::check_link(
+                state,
+                own,
+                &LinkId::between(&from.clone().into(), to),
+                false,
+            ) {
+                Ok(()) => Ok(Recipient::Foreign(to.clone())),
+                Err(_) if room.is_some() && to.domain().ends_with(&format!(".{own}")) => {
+                    Err(Refusal::RoomNotFound(to.bare.to_string()).into())
+                }
+                Err(_) => Err(unknown().into()),
+            },
+            _ => Err(unknown().into()),
+        }
+    }
+
+    /// Checks that the sender is in the room, and that neither occupant blocks the other.
+    fn check_private(
+        &self,
+        state: &State,
+        from: &BareJid,
+        to: &Jid,
+        nick: &Resource,
+    ) -> Result<(), Refusal> {
+        let room =
+            room_of(state, &to.bare).ok_or_else(|| Refusal::RoomNotFound(to.bare.to_string()))?;
+        let speaker = room.occupant_of(from).ok_or(Refusal::NotAnOccupant)?;
+        let (domain, known_as) = (
+            self.backend.domain(),
+            Jid::new(to.bare.clone(), Some(speaker.nick.clone())),
+        );
+        if room.with_nick(nick).next().is_none() {
+            return Err(Refusal::UserNotFound(to.to_string()));
+        }
+        if !state.privacy_allows(domain, &speaker.session, to, StanzaKind::Other) {
+            return Err(Refusal::RecipientBlocked);
+        }
+        let accepts = room.with_nick(nick).all(|one| {
+            may_reach(state, domain, from, &one.session.bare)
+                && state.privacy_allows(domain, &one.session, &known_as, StanzaKind::Message)
+        });
+        accepts.then_some(()).ok_or(Refusal::Blocked)
+    }
+
+    /// The elements that make a message a reply to the one with this archive id (XEP-0461).
+    async fn reply(
+        &self,
+        caller: &Caller,
+        from: &BareJid,
+        to: &Recipient,
+        id: &str,
+    ) -> Result<Vec<Element>, ServiceError> {
+        let (state, domain) = (self.backend.read().await?, self.backend.domain());
+        let unknown =
+            || Invalid::Request("replyTo is not the id of a message in this conversation".into());
+        let archive = |user: &BareJid, contact: BareJid| {
+            Some((Owner::User(user.local_user(domain)?), Some(contact)))
+        };
+        let conversation = match to {
+            Recipient::Room(post) => {
+                let jid = post.address.jid();
+                let room =
+                    room_of(&state, &jid).ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
+                Some((Owner::Room(jid, room.since), None))
+            }
+            Recipient::User(user) => {
+                let jid = self.backend.jid(user);
+                archive(from, jid.clone()).or_else(|| archive(&jid, from.clone()))
+            }
+            Recipient::Occupant((address, _)) => archive(from, address.jid()),
+            Recipient::Foreign(jid) => archive(from, jid.bare.clone()),
+            _ => None,
+        };
+        let (owner, contact) = conversation.ok_or_else(unknown)?;
+        let chat = match &owner {
+            Owner::User(user) => Some(state.messages.archives.index_key(user, contact.as_ref())),
+            Owner::Room(..) => None,
+        };
+        let id = id.to_owned();
+        self.archive
+            .present(caller, Arc::clone(&state), move |presenter| {
+                let found = presenter.message(&owner, &id).map_err(ArchiveError::from)?;
+                let is_in_chat = |one: &Stored| {
+                    chat.is_none_or(|chat| {
+                        conversation_keys_in(&one.found.index_keys).any(|key| key == chat)
+                    })
+                };
+                Ok(reply_elements(
+                    presenter,
+                    &found.filter(is_in_chat).ok_or_else(unknown)?,
+                ))
+            })
+            .await
     }
 }
 
-fn check_body(body: &str) -> Result<(), Invalid> {
-    if body.trim().is_empty() {
+pub(super) fn new_stanza(children: impl IntoIterator<Item = Element>) -> Element {
+    let stanza = Element::new("message", ns::CLIENT).with_attr("id", Uuid::new_v4().to_string());
+    stanza.with_children(children)
+}
+
+pub(super) fn reply_elements(presenter: &Presenter, original: &Stored) -> Vec<Element> {
+    let (resolver, from) = (&presenter.resolver, &original.message().from);
+    let author = match original.is_groupchat() {
+        true => from.clone(),
+        false => original.party(from, resolver.domain),
+    };
+    let reply = Element::new("reply", ns::REPLY)
+        .with_attr("id", resolver.name(original))
+        .with_attr("to", author.to_string());
+    vec![reply, archive_reference(resolver.ids.of(original.id()))]
+}
+
+pub(super) fn check_content(body: &str, extras: &Extras) -> Result<(), Invalid> {
+    if body.trim().is_empty() && !(body.is_empty() && extras.have_content()) {
         return Err(Invalid::Missing("body"));
     }
-    if body.len() > BODY_MAX {
-        let rule = format!("body is longer than {BODY_MAX} bytes");
-        return Err(Invalid::Request(rule));
-    }
-    Invalid::check_xml_chars(body, "body")
+    check_text(Some(body), BODY_MAX, "body")?;
+    extras.check()
 }
 
-fn reject_resource(field: &str, address: &str) -> Result<(), Invalid> {
-    match address.contains('/') {
-        true => Err(Invalid::Request(format!(
-            "{field} must be a username or a bare JID, without a resource"
-        ))),
-        false => Ok(()),
-    }
+fn has_resource(field: &str) -> ServiceError {
+    Invalid::Request(format!(
+        "{field} must be a username or a bare JID, without a resource"
+    ))
+    .into()
 }

@@ -13,7 +13,7 @@ impl PubSubManager {
     }
 }
 
-fn limits(state: &State, host: &Host) -> Limits {
+pub(crate) fn limits(state: &State, host: &Host) -> Limits {
     let (nodes, bytes) = match host {
         Host::Service => (catalog::PUBSUB_MAX_NODES.get(state), u64::MAX),
         Host::Account(_) | Host::Room(_) => (

@@ -17,6 +17,7 @@ use hearth_state::pubsub::{
 };
 use hearth_state::{Command, Reply, State, encoding};
 use hearth_store::{Keyspace, TableReader};
+pub(crate) use limits::limits;
 
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;

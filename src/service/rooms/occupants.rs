@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid};
+use hearth_base::secrets::ScramHash;
 use hearth_base::worker::{Next, Worker};
 use hearth_state::Reply;
 use hearth_state::affiliations::Affiliation;
@@ -13,6 +14,7 @@ use hearth_state::rooms::{
     Registration, Role, Room, Settings, UserOrGroup,
 };
 use hearth_state::{Command, Refusal, State};
+use hearth_xml::{Element, ns};
 
 use super::RoomManager;
 use super::permissions;
@@ -58,6 +60,20 @@ pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affilia
 /// The secret from which occupant ids are derived.
 pub fn occupant_id_secret(state: &State) -> String {
     state.properties.cluster_key().to_owned()
+}
+
+/// A pseudonymous id for a user that is stable across nickname changes (XEP-0421). Given a full
+/// JID, it identifies a single client.
+pub fn occupant_id(secret: &str, room: &BareJid, user: &str) -> String {
+    let text = [room.as_bytes(), &[0], user.as_bytes()].concat();
+    let mac = ScramHash::Sha256.hmac(secret.as_bytes(), &text);
+    data_encoding::HEXLOWER.encode(mac.get(..16).unwrap_or_default())
+}
+
+/// A user's `<occupant-id/>` in a room.
+pub fn occupant_id_element(state: &State, room: &BareJid, user: &BareJid) -> Element {
+    let id = occupant_id(&occupant_id_secret(state), room, user);
+    Element::new("occupant-id", ns::OCCUPANT_ID).with_attr("id", id)
 }
 
 impl RoomManager {

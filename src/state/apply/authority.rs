@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::issuer::{Issuer, Provenance};
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, FormatRules, Lookup, ReadSet, Refusal, groups, identities, keys, lockouts,
-    messages, properties, rooms, sessions, users, webhooks,
+    Command, Context, FormatRules, Lookup, ReadSet, Refusal, files, groups, identities, keys,
+    lockouts, messages, properties, rooms, sessions, users, webhooks,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -158,13 +158,19 @@ impl Authority {
         let Some(own) = self.permissions(reads, cx)? else {
             return Ok(());
         };
-        let needed = scopes(command);
+        let needed = scopes(command, cx.rules());
         let has_one = needed.iter().any(|scope| own.allows(*scope));
         if let Some(first) = needed
             .first()
             .filter(|_| cx.rules().checks_scopes() && !has_one)
         {
             return Err(Refusal::LacksScope(*first));
+        }
+        if let Some(account) = &own.account
+            && !needed.is_empty()
+            && !(only_chats(command, cx.rules()) && accounts == [account.clone()])
+        {
+            return Err(Refusal::LimitedToAccount);
         }
         // A caller who sets a delegated administrator's password can log in as them, bypassing an
         // API key's rate limit.
@@ -215,7 +221,7 @@ fn is_admin(name: &Localpart, domain: &Domain) -> Lookup {
 }
 
 /// The scopes that allow a command; any one of them is enough. Empty if it needs none.
-fn scopes(command: &Command) -> Vec<Scope> {
+fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
     use sessions::Command::{Announce, Broadcast};
     let write = |area| Scope { area, writes: true };
     let area = match command {
@@ -227,6 +233,7 @@ fn scopes(command: &Command) -> Vec<Scope> {
             return [Area::Rooms, Area::Chat].map(write).into();
         }
         Command::Messages(messages::Command::Post(_) | messages::Command::Remove(_)) => Area::Chat,
+        Command::Files(files::Command::Add(_)) if rules.uploads_through_api() => Area::Chat,
         Command::LoginTokens(_) => Area::Logins,
         Command::Users(users::Command::Entrust(_)) | Command::Keys(_) => Area::Keys,
         Command::Users(_)
@@ -277,6 +284,9 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
         }
         Command::LoginTokens(command) => vec![command.user().clone()],
         Command::Messages(messages::Command::Post(post)) => post.sender(cx).into_iter().collect(),
+        Command::Files(files::Command::Add(upload)) if cx.rules().uploads_through_api() => {
+            upload.file.owner.user().cloned().into_iter().collect()
+        }
         _ => Vec::new(),
     }
 }
@@ -350,7 +360,9 @@ fn is_below(key: &str, other: &str) -> bool {
 fn only_chats(command: &Command, rules: FormatRules) -> bool {
     let is_chat = matches!(
         command,
-        Command::LoginTokens(_) | Command::Messages(messages::Command::Post(_))
+        Command::LoginTokens(_)
+            | Command::Messages(messages::Command::Post(_))
+            | Command::Files(files::Command::Add(_))
     );
     is_chat && rules.treats_delegated_admins_as_chat_users()
 }

@@ -89,7 +89,8 @@ impl Refusal {
             | CredentialsChanged
             | PushRegistrationNotFound(_)
             | AdministratorRevoked
-            | CredentialsRevoked => &mut [],
+            | CredentialsRevoked
+            | LimitedToAccount => &mut [],
         }
     }
 

@@ -222,4 +222,7 @@ pub enum Refusal {
     #[error("the caller's credentials are no longer valid")]
     #[serde(serialize_with = "Since::<4>::unit")]
     CredentialsRevoked,
+    #[error("the API key is limited to the messages of one account")]
+    #[serde(serialize_with = "Since::<4>::unit")]
+    LimitedToAccount,
 }

@@ -90,7 +90,7 @@ fn sender(command: &Command) -> Option<String> {
         Command::Private(private::Command::Split(split)) => &split.username,
         Command::Devices(devices::Command::LogIn(visit)) => &visit.user,
         Command::Devices(devices::Command::End(ending)) => &ending.user,
-        Command::Files(files::Command::Add(upload)) => &upload.file.owner,
+        Command::Files(files::Command::Add(upload)) => &upload.file.owner.name(),
         Command::Jobs(jobs::Command::Begin(job)) => &job.issuer.name,
         Command::Jobs(jobs::Command::Start(job) | jobs::Command::GoOn(job)) => {
             return Some(format!("job {job}"));

@@ -27,13 +27,14 @@ pub fn adds_data(command: &Command) -> bool {
                 .sum::<usize>()
                 > ACCOUNT_BYTES
         }
+        Command::Messages(messages::Command::Post(post)) => post.retraction.is_none(),
         Command::Files(files::Command::Add(_))
         | Command::Groups(
             groups::Command::Create { .. }
             | groups::Command::Update { .. }
             | groups::Command::Join { .. },
         )
-        | Command::Messages(messages::Command::Post(_) | messages::Command::Restore(_))
+        | Command::Messages(messages::Command::Restore(_))
         | Command::Private(private::Command::Set { .. } | private::Command::Split(_))
         | Command::PubSub(
             pubsub::Command::Create(_) | pubsub::Command::Publish(_) | pubsub::Command::Restore(_),

@@ -30,7 +30,13 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         Command::Receive(inbound) => receive(&inbound.messages, state),
         Command::ReceiveRemote(inbound) => receive(&inbound.messages, state),
         Command::Push(_) => Cost::bulk(size),
-        Command::Post(new) => post(new, state),
+        Command::Post(new) => {
+            let retraction = new.retraction.as_ref();
+            let retraction = retraction.map(|one| {
+                retract(one.room.as_ref(), one.tombstones.len(), size, state) + Cost::stored(size)
+            });
+            post(new, state) + retraction.unwrap_or_default()
+        }
         Command::Retract(one) => retract(one.room.as_ref(), one.tombstones.len(), size, state),
         Command::Remove(one) => retract(Some(&one.room), one.tombstones.len(), size, state),
         Command::Restore(_) => Cost::bulk(size),
@@ -98,20 +104,22 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
             let asleep = occupants().min(state.messages.push.asleep());
             Cost::sent(bytes, occupants()) + Cost::work(asleep)
         }
-        // The occupant is searched for, and the sender's archive gets a copy.
-        Some(RoomMessageKind::Private) => {
-            let named = room().zip(new.to.resource.as_ref());
-            let named = named.map_or(0, |(room, nick)| room.with_nick(nick).count());
-            let clients = named + sessions_of(&from.bare, state);
-            let remote = room().into_iter().flat_map(|room| room.remote_occupants());
-            let remote = remote.filter(|one| new.to.resource.as_ref() == Some(&one.nick));
-            Cost::work(ROUTING_MICROS + occupants() / 25)
-                + from_server(bytes, 0) * remote.count()
-                + Cost::stored(bytes)
-                + to_sessions(bytes, clients)
-        }
+        Some(RoomMessageKind::Private) => send_privately(&from.bare, &new.to, bytes, state),
     };
     Cost::work(ROUTING_MICROS + bytes / ARCHIVE_BYTES_PER_MICRO) + Cost::stored(envelope) + delivery
+}
+
+/// The occupant is searched for, and the sender's archive gets a copy.
+fn send_privately(from: &BareJid, to: &Jid, bytes: usize, state: &State) -> Cost {
+    let room = Address::of(&to.bare).and_then(|at| state.rooms.get(&at.service, &at.room));
+    let named = room.zip(to.resource.as_ref());
+    let named = named.map_or(0, |(room, nick)| room.with_nick(nick).count());
+    let remote = room.into_iter().flat_map(|room| room.remote_occupants());
+    let remote = remote.filter(|one| to.resource.as_ref() == Some(&one.nick));
+    Cost::work(ROUTING_MICROS + room.map_or(0, |room| room.occupant_count()) / 25)
+        + from_server(bytes, 0) * remote.count()
+        + Cost::stored(bytes)
+        + to_sessions(bytes, named + sessions_of(from, state))
 }
 
 fn post(post: &Post, state: &State) -> Cost {
@@ -134,6 +142,13 @@ fn post(post: &Post, state: &State) -> Cost {
             let bytes = bytes + 2 * to.address.jid().len();
             from_server(bytes, 0) + Cost::work(occupants / 8) + Cost::sent(bytes, occupants)
         }
+        Recipient::Occupant((address, nick)) => {
+            let to = Jid::new(address.jid(), Some(nick.clone()));
+            let bytes = bytes + 2 * (to.bare.len() + nick.len());
+            from_server(bytes, 0) + send_privately(&post.from, &to, bytes, state)
+        }
+        Recipient::Foreign(to) | Recipient::OwnArchive(to) => to_user(&to.to_string(), 0),
+        Recipient::Nobody => from_server(bytes, 0),
     }
 }
 

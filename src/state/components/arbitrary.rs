@@ -54,6 +54,7 @@ pub fn command() -> BoxedStrategy<crate::Command> {
         3 => credentials().prop_map(Command::Create),
         1 => credentials().prop_map(Command::SetSecret),
         1 => Just(Command::Delete(domain())),
+        1 => any::<bool>().prop_map(|may_upload| Command::AllowUpload((domain(), may_upload))),
         3 => (credentials(), endpoint).prop_map(Command::Connect),
         1 => (1..40_u64).prop_map(|serial| Command::Disconnect((domain(), serial))),
         1 => (1..9_u64).prop_map(|last| Command::Dequeue((domain(), last))),

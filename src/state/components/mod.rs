@@ -56,6 +56,8 @@ impl fmt::Debug for SharedSecret {
 pub struct Component {
     pub secret: SharedSecret,
     pub created: Timestamp,
+    /// Whether it may use the upload service.
+    pub may_upload: bool,
     /// The newest connection, whose node may be down; see [`State::component_connection`].
     connection: Option<Connection>,
     /// The unconfirmed messages to it, oldest first.
@@ -139,6 +141,9 @@ pub enum Command {
     /// Removes the cancellations up to this one.
     #[serde(serialize_with = "Since::<4>::variant")]
     ConfirmCancellations((Domain, CancellationId)),
+    /// See [`Component::may_upload`].
+    #[serde(serialize_with = "Since::<4>::variant")]
+    AllowUpload((Domain, bool)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -154,10 +159,14 @@ type Record = (
     Vec<Queued>,
     Vec<Directed>,
     StoredCancellations,
+    MayUpload,
 );
 
 #[derive(Serialize, Deserialize)]
 struct StoredCancellations(#[serde(with = "Since::<4>")] Vec<Arc<Cancellation>>);
+
+#[derive(Serialize, Deserialize)]
+struct MayUpload(#[serde(with = "Since::<4>")] bool);
 
 impl Component {
     /// The connection with this serial, unless it has ended.
@@ -202,6 +211,7 @@ impl Components {
         let component = Component {
             secret: new.secret,
             created: cx.at,
+            may_upload: false,
             connection: None,
             queue: Vector::new(),
             directed: DirectedPresence::default(),
@@ -312,6 +322,10 @@ impl Collection for Components {
                 component.secret = secret;
                 Ok(changed(domain))
             }
+            Command::AllowUpload((domain, may_upload)) => {
+                self.edit(&domain)?.may_upload = may_upload;
+                Ok(Output::default())
+            }
             Command::Delete(domain) => match self.by_domain.remove(&domain) {
                 Some(_) => Ok(changed(domain)),
                 None => Err(Refusal::ComponentNotFound(domain.to_string())),
@@ -385,19 +399,21 @@ impl Collection for Components {
                 queue,
                 one.directed.iter().collect(),
                 StoredCancellations(one.cancellations.iter().cloned().collect()),
+                MayUpload(one.may_upload),
             );
             encoding::record(&record)
         }))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        let (domain, secret, created, connection, queue, recipients, cancellations): Record =
+        let (domain, secret, created, connection, queue, recipients, cancellations, may_upload): Record =
             encoding::decode(record)?;
         let mut directed = DirectedPresence::default();
         recipients.into_iter().for_each(|one| directed.add(one));
         let component = Component {
             secret,
             created,
+            may_upload: may_upload.0,
             connection,
             queue: queue.into(),
             directed,

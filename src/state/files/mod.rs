@@ -14,9 +14,9 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::formats::Since;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{Domain, Localpart};
 use imbl::OrdMap;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::encoding::{self, DecodeError};
 use super::util::multimap::MultiMap;
@@ -58,10 +58,57 @@ macro_rules! hexadecimal {
 
 hexadecimal!(FileId, FileHash);
 
+/// Who has uploaded a file. It is stored as the username, or as `@` and the domain.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Owner {
+    User(Localpart),
+    /// The server itself, or a component.
+    Domain(Domain),
+}
+
+impl Owner {
+    pub fn user(&self) -> Option<&Localpart> {
+        match self {
+            Self::User(name) => Some(name),
+            Self::Domain(_) => None,
+        }
+    }
+
+    /// The username or the domain.
+    pub fn name(&self) -> &str {
+        match self {
+            Self::User(name) => name,
+            Self::Domain(domain) => domain,
+        }
+    }
+}
+
+impl Serialize for Owner {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::User(name) => name.serialize(serializer),
+            Self::Domain(domain) => Since::<4>::variant(&format!("@{domain}"), serializer),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Owner {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        // A stored name is not validated again.
+        let name = Localpart::deserialize(deserializer)?;
+        match name.strip_prefix('@') {
+            Some(domain) => Domain::parse(domain)
+                .map(Self::Domain)
+                .map_err(de::Error::custom),
+            None => Ok(Self::User(name)),
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct File {
     pub id: FileId,
-    pub owner: Localpart,
+    pub owner: Owner,
     pub name: Box<str>,
     /// Its media type, such as `image/jpeg`.
     pub media_type: Box<str>,
@@ -77,7 +124,7 @@ pub struct File {
 pub struct Limits {
     /// For all files together.
     pub total: u64,
-    /// For the files that one user uploads within a day.
+    /// For the files that one owner uploads within a day.
     pub day: u64,
 }
 
@@ -115,7 +162,7 @@ pub struct Upload {
 pub struct Files {
     by_number: OrdMap<u64, Arc<File>>,
     by_id: OrdMap<FileId, u64>,
-    by_owner: MultiMap<Localpart, u64>,
+    by_owner: MultiMap<Owner, u64>,
     bytes: u64,
 }
 
@@ -133,8 +180,8 @@ impl Files {
         self.by_number.iter().map(|(number, file)| (*number, file))
     }
 
-    /// One user's files with their numbers.
-    pub fn of<'s>(&'s self, owner: &'s Localpart) -> impl Iterator<Item = (u64, &'s Arc<File>)> {
+    /// One owner's files with their numbers.
+    pub fn of<'s>(&'s self, owner: &'s Owner) -> impl Iterator<Item = (u64, &'s Arc<File>)> {
         let numbers = self.by_owner.get(owner);
         numbers.filter_map(|number| Some((*number, self.get(*number)?)))
     }
@@ -163,7 +210,7 @@ impl Files {
     /// See [`FileRefusal`].
     pub fn admit(
         &self,
-        owner: &Localpart,
+        owner: &Owner,
         size: u64,
         limits: &Limits,
         at: Timestamp,
@@ -218,8 +265,8 @@ impl Files {
     }
 
     /// Removes and returns all files of a user.
-    fn take(&mut self, owner: &Localpart) -> Vec<(u64, Arc<File>)> {
-        let numbers: Vec<u64> = self.by_owner.get(owner).copied().collect();
+    fn take(&mut self, user: Localpart) -> Vec<(u64, Arc<File>)> {
+        let numbers: Vec<u64> = self.by_owner.get(&Owner::User(user)).copied().collect();
         let taken = numbers.into_iter();
         let taken = taken.filter_map(|number| Some((number, self.remove(number)?)));
         taken.collect()
@@ -231,10 +278,11 @@ impl Collection for Files {
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
-            Command::Add(Upload { file, .. }) => vec![
-                Lookup::User(file.owner.clone()),
-                Lookup::IsLocked(file.owner.clone()),
-            ],
+            Command::Add(Upload { file, .. }) => {
+                let user = file.owner.user().into_iter();
+                user.flat_map(|name| [Lookup::User(name.clone()), Lookup::IsLocked(name.clone())])
+                    .collect()
+            }
             Command::Remove(_) => Vec::new(),
         }
     }
@@ -246,13 +294,13 @@ impl Collection for Files {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Add(Upload { file, .. }) if reads.user(&file.owner).is_none() => {
-                Err(Refusal::UserNotFound(file.owner.to_string()))
-            }
-            Command::Add(Upload { file, .. }) if reads.is_locked(&file.owner) => {
-                Err(Refusal::UserLocked(file.owner.to_string()))
-            }
-            Command::Add(upload) => self.add(cx, upload).map(|()| Output::default()),
+            Command::Add(upload) => match upload.file.owner.user() {
+                Some(name) if reads.user(name).is_none() => {
+                    Err(Refusal::UserNotFound(name.to_string()))
+                }
+                Some(name) if reads.is_locked(name) => Err(Refusal::UserLocked(name.to_string())),
+                _ => self.add(cx, upload).map(|()| Output::default()),
+            },
             Command::Remove(numbers) => {
                 let removed = numbers.into_iter().filter_map(|number| self.remove(number));
                 Ok(Output {
@@ -265,10 +313,10 @@ impl Collection for Files {
 
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
         match effect {
-            Effect::UserDeleted(name) => drop(self.take(&name)),
+            Effect::UserDeleted(name) => drop(self.take(name)),
             Effect::UserRenamed { from, to } => {
-                for (number, file) in self.take(&from) {
-                    let owner = to.clone();
+                for (number, file) in self.take(from) {
+                    let owner = Owner::User(to.clone());
                     let file = File {
                         owner,
                         ..File::clone(&file)
@@ -303,7 +351,7 @@ pub mod arbitrary {
         let owner = prop::sample::select(vec!["ann", "bob", "cid"]).prop_map(name);
         (0..9_u8, owner, 0..50_u64).prop_map(|(id, owner, size)| File {
             id: FileId([id; 16]),
-            owner,
+            owner: Owner::User(owner),
             name: "a.txt".into(),
             media_type: "text/plain".into(),
             size,

@@ -13,7 +13,7 @@ const LIMITS: Limits = Limits {
 fn add(world: &mut World, owner: &str, id: u8, size: u64, at: i64) -> Result<(), Refusal> {
     let file = File {
         id: FileId([id; 16]),
-        owner: name(owner),
+        owner: Owner::User(name(owner)),
         name: "a.txt".into(),
         media_type: "text/plain".into(),
         size,
@@ -30,7 +30,7 @@ fn add(world: &mut World, owner: &str, id: u8, size: u64, at: i64) -> Result<(),
 fn owners(world: &World) -> Vec<(&str, u64)> {
     let files = world.state.files.iter();
     files
-        .map(|(_, file)| (file.owner.as_str(), file.size))
+        .map(|(_, file)| (file.owner.name(), file.size))
         .collect()
 }
 
@@ -42,7 +42,7 @@ fn files_follow_their_owner() {
     add(&mut world, "bob", 2, 20, 0).unwrap();
     world.rename("ann", "anna");
     assert_eq!(owners(&world), [("anna", 10), ("bob", 20)]);
-    assert_eq!(world.state.files.of(&name("anna")).count(), 1);
+    assert_eq!(world.state.files.of(&Owner::User(name("anna"))).count(), 1);
     world.apply(users::Command::Delete(name("anna")));
     assert_eq!(owners(&world), [("bob", 20)]);
     assert!(world.state.files.with_id(&FileId([1; 16])).is_none());
@@ -81,9 +81,12 @@ fn uploads_have_a_daily_limit_per_user_and_a_global_limit() {
     assert_eq!(add(world, "ann", 3, 31, 2), full(1));
     let later = Timestamp(1000).later(DAY);
     let files = &world.state.files;
-    assert_eq!(files.admit(&name("ann"), 40, &LIMITS, later), Ok(()));
     assert_eq!(
-        files.admit(&name("bob"), 41, &LIMITS, later),
+        files.admit(&Owner::User(name("ann")), 40, &LIMITS, later),
+        Ok(())
+    );
+    assert_eq!(
+        files.admit(&Owner::User(name("bob")), 41, &LIMITS, later),
         Err(FileRefusal::Full)
     );
     add(world, "bob", 4, 40, 2).unwrap();

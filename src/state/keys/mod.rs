@@ -83,6 +83,10 @@ impl Key {
         is_known && self.jwt.is_none()
     }
 
+    fn is_limited_to(&self, account: &Localpart) -> bool {
+        self.permissions.account.as_ref() == Some(account)
+    }
+
     /// Transfers the key to this delegated administrator, or with `None` to the administrators.
     fn transfer_to(&mut self, by: Option<Localpart>) {
         (self.by, self.is_paused) = (by, false);
@@ -145,6 +149,17 @@ pub enum Command {
     DeleteWithIssued(String),
 }
 
+impl Command {
+    /// The account that a new key is limited to.
+    fn account(&self) -> Option<&Localpart> {
+        match self {
+            Self::Create { permissions, .. }
+            | Self::CreateForJwt(NewJwtKey { permissions, .. }) => permissions.account.as_ref(),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Keys {
     by_name: TrackedMap<String, Arc<Key>>,
@@ -196,6 +211,18 @@ impl Keys {
         self.change_where(|key| key.by.as_ref() == Some(by), change);
     }
 
+    fn delete_limited_to(&mut self, account: &Localpart) -> Output {
+        let limited = self.iter().filter(|(_, key)| key.is_limited_to(account));
+        let names: Vec<String> = limited.map(|(name, _)| name.clone()).collect();
+        Output {
+            effects: names
+                .into_iter()
+                .filter_map(|name| self.delete(name).ok())
+                .collect(),
+            ..Output::default()
+        }
+    }
+
     /// Expires a user's keys and detaches them, so that a later account with the same name does not
     /// inherit them.
     fn expire_held_by(&mut self, by: &Localpart, at: Timestamp) {
@@ -208,6 +235,10 @@ impl Keys {
 
 impl Collection for Keys {
     type Command = Command;
+
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+        Vec::from_iter(command.account().cloned().map(Lookup::User))
+    }
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
@@ -237,6 +268,9 @@ impl Collection for Keys {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let provenance = reads.provenance.as_ref();
+        if let Some(account) = command.account().filter(|name| reads.user(name).is_none()) {
+            return Err(Refusal::UserNotFound(account.to_string()));
+        }
         match command {
             Command::Create { name, .. } | Command::CreateForJwt(NewJwtKey { name, .. })
                 if self.by_name.contains_key(&name) =>
@@ -303,7 +337,11 @@ impl Collection for Keys {
                     if by.is_none() || was_expired {
                         key.transfer_to(by);
                     }
-                    key.permissions = permissions;
+                    let account = key.permissions.account.take();
+                    key.permissions = Permissions {
+                        account,
+                        ..permissions
+                    };
                     Ok(())
                 })?;
                 self.restrict_issued(&name, cx.at);
@@ -345,10 +383,16 @@ impl Collection for Keys {
             Effect::UserUnlocked(user) => self.change_held_by(&user, |key| key.is_paused = false),
             Effect::UserRenamed { from, to } => {
                 self.change_held_by(&from, |key| key.by = Some(to.clone()));
+                self.change_where(
+                    |key| key.is_limited_to(&from),
+                    |key| key.permissions.account = Some(to.clone()),
+                );
             }
-            Effect::UserDeleted(user) | Effect::DelegationRevoked(user) => {
-                self.expire_held_by(&user, cx.at)
+            Effect::UserDeleted(user) => {
+                self.expire_held_by(&user, cx.at);
+                return self.delete_limited_to(&user);
             }
+            Effect::DelegationRevoked(user) => self.expire_held_by(&user, cx.at),
             // An administrator who was a delegated administrator before has lost that role too.
             Effect::AdminsChanged { before, after } => {
                 let removed = before.iter().filter(|jid| !after.contains(jid));
@@ -402,8 +446,16 @@ pub mod arbitrary {
         let key = || prop::sample::select(vec!["portal", "backup"]).prop_map(str::to_owned);
         let secret = || "[a-c]".prop_map(|text| Digest::of(&text));
         let by = || prop::option::of(Just(name("ann")));
+        let limited = (
+            permissions(),
+            prop::option::weighted(0.3, Just(name("bob"))),
+        );
+        let limited = limited.prop_map(|(permissions, account)| Permissions {
+            account,
+            ..permissions
+        });
         prop_oneof![
-            2 => (key(), permissions(), secret(), by())
+            2 => (key(), limited, secret(), by())
                 .prop_map(|(name, permissions, secret, by)| Command::Create { name, permissions, secret, by }),
             1 => (key(), permissions(), by()).prop_map(|(name, permissions, by)| Command::Update { name, permissions, by }),
             1 => (key(), secret(), (0..9_i64).prop_map(Timestamp), by())

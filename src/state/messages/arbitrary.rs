@@ -34,6 +34,7 @@ fn handling() -> impl Strategy<Value = Handling> {
         has_body,
         is_transient,
         is_private,
+        purpose: Purpose::Unknown,
     })
 }
 
@@ -108,8 +109,35 @@ fn post() -> impl Strategy<Value = Post> {
         user().prop_map(Recipient::User),
         crate::groups::arbitrary::name().prop_map(Recipient::Group),
         room.prop_map(Recipient::Room),
+        (address(), jid()).prop_filter_map("a nickname", |(address, jid)| Some(
+            Recipient::Occupant((address, jid.resource?))
+        )),
+        self::to().prop_map(Recipient::OwnArchive),
+        Just(Recipient::Nobody),
     ];
-    (option::of(user()), to, stanza()).prop_map(move |(from, to, stanza)| Post {
+    let purpose = prop::sample::select(vec![
+        Purpose::Unknown,
+        Purpose::Unknown,
+        Purpose::Text,
+        Purpose::Correction(Reference::of("a")),
+        Purpose::Reaction(Reference::of("a")),
+        Purpose::Other,
+    ]);
+    let retraction = retraction().prop_map(
+        |Retraction {
+             tombstones, room, ..
+         }| PostedRetraction { tombstones, room },
+    );
+    let parts = (
+        option::of(user()),
+        to,
+        stanza(),
+        purpose,
+        option::weighted(0.2, retraction),
+    );
+    parts.prop_map(move |(from, to, stanza, purpose, retraction)| Post {
+        purpose,
+        retraction,
         from: hearth_base::jid::BareJid::new(from.as_ref(), &domain()),
         to,
         stanza,

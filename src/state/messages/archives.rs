@@ -116,6 +116,13 @@ impl Archives {
         self.0.iter().map(|(user, number)| (user, *number))
     }
 
+    /// The user who has the archive with this number now. It searches all users.
+    pub fn owner(&self, number: u64) -> Option<&Localpart> {
+        self.iter()
+            .find(|(_, own)| *own == number)
+            .map(|(user, _)| user)
+    }
+
     pub(super) fn restore(&mut self, username: Localpart, number: u64) {
         self.0.insert(username, number);
     }
@@ -143,10 +150,36 @@ pub fn find_author_key(index_keys: &[IndexKey]) -> Option<IndexKey> {
     index_keys.iter().copied().find(is_of_author)
 }
 
+fn split_key(IndexKey(index_key): IndexKey) -> (u64, [u8; 8]) {
+    let number = index_key.first_chunk().copied().unwrap_or_default();
+    let rest = index_key.last_chunk().copied().unwrap_or_default();
+    (u64::from_be_bytes(number), rest)
+}
+
+/// The keys for all messages of a user, among a message's index keys.
+pub(super) fn whole_archive_keys(index_keys: &[IndexKey]) -> impl Iterator<Item = IndexKey> {
+    let index_keys = index_keys.iter().copied();
+    index_keys.filter(|index_key| split_key(*index_key).1 == [0; 8])
+}
+
 /// The numbers of the archives that list a message with these index keys.
 pub fn archives_with(index_keys: &[IndexKey]) -> impl Iterator<Item = u64> {
-    index_keys.iter().filter_map(|IndexKey(index_key)| {
-        let (number, rest) = index_key.split_first_chunk()?;
-        (rest == [0; 8]).then(|| u64::from_be_bytes(*number))
+    whole_archive_keys(index_keys).map(|index_key| split_key(index_key).0)
+}
+
+/// The keys of the conversations that a message is in: one for each archive that lists it.
+pub fn conversation_keys_in(index_keys: &[IndexKey]) -> impl Iterator<Item = IndexKey> {
+    index_keys.iter().copied().filter(|index_key| {
+        let (number, rest) = split_key(*index_key);
+        rest != [0; 8]
+            && rest != AUTHOR_SUFFIX
+            && archives_with(index_keys).any(|one| one == number)
     })
+}
+
+/// The archive number of the local user who has written a message.
+pub fn author_archive(message: &Message, index_keys: &[IndexKey]) -> Option<u64> {
+    let has_sent = |number: &u64| index_keys.contains(&index_key(*number, Some(&message.to.bare)));
+    let by_key = find_author_key(index_keys).map(|index_key| split_key(index_key).0);
+    by_key.or_else(|| archives_with(index_keys).find(has_sent))
 }

@@ -38,12 +38,14 @@ impl Erased {
         let pages = self.pages.range(message / PAGE_BITS..);
         let words =
             pages.flat_map(|(page, words)| (page * PAGE_BITS / WORD_BITS..).zip(words.iter()));
-        let numbers = words.flat_map(|(word_index, bits)| {
-            let is_set = move |bit: &u64| bits >> bit & 1 == 1;
-            (0..WORD_BITS)
-                .filter(is_set)
-                .map(move |bit| word_index * WORD_BITS + bit)
-        });
+        let numbers = words
+            .filter(|(_, bits)| **bits != 0)
+            .flat_map(|(word_index, bits)| {
+                let is_set = move |bit: &u64| bits >> bit & 1 == 1;
+                (0..WORD_BITS)
+                    .filter(is_set)
+                    .map(move |bit| word_index * WORD_BITS + bit)
+            });
         numbers.skip_while(move |number| *number < message)
     }
 
@@ -63,6 +65,22 @@ impl Erased {
             pages: pages
                 .map(|(number, page)| (*number, page.clone()))
                 .collect(),
+        }
+    }
+
+    /// The messages that are not in `known`.
+    pub fn without(&self, known: &Self) -> Self {
+        let without = |(number, page): (u64, Page)| {
+            let old = known
+                .pages
+                .get(&number)
+                .into_iter()
+                .flat_map(|old| old.iter().copied());
+            let words = page.iter().zip(old.chain(std::iter::repeat(0)));
+            (number, words.map(|(new, old)| new & !old).collect::<Page>())
+        };
+        Self {
+            pages: self.since(known).pages.into_iter().map(without).collect(),
         }
     }
 
@@ -134,6 +152,7 @@ mod tests {
         let (old, new) = (Erased::of(&[1, 5000]), Erased::of(&[1, 5000, 5001, 9000]));
         assert_eq!(all(&new.since(&old)), [5000, 5001, 9000]);
         assert_eq!(old.since(&old), Erased::default());
+        assert_eq!(all(&new.without(&old)), [5001, 9000]);
     }
 
     #[test]

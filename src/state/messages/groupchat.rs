@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
 
 use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
 use super::legacy_formats::send_unarchived;
@@ -80,7 +80,7 @@ impl Messages {
             _ if !cx.rules().archives_private_room_messages() => {
                 return send_unarchived(&address, room, serial, new);
             }
-            _ => return self.send_privately(cx, reads, (&address, room), serial, new),
+            _ => return self.send_privately(cx, reads, (&address, room), (serial, None), new),
         };
         let groupchat = Groupchat {
             nick: speaker.nick.clone(),
@@ -158,12 +158,12 @@ impl Messages {
 
     /// Delivers a private message to all sessions that share the nickname. Each user's archive
     /// stores it as that user saw it, because they may not know the other's real JID.
-    fn send_privately(
+    pub(super) fn send_privately(
         &mut self,
         cx: &Context,
         reads: &ReadSet,
         (address, room): (&Address, &Room),
-        serial: u64,
+        (serial, caller): (u64, Option<&Arc<str>>),
         new: &NewMessage,
     ) -> Result<Output, Refusal> {
         let speaker = room.private_sender(serial)?;
@@ -198,6 +198,7 @@ impl Messages {
                         to,
                         ..message.clone()
                     },
+                    caller,
                 ));
             }
         } else if cx.rules().has_one_delivery_path() {
@@ -216,7 +217,7 @@ impl Messages {
                 .accept(
                     cx,
                     &message,
-                    None,
+                    caller,
                     recipient,
                     targets,
                     MAX_OFFLINE_FOR_OUTSIDERS,
@@ -243,25 +244,27 @@ impl Messages {
             self.add_author_key(&author, &mut output.table);
         }
         if !is_to_oneself && !speaker.is_remote() {
-            output.append(self.archive_for_sender(cx, speaker, new));
+            let sent = Message {
+                from: speaker.session.clone(),
+                to: new.to.clone(),
+                stanza: Arc::clone(&new.stanza),
+                handling: new.handling,
+            };
+            output.append(self.archive_for_sender(cx, sent));
         }
         Ok(output)
     }
 
-    /// Stores a private message in the archive of its sender, whose other sessions get carbon
-    /// copies.
-    fn archive_for_sender(&mut self, cx: &Context, speaker: &Occupant, new: &NewMessage) -> Output {
-        let message = Message {
-            from: speaker.session.clone(),
-            to: new.to.clone(),
-            stanza: Arc::clone(&new.stanza),
-            handling: new.handling,
-        };
+    /// Stores a message only in the archive of its sender, whose other sessions get carbon copies.
+    pub(super) fn archive_for_sender(&mut self, cx: &Context, message: Message) -> Output {
+        let is_sender =
+            |user: &Localpart| message.from.bare.local_user(&cx.domain).as_ref() == Some(user);
         let index_keys = match message.handling.is_transient {
             true => Vec::new(),
-            false => self
-                .archives
-                .assign_index_keys(&cx.domain, self.last + 1, &message),
+            false => {
+                self.archives
+                    .assign_index_keys_for(&cx.domain, self.last + 1, &message, is_sender)
+            }
         };
         let (id, _, put) = self.archive(cx, message.clone(), None, index_keys, None);
         let sent = Sent {

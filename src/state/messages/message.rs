@@ -7,6 +7,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::Jid;
 use serde::{Deserialize, Serialize};
 
+use super::Purpose;
 use crate::sessions::Session;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +19,7 @@ pub struct Message {
     pub handling: Handling,
 }
 
-/// Flags derived from a message's type and its processing hints (XEP-0334).
+/// What follows from a message's type, its content and its processing hints (XEP-0334).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Handling {
     /// Part of a conversation: if the addressed resource is unavailable, the user's other resources
@@ -30,6 +31,8 @@ pub struct Handling {
     pub is_transient: bool,
     /// The other sessions of both users get no carbon copies (XEP-0280).
     pub is_private: bool,
+    #[serde(with = "Since::<4>")]
+    pub purpose: Purpose,
 }
 
 /// A message as stored in the archive.

@@ -17,6 +17,7 @@ mod message;
 mod metering;
 mod offers;
 mod post;
+mod purpose;
 pub mod push;
 mod remote;
 mod restore;
@@ -30,7 +31,9 @@ mod times;
 use std::ops::Range;
 use std::sync::Arc;
 
-pub use archives::{Archives, archives_with, find_author_key};
+pub use archives::{
+    Archives, archives_with, author_archive, conversation_keys_in, find_author_key,
+};
 pub use backfill::{Backfill, Segment};
 pub use components::Inbound;
 pub use erased::Erased;
@@ -45,7 +48,8 @@ use imbl::{OrdMap, Vector};
 pub use message::{Archived, FeedInfo, Handling, Message, NewMessage, RoomMessageKind, Sent};
 pub(crate) use offers::offer_lookups;
 pub(crate) use post::group_lookups;
-pub use post::{MAX_GROUP_RECIPIENTS, Post, Posted, Recipient, RoomPost};
+pub use post::{MAX_GROUP_RECIPIENTS, Post, Posted, PostedRetraction, Recipient, RoomPost};
+pub use purpose::{Purpose, Reference, room_texts_key};
 pub use remote::RemoteMessages;
 pub use restore::{ImportedMessage, MessageImportBatch};
 pub use retraction::{
@@ -233,7 +237,7 @@ impl Messages {
             let allowed = reads.quotas.check(Quota::MessageBytes, sent_today, total);
             let sent = allowed.and_then(|()| match new.room {
                 Some(_) => self.send_to_room(cx, reads, serial, &new, history),
-                None => self.route(cx, &message, reads),
+                None => self.route(cx, &message, None, reads),
             });
             match sent {
                 Ok(mut delivered) => {
@@ -260,15 +264,16 @@ impl Messages {
         Ok(output)
     }
 
-    /// Sends a client's message to whoever has its recipient's domain.
+    /// Sends a message to whoever has its recipient's domain.
     fn route(
         &mut self,
         cx: &Context,
         message: &Message,
+        caller: Option<&Arc<str>>,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let Some(domain) = other_domain(cx, &message.to) else {
-            return Ok(self.deliver(cx, message, None, reads)?.0);
+            return Ok(self.deliver(cx, message, caller, reads)?.0);
         };
         match (
             reads.component(&domain),
@@ -278,7 +283,7 @@ impl Messages {
             (None, Some(capacity)) => capacity.check()?,
             (None, None) => return Err(Refusal::UserNotFound(message.to.to_string())),
         }
-        Ok(self.send_out(cx, message.clone()))
+        Ok(self.send_out(cx, message.clone(), caller))
     }
 
     /// Appends a message to the archive. Returns its number, its timestamp and the write.
@@ -287,7 +292,7 @@ impl Messages {
         cx: &Context,
         message: Message,
         publisher: Option<Jid>,
-        index_keys: Vec<IndexKey>,
+        mut index_keys: Vec<IndexKey>,
         feed: Option<FeedInfo>,
     ) -> (u64, Timestamp, TablePut) {
         if cx.rules().hides_message_numbers() {
@@ -305,6 +310,9 @@ impl Messages {
             publisher,
             feed: feed.filter(|_| cx.rules().has_message_feed()),
         };
+        if cx.rules().indexes_message_purposes() {
+            purpose::add_index_keys(&archived, &mut index_keys);
+        }
         let put = TablePut {
             table: Table::Archive,
             key: self.last,
@@ -447,7 +455,7 @@ impl Collection for Messages {
                 Ok(Output::default())
             }
             Command::Retract(retraction) => self.retract(cx, *retraction, reads),
-            Command::Post(post) => self.post(cx, &post, reads),
+            Command::Post(post) => self.post(cx, *post, reads),
             Command::Remove(removal) => self.remove(cx, *removal, reads),
             Command::Receive(inbound) => self.receive(cx, *inbound, reads),
             Command::ReceiveRemote(inbound) => self.receive_remote(cx, *inbound, reads),
@@ -488,7 +496,7 @@ impl Collection for Messages {
                 return self.index_on_behalf(cx, output);
             }
             Effect::MessageLeaving(message) => {
-                let output = self.send_out(cx, Message::clone(&message));
+                let output = self.send_out(cx, Message::clone(&message), None);
                 return self.index_on_behalf(cx, output);
             }
             Effect::SendingOnBehalf(user) => self.on_behalf_of = Some((cx.index, user)),

@@ -3,11 +3,15 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Domain, Localpart, Resource};
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::groupchat::Groupchat;
-use super::{Handling, Message, Messages};
+use super::{
+    FeedInfo, Handling, Message, Messages, NewMessage, Purpose, RoomMessageKind, RoomRetraction,
+    TOMBSTONES_MAX, Tombstone,
+};
 use crate::blocks::StanzaKind;
 use crate::groups::Group;
 use crate::quotas::{Quota, message_cost};
@@ -28,6 +32,18 @@ pub struct Post {
     pub stanza: Arc<str>,
     /// The API caller, as the audit log would name it.
     pub caller: Arc<str>,
+    #[serde(with = "Since::<4>")]
+    pub purpose: Purpose,
+    /// Present if the stanza is a retraction by the author (XEP-0424).
+    #[serde(with = "Since::<4>")]
+    pub retraction: Option<PostedRetraction>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PostedRetraction {
+    /// Oldest first.
+    pub tombstones: Vec<Tombstone>,
+    pub room: Option<RoomRetraction>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +52,18 @@ pub enum Recipient {
     /// Every local member except the sender gets a message of their own.
     Group(String),
     Room(RoomPost),
+    /// One occupant of a room that the sender is in.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Occupant((Address, Resource)),
+    /// An address at a component or another server.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Foreign(Jid),
+    /// The message has this address, but only the sender's archive and clients get it.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    OwnArchive(Jid),
+    /// For a retraction whose recipient no longer exists.
+    #[serde(serialize_with = "Since::<4>::unit")]
+    Nobody,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,6 +112,16 @@ impl Post {
                 Lookup::Room(post.address.clone()),
                 Lookup::GroupsOf(self.from.clone()),
             ]),
+            Recipient::Occupant((address, nick)) => lookups.extend([
+                Lookup::Room(address.clone()),
+                Lookup::Occupant(address.clone(), nick.clone()),
+            ]),
+            Recipient::Foreign(to) => {
+                lookups.extend(super::recipient_lookups(cx, &self.from.clone().into(), to));
+                lookups.push(Lookup::privacy(&self.from, &to.bare));
+            }
+            Recipient::OwnArchive(to) => lookups.extend(Address::of(&to.bare).map(Lookup::Room)),
+            Recipient::Nobody => {}
         }
         if let Some(sender) = self.sender(cx) {
             lookups.extend([Lookup::User(sender.clone()), Lookup::IsLocked(sender)]);
@@ -91,17 +129,25 @@ impl Post {
         lookups
     }
 
-    fn message_to(&self, to: BareJid) -> Message {
+    fn message_to(&self, to: impl Into<Jid>) -> Message {
         Message {
             from: self.from.clone().into(),
             to: to.into(),
             stanza: Arc::clone(&self.stanza),
             handling: Handling {
                 is_chat: !matches!(self.to, Recipient::Room(_)),
-                has_body: true,
+                has_body: self.purpose.may_be_text(),
+                purpose: self.purpose,
                 ..Handling::default()
             },
         }
+    }
+
+    fn check_own_blocks(&self, to: &Jid, reads: &ReadSet) -> Result<(), Refusal> {
+        let is_allowed = reads
+            .privacy_filter(&self.from, to)
+            .allows(None, StanzaKind::Other);
+        is_allowed.then_some(()).ok_or(Refusal::RecipientBlocked)
     }
 }
 
@@ -136,7 +182,7 @@ impl Messages {
     pub(super) fn post(
         &mut self,
         cx: &Context,
-        post: &Post,
+        mut post: Post,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match post.sender(cx) {
@@ -148,8 +194,90 @@ impl Messages {
             }
             _ => {}
         }
+        match post.retraction.take() {
+            Some(retraction) => self.post_retraction(cx, &post, retraction, reads),
+            None => self.send_post(cx, &post, reads),
+        }
+    }
+
+    /// Outside a room, the tombstones are written even if the recipient cannot get the retraction. It is
+    /// then only archived next to the original, so that clients and the feed learn of it.
+    fn post_retraction(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        PostedRetraction { tombstones, room }: PostedRetraction,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        if tombstones.len() > TOMBSTONES_MAX {
+            return Err(Refusal::TooMany("messages in one command".into()));
+        }
+        let original = tombstones.first().filter(|one| {
+            room.is_none()
+                && !matches!(
+                    one.archived.message.handling.purpose,
+                    Purpose::Correction(_)
+                )
+        });
+        let mut output = match (self.send_post(cx, post, reads), original) {
+            (Ok(sent), _) => sent,
+            (Err(refusal), _) if matches!(post.to, Recipient::Room(_)) => return Err(refusal),
+            (
+                Err(_),
+                Some(Tombstone {
+                    archived,
+                    index_keys,
+                    ..
+                }),
+            ) => {
+                let message = Message {
+                    from: archived.message.from.clone(),
+                    ..post.message_to(archived.message.to.clone())
+                };
+                let feed = FeedInfo {
+                    is_offline: false,
+                    caller: Some(Arc::clone(&post.caller)),
+                };
+                let (.., put) = self.archive(cx, message, None, index_keys.clone(), Some(feed));
+                Output {
+                    table: vec![put],
+                    ..Output::default()
+                }
+            }
+            (Err(_), None) => Output::default(),
+        };
+        // A moderation notice could be refused, after the retraction has been sent.
+        let room = room.map(|room| RoomRetraction {
+            notice: None,
+            ..room
+        });
+        output.append(self.write_tombstones(cx, reads, tombstones, room, None)?);
+        Ok(output)
+    }
+
+    fn send_post(&mut self, cx: &Context, post: &Post, reads: &ReadSet) -> Result<Output, Refusal> {
         let users = match &post.to {
             Recipient::Room(room) => return self.post_to_room(cx, post, room, reads),
+            Recipient::Occupant((address, nick)) => {
+                return self.post_to_occupant(cx, post, (address, nick), reads);
+            }
+            Recipient::Foreign(to) => {
+                post.check_own_blocks(to, reads)?;
+                let message = post.message_to(to.clone());
+                return self.post_one(cx, post, &message, reads, |messages| {
+                    messages.route(cx, &message, Some(&post.caller), reads)
+                });
+            }
+            Recipient::OwnArchive(to) => {
+                let mut message = post.message_to(to.clone());
+                // A room's messages have no carbon copies.
+                message.handling.is_private = to.resource.is_none()
+                    && Address::of(&to.bare).is_some_and(|address| reads.room(&address).is_some());
+                return self.post_one(cx, post, &message, reads, |messages| {
+                    Ok(messages.archive_for_sender(cx, message.clone()))
+                });
+            }
+            Recipient::Nobody => return Err(Refusal::NoRecipients),
             Recipient::User(user) => vec![user.clone()],
             Recipient::Group(name) => {
                 let group = reads.group_recipients(name, &post.from);
@@ -177,10 +305,7 @@ impl Messages {
         for user in users {
             let message = post.message_to(BareJid::new(Some(&user), &cx.domain));
             let delivered = self.metered(cx, post, &message, reads, |messages| {
-                let own_filter = reads.privacy_filter(&post.from, &message.to);
-                if !own_filter.allows(None, StanzaKind::Other) {
-                    return Err(Refusal::RecipientBlocked);
-                }
+                post.check_own_blocks(&message.to, reads)?;
                 messages.deliver(cx, &message, Some(&post.caller), reads)
             });
             match delivered {
@@ -228,12 +353,50 @@ impl Messages {
             history_limit: to.history,
             caller: Some(&post.caller),
         };
-        let mut output = self.metered(cx, post, &message, reads, |messages| {
+        let mut output = self.post_one(cx, post, &message, reads, |messages| {
             Ok(messages.send_groupchat(cx, &to.address, room, groupchat))
         })?;
         if let Some(author) = post.sender(cx) {
             self.add_author_key(&author, &mut output.table);
         }
+        Ok(output)
+    }
+
+    fn post_to_occupant(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        (address, nick): (&Address, &Resource),
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let room = reads.room(address);
+        let room = room.ok_or_else(|| Refusal::RoomNotFound(address.jid().to_string()))?;
+        let speaker = room.occupant_of(&post.from).ok_or(Refusal::NotAnOccupant)?;
+        let message = post.message_to(Jid::new(address.jid(), Some(nick.clone())));
+        let new = NewMessage {
+            number: 0,
+            to: message.to.clone(),
+            stanza: Arc::clone(&post.stanza),
+            handling: message.handling,
+            room: Some(RoomMessageKind::Private),
+        };
+        let by = (speaker.serial, Some(&post.caller));
+        self.post_one(cx, post, &message, reads, |messages| {
+            messages.send_privately(cx, reads, (address, room), by, &new)
+        })
+    }
+
+    /// Runs `send` within the quota. The reply has the last message that it archives, which the sender's archive
+    /// or the room's lists.
+    fn post_one(
+        &mut self,
+        cx: &Context,
+        post: &Post,
+        message: &Message,
+        reads: &ReadSet,
+        send: impl FnOnce(&mut Self) -> Result<Output, Refusal>,
+    ) -> Result<Output, Refusal> {
+        let mut output = self.metered(cx, post, message, reads, send)?;
         output.reply = Some(Reply::Posted(Box::new(Posted {
             id: self.last,
             accepted: 1,

@@ -43,10 +43,15 @@ impl RemoteMessages {
 
 impl Messages {
     /// Archives a message to another domain, and queues it.
-    pub(super) fn send_out(&mut self, cx: &Context, message: Message) -> Output {
+    pub(super) fn send_out(
+        &mut self,
+        cx: &Context,
+        message: Message,
+        caller: Option<&Arc<str>>,
+    ) -> Output {
         let link = LinkId::between(&message.from, &message.to);
         let sender = message.from.bare.clone();
-        let mut output = self.store(cx, message, None, (Vec::new(), Vec::new()));
+        let mut output = self.store(cx, message, caller, (Vec::new(), Vec::new()));
         let item = Item::Message(self.last);
         let outbound = Box::new(Outbound { link, sender, item });
         output.effects.push(Effect::ForOtherDomain(outbound));

@@ -117,7 +117,7 @@ impl Messages {
 
     /// A message keeps its first tombstone, and an erased or purged message gets none. `serial` is
     /// the requesting session, or `None` for the server.
-    fn write_tombstones(
+    pub(super) fn write_tombstones(
         &mut self,
         cx: &Context,
         reads: &ReadSet,

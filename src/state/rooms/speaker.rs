@@ -1,20 +1,27 @@
 //! The rules for messages that are sent to a room through the API, without joining it.
 
+use std::sync::Arc;
+
 use hearth_base::jid::{BareJid, Resource};
 
 use super::occupants::entry_role;
-use super::{Role, Room};
+use super::{Occupant, Role, Room};
 use crate::Refusal;
 use crate::affiliations::Affiliation;
 
 impl Room {
+    /// One of a user's clients in the room.
+    pub fn occupant_of(&self, user: &BareJid) -> Option<&Arc<Occupant>> {
+        self.iter().find(|one| one.session.bare == *user)
+    }
+
     /// Checks that a user has voice, or would have it after joining.
     pub(crate) fn check_voice(
         &self,
         user: &BareJid,
         affiliation: Option<Affiliation>,
     ) -> Result<(), Refusal> {
-        if let Some(occupant) = self.iter().find(|one| one.session.bare == *user) {
+        if let Some(occupant) = self.occupant_of(user) {
             return self.speaker(occupant.serial).map(drop);
         }
         match entry_role(affiliation, self)? {
@@ -35,7 +42,7 @@ impl Room {
         if required.zip(wanted).is_some_and(|(own, new)| own != new) {
             return Err(Refusal::NicknameFixed);
         }
-        let occupant = self.iter().find(|one| one.session.bare == *sender);
+        let occupant = self.occupant_of(sender);
         let known = wanted.or(occupant.map(|one| &one.nick)).or(reserved);
         let nick = known.map_or_else(|| default_nick(sender), |nick| Ok(nick.clone()))?;
         match self.is_nick_taken(&nick, sender) {

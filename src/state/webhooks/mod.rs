@@ -137,6 +137,9 @@ pub struct MessageFilter {
     pub rooms: Vec<BareJid>,
     /// Only messages with a recipient who is offline, or absent from the room.
     pub offline: bool,
+    /// Whether it also reports edits, reactions and retractions, and messages that have only a payload.
+    #[serde(with = "Since::<4>")]
+    pub updates: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

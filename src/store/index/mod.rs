@@ -13,6 +13,7 @@ mod indexer;
 mod store;
 #[cfg(test)]
 mod tests;
+mod view;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -28,6 +29,7 @@ use tokio::sync::watch;
 
 pub use self::indexer::Indexer;
 use self::store::IndexStore;
+pub use self::view::IndexView;
 use super::engine::{Keyspace, Order, TableReader};
 use super::index_keys;
 use super::tables::Tables;

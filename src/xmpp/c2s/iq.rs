@@ -194,6 +194,7 @@ impl PublicRequest<'_> {
             (("ping", ns::PING), _) => self.ping(),
             (("query", ns::VERSION), _) => self.version(),
             (("time", ns::TIME), _) => self.time(),
+            (("request", ns::UPLOAD), _) => self.slot(),
             (("query", ns::LAST_ACTIVITY), _) => self.last_activity(),
             (("query", ns::DISCO_INFO), _) => self.disco_info(),
             (("query", ns::DISCO_ITEMS), _) => self.disco_items(),
@@ -228,7 +229,7 @@ impl IqRequest<'_> {
             ("disable", ns::CARBONS) => self.carbons(false).await,
             ("query", ns::REGISTER) => self.register().await,
             ("command", ns::COMMANDS) => self.command().await,
-            ("request", ns::UPLOAD) => self.slot(),
+
             ("query", ns::SEARCH) => self.search().await,
             ("services", ns::EXTDISCO) => self.relays(),
             ("credentials", ns::EXTDISCO) => self.relay_login(),

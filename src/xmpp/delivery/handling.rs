@@ -1,6 +1,8 @@
 //! Classifies messages by their type, content and processing hints (XEP-0334): which are stored,
 //! and which are copied to other clients.
 
+use hearth_service::Service;
+use hearth_service::archive::purpose;
 use hearth_state::messages::Handling;
 use hearth_xml::{Element, ns};
 
@@ -76,8 +78,9 @@ pub(crate) fn is_private(stanza: &Element) -> bool {
     has_hint(stanza, "no-copy") || stanza.child("private", ns::CARBONS).is_some()
 }
 
-pub(crate) fn handling(stanza: &Element) -> Handling {
+pub(crate) fn handling(stanza: &Element, service: &Service) -> Handling {
     Handling {
+        purpose: purpose(stanza, service.local().rules()),
         is_chat: is_conversational(stanza),
         has_body: has_body(stanza),
         is_transient: has_hint(stanza, "no-permanent-store"),

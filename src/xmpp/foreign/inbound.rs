@@ -89,7 +89,9 @@ impl Inbox {
         let is_request =
             stanza.name() == "iq" && matches!(stanza.attr("type"), Some("get" | "set"));
         let is_for_service = to.resource.is_none() && owner != DomainOwner::Component;
-        if is_request && is_for_service && !access::is_open(owner, &stanza) {
+        // Only a component that may upload reaches that service.
+        let is_open = || owner == DomainOwner::Upload || access::is_open(owner, &stanza);
+        if is_request && is_for_service && !is_open() {
             return StanzaError::new(StanzaCondition::ServiceUnavailable).reply_to(&stanza);
         }
         let outcome = match (owner, stanza.name()) {
@@ -133,7 +135,14 @@ impl Inbox {
                 return MessageOutcome::Done(error.reply_to(&stanza));
             }
             match sender.retract_in_chat(&mut stanza, Some(&to)).await {
-                Ok(()) => return MessageOutcome::Logged(new_message(stanza, to, self.count)),
+                Ok(()) => {
+                    return MessageOutcome::Logged(new_message(
+                        sender.service(),
+                        stanza,
+                        to,
+                        self.count,
+                    ));
+                }
                 failed => failed,
             }
         } else {

@@ -163,14 +163,13 @@ impl Drop for ClientRuntime {
 
 impl Xmpp {
     /// Serves clients on these ports. `updates` delivers the events of applied log entries.
-    /// `files_port` is the port of this node's file server, for the URLs of upload slots.
     ///
     /// # Errors
     /// No thread can be started, or federation lacks its CA certificates or DNS configuration.
     pub fn start(
         service: &Arc<Service>,
         listeners: Listeners,
-        files_port: Option<u16>,
+
         updates: Updates,
     ) -> Result<Self, XmppError> {
         let threads = ClientRuntime::start(service.config().xmpp.worker_threads())?;
@@ -180,7 +179,7 @@ impl Xmpp {
         let is_gateway = service.config().xmpp.enabled && config.listen.is_some();
         let connector = is_gateway.then(|| Connector::new(config)).transpose();
         let connector = connector.map_err(XmppError::Federation)?;
-        let server = Arc::new(Server::new(service, files_port, connector, runtime.clone()));
+        let server = Arc::new(Server::new(service, connector, runtime.clone()));
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(relay::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);

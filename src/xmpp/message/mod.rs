@@ -13,8 +13,8 @@ pub(crate) use events::{
     bounce_message, deliver_message, deliver_offline_messages, error_reply, refusal_error,
 };
 use hearth_base::jid::{Domain, Jid};
-use hearth_service::ServiceError;
 use hearth_service::domains::DomainOwner;
+use hearth_service::{Service, ServiceError};
 use hearth_state::messages::NewMessage;
 use hearth_state::sessions::{carbon_recipients, permitted, recipients};
 use hearth_xml::ns;
@@ -70,7 +70,7 @@ impl Session {
             _ => false,
         };
         if is_stored {
-            return MessageOutcome::Logged(new_message(stanza, to, number));
+            return MessageOutcome::Logged(new_message(self.service(), stanza, to, number));
         }
         let sent = send_unlogged(&self.server.router, &self.jid, &to, &stanza);
         MessageOutcome::Done(sent.err().and_then(|error| error.reply_to(&stanza)))
@@ -142,8 +142,13 @@ pub(crate) fn send_unlogged(
 
 /// A message as it enters the log. A groupchat message to another domain is in no archive and is not
 /// copied, because the room there reflects it.
-pub(crate) fn new_message(mut stanza: Element, to: Jid, number: u64) -> NewMessage {
-    let mut handling = handling(&stanza);
+pub(crate) fn new_message(
+    service: &Service,
+    mut stanza: Element,
+    to: Jid,
+    number: u64,
+) -> NewMessage {
+    let mut handling = handling(&stanza, service);
     if stanza.attr("type") == Some("groupchat") {
         (handling.is_transient, handling.is_private) = (true, true);
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_service::Service;
-use hearth_service::rooms::occupant_id_secret;
+use hearth_service::rooms::{occupant_id, occupant_id_secret};
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{
     Address, Cause, GroupchatMessage, HistoryRequest, LeaveReason, Occupant, Room, RoomEvent,
@@ -14,9 +14,7 @@ use hearth_state::{Event, State};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
-use super::occupant::{
-    Presence, actor_and_reason, id_element, occupant_id, sees_jids, shows_jids, status,
-};
+use super::occupant::{Presence, actor_and_reason, id_element, sees_jids, shows_jids, status};
 use crate::delivery::outbox::{Item, List, Outgoing};
 use crate::delivery::stanzas::room_message;
 use crate::routing::router::Router;

@@ -75,7 +75,7 @@ pub(crate) async fn send(
         // Marks the message as a MUC private message for the recipient's clients (§7.5).
         stanza.push(Element::new("x", ns::MUC_USER));
     }
-    let handling = handling(&stanza);
+    let handling = handling(&stanza, sender.service());
     let handling = Handling {
         is_transient: handling.is_transient || has_hint(&stanza, "no-store"),
         ..handling

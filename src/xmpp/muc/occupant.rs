@@ -2,19 +2,17 @@
 
 use hearth_base::jid::{BareJid, Jid, Resource};
 use hearth_service::Service;
-use hearth_service::rooms::occupant_id_secret;
+use hearth_service::rooms::occupant_id_element;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{Address, Cause, Occupant, Role, Room};
 use hearth_xml::Element;
 use hearth_xml::ns;
-use hmac::{Hmac, Mac};
-use sha2::Sha256;
 
 /// An occupant's presence, ready to be serialized.
 pub(crate) struct Presence<'p> {
     pub address: &'p Address,
     pub occupant: &'p Occupant,
-    /// See [`occupant_id`].
+    /// The occupant id (XEP-0421).
     pub id: &'p str,
     pub is_available: bool,
     /// The children of the client's own presence stanza, as canonical XML.
@@ -90,20 +88,7 @@ pub(crate) fn actor_and_reason(cause: &Cause) -> impl Iterator<Item = Element> {
     actor.into_iter().chain(reason)
 }
 
-/// A pseudonymous id for a user that is stable across nickname changes (XEP-0421). Given a full
-/// JID, it identifies a single client.
-pub(crate) fn occupant_id(secret: &str, room: &BareJid, user: &str) -> String {
-    let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(secret.as_bytes()) else {
-        return String::new(); // unreachable: HMAC accepts any key length
-    };
-    mac.update(room.as_bytes());
-    mac.update(&[0]);
-    mac.update(user.as_bytes());
-    data_encoding::HEXLOWER.encode(&mac.finalize().into_bytes()[..16])
-}
-
 /// A user's `<occupant-id/>` in a room (XEP-0421).
 pub(crate) fn occupant_id_of(service: &Service, room: &BareJid, user: &BareJid) -> Element {
-    let secret = occupant_id_secret(&service.local());
-    id_element(&occupant_id(&secret, room, user))
+    occupant_id_element(&service.local(), room, user)
 }

@@ -15,7 +15,7 @@ use hearth_state::rooms::{Occupant, Role, Room};
 use hearth_xml::Element;
 use hearth_xml::ns;
 
-use super::occupant::{occupant_id, shows_jids};
+use super::occupant::shows_jids;
 use super::{
     address, configuration, disco, may_read, moderation, registration, retraction, search, vcard,
 };
@@ -200,7 +200,7 @@ async fn to_occupant(sender: &Sender, to: &Jid, stanza: &Element, is_request: bo
 /// requesting client without revealing its JID.
 fn id_prefix(state: &State, room: &Jid, client: &Jid) -> String {
     let secret = occupant_id_secret(state);
-    occupant_id(&secret, &room.bare, &client.to_string()) + "-"
+    hearth_service::rooms::occupant_id(&secret, &room.bare, &client.to_string()) + "-"
 }
 
 /// The client that an IQ response is for, and the original id of its request.

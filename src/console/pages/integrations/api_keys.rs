@@ -1,6 +1,7 @@
 //! The API keys page, which also lists administrators.
 
 use hearth_base::clock::{DAY_MS, Timestamp};
+use hearth_base::jid::Localpart;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::Permissions;
 use maud::{Markup, html};
@@ -11,6 +12,7 @@ use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, id};
+use crate::ui::names::username;
 use crate::ui::names::{issued_by, shown, wrapping};
 use crate::ui::permission_form::{describe, fields, last_day, parse_form, scope_list};
 
@@ -48,6 +50,7 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             td {
                 (scope_list(permissions))
                 @if !permissions.addresses.is_empty() { br; span.quiet { "from " (permissions.addresses) } }
+                @if let Some(account) = &permissions.account { br; span.quiet { "only the messages of " (shown(account)) } }
                 @if let Some(jwt) = &key.jwt { br; span.quiet.sample { "JWTs of " (jwt.issuer) " for " (jwt.subject) ", audience " (jwt.audience) } }
             }
             td {
@@ -100,6 +103,9 @@ pub(crate) async fn new(call: &Call) -> Result<PageContent> {
             input id="name" name="name" value=(call.field_value("name", "")) required autofocus maxlength="32" pattern="[a-z0-9\\-]+" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="name-hint";
             p.hint id="name-hint" { "Lowercase letters, digits and hyphens. The name appears in the audit log." }
             (fields(call, &in_a_year))
+            label for="account" { "Account" }
+            input id="account" name="account" value=(call.field_value("account", "")) autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="account-hint";
+            p.hint id="account-hint" { "For a bot: the key then sends only as this user, and reads only their messages and rooms." }
             @if call.viewer.operator.permissions.is_none() { (jwt_fields(call)) }
             (call.button("main", "Create the key"))
         }
@@ -121,6 +127,15 @@ fn jwt_fields(call: &Call) -> Markup {
     }
 }
 
+fn requested_account(call: &Call) -> Result<Option<Localpart>> {
+    let typed = Some(call.form.get("account").trim()).filter(|name| !name.is_empty());
+    let parse = |name| {
+        Localpart::parse(&username(&call.state, name))
+            .map_err(|_| PageError::invalid(format!("“{name}” is not a username.")))
+    };
+    typed.map(parse).transpose()
+}
+
 /// `None` if the form leaves all of its fields empty.
 fn requested_jwt(call: &Call) -> Option<JwtBinding> {
     let values = ["issuer", "subject", "audience"].map(|name| call.form.get(name).trim());
@@ -137,7 +152,10 @@ fn requested_jwt(call: &Call) -> Option<JwtBinding> {
 pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     let (name, permissions, caller) = (
         call.form.get("name").trim(),
-        parse_form(call)?,
+        Permissions {
+            account: requested_account(call)?,
+            ..parse_form(call)?
+        },
         call.caller(),
     );
     if let Some(jwt) = requested_jwt(call) {

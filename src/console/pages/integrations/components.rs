@@ -64,6 +64,8 @@ fn row(call: &Call, domain: &Domain, component: &Component) -> Markup {
             (call.cell(&id("queued", name), "", number(component.queue.len() as u64)))
             td {
                 @if call.may_open(SECRET_PAGE) { a.button href=(link(SECRET_PAGE, &[("name", name)])) { "Change secret" } " " }
+                @if component.may_upload { (call.action_button(LIST, "forbid-upload", &[("name", name)], "Forbid uploads")) }
+                @else { (call.action_button(LIST, "allow-upload", &[("name", name)], "Allow uploads")) } " "
                 (call.action_button(LIST, "delete", &[("name", name)], "Delete…"))
             }
         }
@@ -101,7 +103,9 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
         Secret::new(call.form.get("secret")),
     );
     let components = &call.service().components;
-    let domain = components.create(&call.caller(), name, &secret).await?;
+    let domain = components
+        .create(&call.caller(), name, &secret, false)
+        .await?;
     Ok(FormOutcome::flash(
         LIST,
         format!("The component {domain} was registered."),
@@ -137,10 +141,28 @@ pub(crate) async fn set_secret(call: &Call) -> Result<FormOutcome> {
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
-    if call.form.get("do") != "delete" {
-        return Err(PageError::unknown_form());
-    }
     let name = call.form.get("name");
+    match call.form.get("do") {
+        "delete" => delete(call, name).await,
+        "allow-upload" => allow_upload(call, name, true).await,
+        "forbid-upload" => allow_upload(call, name, false).await,
+        _ => Err(PageError::unknown_form()),
+    }
+}
+
+async fn allow_upload(call: &Call, name: &str, is_allowed: bool) -> Result<FormOutcome> {
+    call.service()
+        .components
+        .allow_upload(&call.caller(), name, is_allowed)
+        .await?;
+    let now = if is_allowed { "now" } else { "no longer" };
+    Ok(FormOutcome::flash(
+        LIST,
+        format!("The component {name} can {now} upload files."),
+    ))
+}
+
+async fn delete(call: &Call, name: &str) -> Result<FormOutcome> {
     let deleted = || FormOutcome::flash(LIST, format!("The component {name} was deleted."));
     let Some(component) = call.state.components.get(name) else {
         return match call.was_applied() {

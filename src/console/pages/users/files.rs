@@ -39,7 +39,7 @@ impl Row for (u64, &Arc<File>) {
         let (_, file) = self;
         match name {
             "name" => (*file.name).into(),
-            "username" => file.owner.as_str().into(),
+            "username" => file.owner.name().into(),
             "size" => file.size.into(),
             "type" => (*file.media_type).into(),
             _ => file.uploaded.0.into(),
@@ -77,7 +77,7 @@ async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
     let rows = |after: &str, words| {
         let (last, words) = (after.parse().unwrap_or(u64::MAX), SearchTerms::new(words));
         call.state.files.iter().rev().map(move |(number, file)| {
-            let is_theirs = owner.is_none_or(|owner| file.owner == *owner);
+            let is_theirs = owner.is_none_or(|owner| file.owner.user() == Some(owner));
             let is_match = number < last && is_theirs && words.matches_fields([Some(&*file.name)]);
             is_match.then_some((number, file))
         })
@@ -97,7 +97,10 @@ async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
                 tbody { @for (number, file) in &listing.rows {
                     tr id=(call.row(format!("f{number}"))) {
                         td { (file.name) }
-                        @if owner.is_none() { td { (call.anchor(&link("user", &[("name", &file.owner), ("tab", TAB)]), shown(&file.owner))) } }
+                        @if owner.is_none() { td { @match file.owner.user() {
+                            Some(user) => (call.anchor(&link("user", &[("name", user), ("tab", TAB)]), shown(user))),
+                            None => (file.owner.name()),
+                        } } }
                         td.n { (size(file.size)) }
                         td.less { (file.media_type) }
                         td.time { (time(file.uploaded)) }

@@ -17,7 +17,7 @@ use crate::cli::{Failure, prompt};
 /// Hearth's own.
 #[derive(Args, Debug)]
 pub(crate) struct Api {
-    /// GET, POST, PUT or DELETE.
+    /// GET, POST, PUT, PATCH or DELETE.
     method: String,
     /// Request path, such as /users/mira. Paths that start with /hearth/ or /plugins/ are absolute.
     path: String,

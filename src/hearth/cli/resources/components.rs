@@ -47,6 +47,18 @@ static VERBS: &[Verb] = &[
     .more(|| vec![secret_file()])
     .run(send_secret),
     verb(
+        "allow-upload",
+        "Let a component upload files",
+        put(ONE).own(),
+    )
+    .run(|shell, verb, matches| set_upload(shell, verb, matches, true)),
+    verb(
+        "forbid-upload",
+        "Stop a component from uploading files",
+        put(ONE).own(),
+    )
+    .run(|shell, verb, matches| set_upload(shell, verb, matches, false)),
+    verb(
         "delete",
         "Delete components, and the messages that wait for them",
         delete(ONE).own(),
@@ -92,5 +104,17 @@ fn send_secret(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Res
     send_json(shell, verb, matches, body)?;
     let name = text(matches, NAME).or_else(|| text(matches, "{component}"));
     shell.done(verb.name, &name.unwrap_or_default());
+    Ok(())
+}
+
+fn set_upload(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+    is_allowed: bool,
+) -> Result<(), Failure> {
+    let body = [("upload".to_owned(), is_allowed.into())];
+    send_json(shell, verb, matches, body.into_iter().collect())?;
+    shell.done(verb.name, &text(matches, "{component}").unwrap_or_default());
     Ok(())
 }

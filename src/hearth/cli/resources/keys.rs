@@ -7,7 +7,7 @@ use super::{Resource, permissions};
 use crate::cli::Failure;
 use crate::cli::client::Body;
 use crate::cli::output::Column;
-use crate::cli::request::{build_request, current, path, text};
+use crate::cli::request::{build_request, current, path, string_fields, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, put, verb};
 
@@ -69,6 +69,7 @@ const NAME: &str = "name";
 const REQUESTS: &str = "requests";
 const SECONDS: &str = "seconds";
 const OVERLAP: &str = "overlap";
+const ACCOUNT: &str = "account";
 const ISSUER: &str = "issuer";
 const SUBJECT: &str = "subject";
 const AUDIENCE: &str = "audience";
@@ -110,7 +111,15 @@ fn creation_arguments() -> Vec<Arg> {
             .requires(ISSUER)
             .help("An audience that the JWTs must have"),
     ];
-    arguments().into_iter().chain(jwt).collect()
+    let account = Arg::new(ACCOUNT)
+        .long(ACCOUNT)
+        .value_name("USER")
+        .help("Limit the key to sending as this user, and to reading their messages and rooms");
+    arguments()
+        .into_iter()
+        .chain([account])
+        .chain(jwt)
+        .collect()
 }
 
 fn overlap() -> Vec<Arg> {
@@ -159,7 +168,7 @@ fn print(shell: &CommandContext, response: Option<Value>) -> Result<(), Failure>
 }
 
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut body = Map::new();
+    let mut body = string_fields(matches, &[ACCOUNT]);
     body.insert(NAME.to_owned(), text(matches, NAME).into());
     body.insert(permissions::SCOPES.to_owned(), json!([]));
     apply_options(&mut body, matches);

@@ -1,7 +1,7 @@
-//! `hearth message`: sends, reads and follows messages.
+//! `hearth message`: sends, reads, changes and follows messages.
 
-use clap::{Arg, ArgMatches};
-use serde_json::Value;
+use clap::{Arg, ArgAction, ArgMatches};
+use serde_json::{Value, json};
 use ureq::http::Method;
 
 use super::Resource;
@@ -10,9 +10,11 @@ use crate::cli::arguments::query_id;
 use crate::cli::client::ApiRequest;
 use crate::cli::commands::watch::follow;
 use crate::cli::output::Column;
-use crate::cli::request::{encoded, path, query_without, send_json, string_fields, text};
+use crate::cli::request::{encoded, path, query_without, send_json, string_fields, text, texts};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, patch, post, put, verb};
+
+const ONE: &str = "/users/{username}/messages/{message}";
 
 pub(crate) static MESSAGES: Resource = Resource {
     name: "message",
@@ -37,6 +39,39 @@ static VERBS: &[Verb] = &[
     )
     .columns(ARCHIVE_COLUMNS)
     .run(list),
+    verb(
+        "show",
+        "Show a message with its latest text and its reactions",
+        get(ONE).own(),
+    ),
+    verb(
+        "edit",
+        "Replace the text of a message that a user has sent",
+        patch(ONE).own(),
+    )
+    .named(&["body"])
+    .run(edit),
+    verb(
+        "retract",
+        "Retract messages that a user has sent",
+        delete(ONE).own(),
+    )
+    .care(ConfirmPolicy::AskOnTerminal)
+    .for_each(),
+    verb(
+        "mark-read",
+        "Mark a user's conversation as read",
+        put("/users/{username}/conversations/{with}/read").own(),
+    )
+    .more(|| {
+        vec![option(
+            "upTo",
+            "up-to",
+            "ID",
+            "The last message that is read [default: all]",
+        )]
+    })
+    .run(mark_read),
     verb(
         "conversations",
         "List a user's conversations with their unread counts",
@@ -71,27 +106,74 @@ const ARCHIVE_COLUMNS: &[Column] = &[
     ("TEXT", "body"),
 ];
 
+fn option(field: &'static str, name: &'static str, value: &'static str, help: &'static str) -> Arg {
+    Arg::new(field).long(name).value_name(value).help(help)
+}
+
 fn send_arguments() -> Vec<Arg> {
-    let option = |name: &'static str, value: &'static str, help: &'static str| {
-        Arg::new(name).long(name).value_name(value).help(help)
-    };
+    let reply = option(
+        "replyTo",
+        "reply-to",
+        "ID",
+        "The message that it replies to",
+    );
+    let option = |name, value, help| option(name, name, value, help);
     vec![
         option(
             "to",
             "USER|JID",
-            "The recipient: a user, or the JID of a room",
+            "The recipient: a user, or the JID of a room, an occupant or a user elsewhere",
         )
         .required_unless_present("group"),
         option("group", "GROUP", "Send it to each member of this group").conflicts_with("to"),
         option("from", "USER", "The sender [default: the server]"),
         option("nick", "NICK", "The sender's nickname in the room"),
+        option(
+            "attach",
+            "URL",
+            "Link to a file, such as one from `hearth file upload`",
+        )
+        .action(ArgAction::Append),
+        option("metadata", "JSON", "A JSON object for applications")
+            .value_parser(|text: &str| serde_json::from_str::<Value>(text)),
+        option("thread", "THREAD", "The thread that it belongs to"),
+        reply,
     ]
 }
 
 fn send(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let body = string_fields(matches, &["body", "to", "group", "from", "nick"]);
+    let mut body = string_fields(
+        matches,
+        &["body", "to", "group", "from", "nick", "thread", "replyTo"],
+    );
+    let attachments = texts(matches, "attach")
+        .into_iter()
+        .map(|url| json!({ "url": url }));
+    let attachments = Some(Vec::from_iter(attachments)).filter(|all| !all.is_empty());
+    body.extend(attachments.map(|all| ("attachments".to_owned(), all.into())));
+    body.extend(
+        matches
+            .get_one::<Value>("metadata")
+            .map(|object| ("metadata".to_owned(), object.clone())),
+    );
     let response = send_json(shell, verb, matches, body)?;
     shell.output.record_or_field(response.reader(), "id")
+}
+
+pub(super) fn edit(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
+    send_json(shell, verb, matches, string_fields(matches, &["body"]))?;
+    shell.done(verb.name, &text(matches, "{message}").unwrap_or_default());
+    Ok(())
+}
+
+fn mark_read(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    send_json(shell, verb, matches, string_fields(matches, &["upTo"]))?;
+    shell.done(verb.name, &text(matches, "{with}").unwrap_or_default());
+    Ok(())
 }
 
 /// Prints one page of an archive.
@@ -118,6 +200,11 @@ fn conversations(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> R
         ("TIME", "time"),
         ("LAST MESSAGE", "body"),
     ];
+    if shell.output.is_human_readable()
+        && let Some(total) = page["unread"].as_u64().filter(|total| *total > 0)
+    {
+        eprintln!("hearth: unread in all conversations: {total}");
+    }
     print_page(shell, &page, "conversations", &columns)
 }
 

@@ -5,7 +5,7 @@ use clap::{Arg, ArgMatches};
 use super::{Resource, affiliations, messages};
 use crate::cli::request::{self, build_request, current, path, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, patch, post, put, verb};
 use crate::cli::{Failure, Status, refusal};
 
 const ROOMS: &str = "/chatrooms";
@@ -95,6 +95,24 @@ static VERBS: &[Verb] = &[
         ("TEXT", "body"),
     ])
     .run(messages::list),
+    verb(
+        "message show",
+        "Show a message with its latest text and its reactions",
+        get("/rooms/{roomName}/messages/{message}").own(),
+    ),
+    verb(
+        "message edit",
+        "Replace the text of a message, in its author's name",
+        patch("/rooms/{roomName}/messages/{message}").own(),
+    )
+    .named(&["body"])
+    .run(super::messages::edit),
+    verb(
+        "message clear",
+        "Erase all messages of a room",
+        delete("/rooms/{roomName}/messages").own(),
+    )
+    .care(ConfirmPolicy::Ask),
     verb(
         "message remove",
         "Remove a message from a room",

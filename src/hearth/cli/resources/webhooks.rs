@@ -80,6 +80,7 @@ const AUTHORIZATION_FILE: &str = "authorization-file";
 const NO_AUTHORIZATION: &str = "no-authorization";
 const MESSAGES: &str = "messages";
 const OFFLINE: &str = "offline";
+const UPDATES: &str = "updates";
 const OVERLAP: &str = "overlap";
 
 fn create_arguments() -> Vec<Arg> {
@@ -113,7 +114,7 @@ fn delivery_arguments(default_types: &str, default_position: &str) -> Vec<Arg> {
 }
 
 /// `--messages`, and the filters of the message feed.
-fn message_arguments() -> [Arg; 4] {
+fn message_arguments() -> [Arg; 5] {
     let flag = |name: &'static str| Arg::new(name).long(name).action(ArgAction::SetTrue);
     let list = |name: &'static str, value: &'static str| {
         let list = Arg::new(name).long(name).value_name(value);
@@ -130,6 +131,9 @@ fn message_arguments() -> [Arg; 4] {
         flag(OFFLINE)
             .requires(MESSAGES)
             .help("Only messages with a recipient who is offline, or absent from the room"),
+        flag(UPDATES)
+            .requires(MESSAGES)
+            .help("Also edits, reactions and retractions, and messages that have only a payload"),
     ]
 }
 
@@ -173,7 +177,11 @@ fn apply_options(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<
     }
     if matches.get_flag(MESSAGES) {
         let (to, room) = (texts(matches, "to"), texts(matches, "room"));
-        let filter = json!({ "to": to, "room": room, OFFLINE: matches.get_flag(OFFLINE) });
+        let mut filter = json!({ "to": to, "room": room, OFFLINE: matches.get_flag(OFFLINE) });
+        // Nodes of earlier releases do not know the field.
+        if matches.get_flag(UPDATES) {
+            filter[UPDATES] = true.into();
+        }
         body.insert(MESSAGES.to_owned(), filter);
         body.remove(TYPES);
     }

@@ -10,7 +10,7 @@ entity! {
     pub struct UploadedFile<'a>("file") {
         /// The ID of the file.
         id: i64 => element("id"),
-        /// The user who uploaded it.
+        /// The user who uploaded it, or the domain of the server or of a component.
         username: Option<Cow<'a, str>> => element("username"),
         /// Its name.
         name: Option<Cow<'a, str>> => element("name"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use actix_web::http::StatusCode;
 use hearth_base::position::Position;
-use hearth_service::feed::{Batch, FeedEvent, FollowError, Subscription, Topic};
+use hearth_service::feed::{Batch, FeedEvent, FollowError, RequestedMessages, Subscription, Topic};
 use tokio::time::{Instant, sleep_until};
 pub(crate) use types::kinds;
 use types::requested_kinds;
@@ -39,10 +39,14 @@ pub(crate) async fn read(call: Call) -> Result<Response> {
 /// `GET /hearth/v1/messages`
 pub(crate) async fn read_messages(call: Call) -> Result<Response> {
     call.query
-        .allow_only(&["after", "to", "room", "offline", "limit", "wait"])?;
+        .allow_only(&["after", "to", "room", "offline", "updates", "limit", "wait"])?;
     let (state, feed) = (call.state().await?, &call.service.feed);
-    let (users, rooms) = (call.query.list("to"), call.query.list("room"));
-    let offline = call.query.boolean("offline")?;
+    let requested = RequestedMessages {
+        to: call.query.list("to"),
+        room: call.query.list("room"),
+        offline: call.query.boolean("offline")?,
+        updates: call.query.boolean("updates")?,
+    };
     let last_event = call
         .live
         .as_ref()
@@ -51,7 +55,7 @@ pub(crate) async fn read_messages(call: Call) -> Result<Response> {
         .into_iter()
         .flatten()
         .any(|at| !at.is_empty());
-    let filter = feed.message_filter(&state, &users, &rooms, offline, resumes);
+    let filter = feed.message_filter(&state, &call.caller, &requested, resumes);
     let filter = filter.map_err(chat_error)?;
     drop(state);
     feed.audit_reader(&call.caller, &filter).await?;

@@ -114,6 +114,7 @@ fn handler_call(list: &ListView) -> Call {
         query: call.query.clone(),
         body: call.body.clone(),
         upload: None,
+        file: None,
         is_csv: false,
         content: call.content,
         accept: call.accept,

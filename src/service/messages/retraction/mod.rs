@@ -4,7 +4,7 @@
 //! entry needs no search. The author's retraction stanza is then routed like any other message.
 
 mod moderation;
-mod scan;
+
 mod search;
 mod version;
 
@@ -23,16 +23,17 @@ use tokio::sync::Semaphore;
 pub use self::moderation::{Moderation, Moderator};
 use self::search::RetractionSearch;
 use self::version::Version;
-pub use self::version::repeatable;
+pub use self::version::author_markers;
+pub(super) use self::version::tombstones_of;
 use super::MessageManager;
-use crate::archive::ArchiveError;
+use crate::archive::{ArchiveError, scan};
 use crate::backend;
 use crate::rooms::HISTORY_LENGTH;
 use crate::rooms::occupant_id_secret;
 use crate::{AuditText, Caller, ServiceError};
 
 /// Placeholders for removed text in a room's history, as shown by the API and the console.
-const RETRACTED_TEXT: &str = "[retracted by the author]";
+pub(super) const RETRACTED_TEXT: &str = "[retracted by the author]";
 const MODERATED_TEXT: &str = "[removed by a moderator]";
 /// Placeholders for the bodiless stanzas that announce a removal.
 pub const RETRACTION_TEXT: &str = "[retracted a message]";

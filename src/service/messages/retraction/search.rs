@@ -15,10 +15,10 @@ use hearth_state::messages::{
 use hearth_state::rooms::{Address, Room};
 use hearth_store::Order;
 
-use super::scan::Scan;
 use super::version::Version;
 use super::{Conversation, RetractionError};
-use crate::archive::{Archive, ArchiveIds, IndexedMessage};
+use crate::archive::scan::Scan;
+use crate::archive::{Archive, ArchiveIds, IndexedMessage, Resolver, Stored};
 
 /// How many messages apart the copies of one message can be.
 const COPY_DISTANCE: usize = 2 * MAX_MESSAGES_PER_COMMAND;
@@ -271,6 +271,30 @@ impl RetractionSearch {
                     ids.remove(id);
                 }
             }
+        }
+        if newer.is_exhausted() {
+            self.add_indexed_corrections(versions, *oldest)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the corrections that are too far from the original for a scan.
+    fn add_indexed_corrections(
+        &self,
+        versions: &mut Vec<Version>,
+        original: u64,
+    ) -> io::Result<()> {
+        let Some(original) = self.archive.get(original)?.map(Stored::from) else {
+            return Ok(());
+        };
+        let resolver = Resolver::new(&self.archive, &self.domain);
+        let known: BTreeSet<u64> = versions.iter().map(Version::number).collect();
+        for number in resolver
+            .updates(&original, true)?
+            .versions
+            .difference(&known)
+        {
+            versions.extend(self.archive.get(*number)?.map(Version::new));
         }
         Ok(())
     }

@@ -59,7 +59,10 @@ impl UserDataCounts {
             rooms: state.rooms.of(&affiliate).count() as u64,
             private_elements: state.private.of(username).count() as u64,
             blocked: state.blocks.of(username).count() as u64,
-            files: state.files.of(username).count() as u64,
+            files: state
+                .files
+                .of(&hearth_state::files::Owner::User(username.clone()))
+                .count() as u64,
             published: state
                 .pubsub
                 .published_elsewhere(&jid, backend.domain())

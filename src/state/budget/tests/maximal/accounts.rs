@@ -115,6 +115,7 @@ fn user_builders() -> Vec<Builder> {
 
 pub(super) fn permissions(input: Input) -> Permissions {
     Permissions {
+        account: None,
         addresses: input.text(),
         ..Permissions::default()
     }

@@ -98,6 +98,8 @@ fn post(input: Input, to: messages::Recipient) -> Command {
         to,
         stanza: input.text(),
         caller: "API key portal".into(),
+        purpose: messages::Purpose::Text,
+        retraction: None,
     })))
 }
 
@@ -115,6 +117,21 @@ fn message_builders() -> Vec<Builder> {
                 history: 25,
             };
             post(input, messages::Recipient::Room(to))
+        },
+        |input| post(input, messages::Recipient::OwnArchive(user(1).into())),
+        |input| {
+            let messages::Removal { tombstones, .. } = removal(input);
+            Command::from(messages::Command::Post(Box::new(messages::Post {
+                from: user(0),
+                to: messages::Recipient::User(name("u1")),
+                stanza: input.text(),
+                caller: "API key portal".into(),
+                purpose: messages::Purpose::Other,
+                retraction: Some(messages::PostedRetraction {
+                    tombstones,
+                    room: None,
+                }),
+            })))
         },
         |input| send(input, false),
         |input| send(input, true),

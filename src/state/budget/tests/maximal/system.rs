@@ -91,7 +91,7 @@ fn create_webhook(input: Input) -> Command {
 fn upload(input: Input, id: u8) -> Command {
     let file = files::File {
         id: files::FileId([id; 16]),
-        owner: name("u0"),
+        owner: files::Owner::User(name("u0")),
         name: input.text(),
         media_type: input.text(),
         size: 1,

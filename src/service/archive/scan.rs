@@ -8,7 +8,7 @@ use std::ops::Range;
 use hearth_state::IndexKey;
 use hearth_store::Order;
 
-use crate::archive::{Archive, IndexedMessage};
+use super::{Archive, IndexedMessage};
 
 /// The maximum number of messages that one scan reads.
 pub(crate) const MESSAGES_MAX: usize = 20_000;

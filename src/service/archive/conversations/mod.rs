@@ -1,0 +1,236 @@
+//! A user's conversations, each with its last message and unread count.
+//!
+//! ```text
+//! summary   computes both for one conversation
+//! inbox     keeps the summaries of all conversations of a user
+//! ```
+
+mod inbox;
+mod summary;
+
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use hearth_base::jid::{Jid, Localpart};
+use hearth_state::Refusal;
+use hearth_state::messages::room_index_key;
+use quick_cache::sync::{Cache, DefaultLifecycle};
+use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use self::inbox::Inbox;
+pub(crate) use self::summary::Summariser;
+use super::viewer::room_of;
+use super::{ArchiveError, ArchiveManager, ChatMessage, Owner, PAGE_READS_MAX, Presenter, Stored};
+use crate::{AuditText, Caller, ServiceError};
+
+/// The memory for the inboxes of all users, in bytes.
+const CACHE_BYTES: u64 = 32 << 20;
+/// How many inboxes the cache expects.
+const CACHED_USERS: usize = 5_000;
+
+/// A user's conversation with a contact, or in a room.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Conversation {
+    /// The bare JID of the contact or the room.
+    pub with: String,
+    pub last_message: ChatMessage,
+    /// The number of messages that the user has not read. Counting stops at 100.
+    pub unread: u32,
+}
+
+/// One page of a user's conversations.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Conversations")]
+pub struct ConversationPage {
+    /// The conversations, the most recent first.
+    pub conversations: Vec<Conversation>,
+    /// The `after` of the next page; null on the last one.
+    pub next: Option<String>,
+    /// The sum of the unread counts on all pages.
+    pub unread: u64,
+}
+
+/// An inbox, and its size when it was cached.
+type Cached = (Arc<Mutex<Inbox>>, u64);
+
+#[derive(Clone)]
+struct BySize;
+
+impl Weighter<Localpart, Cached> for BySize {
+    fn weight(&self, _: &Localpart, (_, bytes): &Cached) -> u64 {
+        *bytes
+    }
+}
+
+/// The inboxes that this node has listed recently.
+#[derive(Clone)]
+pub(super) struct Inboxes(Arc<Cache<Localpart, Cached, BySize>>);
+
+impl Default for Inboxes {
+    /// With one shard, a single inbox can use all of the memory.
+    fn default() -> Self {
+        let options = OptionsBuilder::new()
+            .shards(1)
+            .estimated_items_capacity(CACHED_USERS)
+            .weight_capacity(CACHE_BYTES)
+            .build();
+        let new = |options| {
+            Cache::with_options(
+                options,
+                BySize,
+                DefaultHashBuilder::default(),
+                DefaultLifecycle::default(),
+            )
+        };
+        Self(Arc::new(options.map_or_else(
+            |_| Cache::with_weighter(CACHED_USERS, CACHE_BYTES, BySize),
+            new,
+        )))
+    }
+}
+
+impl Inboxes {
+    /// Reads the user's inbox as of the summariser's state or a later one. Blocks.
+    fn read<T>(
+        &self,
+        summariser: &Summariser,
+        read: impl FnOnce(&Inbox) -> T,
+    ) -> Result<T, ServiceError> {
+        let empty = || Ok::<_, ServiceError>((Arc::default(), 1));
+        let (shared, _) = self.0.get_or_insert_with(summariser.user, empty)?;
+        let mut inbox = shared.lock().unwrap_or_else(PoisonError::into_inner);
+        if !inbox.is_ahead_of(summariser) {
+            inbox.update(summariser)?;
+        }
+        self.0.insert(
+            summariser.user.clone(),
+            (Arc::clone(&shared), inbox.bytes() as u64),
+        );
+        Ok(read(&inbox))
+    }
+}
+
+impl ArchiveManager {
+    /// Lists the conversations whose last message is older than the archive id `cursor`.
+    ///
+    /// # Errors
+    /// The caller may not read the user's archive, the user or the cursor is unknown, the user has too
+    /// many conversations, or the cluster is unavailable.
+    pub async fn conversations(
+        &self,
+        caller: &Caller,
+        user: Localpart,
+        cursor: Option<String>,
+        limit: usize,
+    ) -> Result<ConversationPage, ServiceError> {
+        let state = self.backend.read().await?;
+        self.viewer(caller)
+            .check(&state, &Owner::User(user.clone()))?;
+        if !state.users.contains(&user) {
+            return Err(Refusal::UserNotFound(user.to_string()).into());
+        }
+        let text = AuditText::new(format!("read the conversations of user {user}"));
+        self.audit_read(caller, text).await?;
+        let (inboxes, tables) = (self.inboxes.clone(), Arc::clone(&self.backend.tables));
+        self.present(caller, state, move |presenter| {
+            let resolver = &presenter.resolver;
+            let summariser = Summariser {
+                resolver,
+                tables: &*tables,
+                user: &user,
+            };
+            let cursor = cursor.map(|id| resolver.ids.number(&id).ok_or(ArchiveError::Unknown));
+            let before = cursor
+                .transpose()?
+                .map_or((true, u64::MAX), |id| summariser.rank(id));
+            let (found, unread) = inboxes.read(&summariser, |inbox| {
+                let found = inbox.before(before).take(limit + 1);
+                (
+                    Vec::from_iter(found.map(|one| (one.last.1, one.unread))),
+                    inbox.unread,
+                )
+            })?;
+            let page = ConversationPage {
+                conversations: Vec::new(),
+                next: None,
+                unread,
+            };
+            Ok(page
+                .fill(presenter, &summariser, &found, limit)
+                .map_err(ArchiveError::from)?)
+        })
+        .await
+    }
+}
+
+impl ConversationPage {
+    /// Adds conversations, each given by its last message and unread count.
+    fn fill(
+        mut self,
+        presenter: &Presenter,
+        summariser: &Summariser,
+        found: &[(u64, u32)],
+        limit: usize,
+    ) -> io::Result<Self> {
+        let resolver = &presenter.resolver;
+        let reads_max = resolver.reads() + PAGE_READS_MAX;
+        for (count, (id, unread)) in (1..).zip(found) {
+            if let Some(last) = resolver.get(*id)? {
+                self.conversations.push(Conversation {
+                    with: summariser.contact(&last).bare.to_string(),
+                    last_message: presenter.current(&last)?,
+                    unread: *unread,
+                });
+            }
+            if count < found.len() && (count == limit || resolver.reads() > reads_max) {
+                self.next = Some(resolver.ids.of(*id));
+                break;
+            }
+        }
+        Ok(self)
+    }
+}
+
+/// The end of a conversation.
+pub(crate) struct ConversationEnd {
+    pub key: hearth_state::IndexKey,
+    pub last: Stored,
+    pub has_unread: bool,
+}
+
+impl Summariser<'_> {
+    /// The ends of the user's conversations with an address. A room has one for its private messages too.
+    pub(crate) fn ends(&self, with: &Jid) -> io::Result<Vec<ConversationEnd>> {
+        let room =
+            room_of(&self.resolver.archive.state, &with.bare).filter(|_| with.resource.is_none());
+        let room = room.map(|room| {
+            (
+                room_index_key(&with.bare, room.since, None),
+                Some(&with.bare),
+            )
+        });
+        let mut ends = Vec::new();
+        for (key, room) in room.into_iter().chain([(self.chat_key(&with.bare), None)]) {
+            if let Some(summary) = self.summarise(key, room)?
+                && let Some(last) = self.resolver.get(summary.last.1)?
+            {
+                ends.push(ConversationEnd {
+                    key,
+                    last,
+                    has_unread: summary.unread > 0,
+                });
+            }
+        }
+        Ok(ends)
+    }
+
+    /// Whether the user's clients know that this message, or a later one, has been displayed.
+    pub(crate) fn is_synced(&self, with: &Jid, id: u64) -> io::Result<bool> {
+        Ok(self
+            .synced_marker(with)?
+            .is_some_and(|read| self.rank(id) <= self.rank(read)))
+    }
+}

@@ -1,0 +1,255 @@
+//! The last message and the unread count of one conversation, from the archive. All functions block.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
+use std::iter;
+use std::ops::Range;
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_state::messages::{Purpose, Reference, Segment, room_texts_key};
+use hearth_state::{IndexKey, pubsub};
+use hearth_store::{Order, TableReader};
+use hearth_xml::{Element, ns};
+
+use crate::archive::resolver::Resolver;
+use crate::archive::stored::Stored;
+
+/// Counting unread messages stops here.
+const UNREAD_MAX: usize = 100;
+/// How many numbers are fetched from the index at a time: few at first, because most conversations are read.
+const FETCHED: Range<usize> = 4..256;
+
+/// Sorts messages by age. Those of a later import are older than their numbers suggest.
+pub(super) type Rank = (bool, u64);
+
+#[derive(Clone, Debug)]
+pub(super) struct Summary {
+    pub last: Rank,
+    pub unread: u32,
+    /// The numbers that it depends on.
+    pub examined: Range<u64>,
+}
+
+/// Summarises the conversations of one user.
+pub(crate) struct Summariser<'a> {
+    pub resolver: &'a Resolver<'a>,
+    pub tables: &'a dyn TableReader,
+    pub user: &'a Localpart,
+}
+
+impl Summariser<'_> {
+    pub(super) fn rank(&self, id: u64) -> Rank {
+        (
+            !self.resolver.archive.state.messages.backfill.contains(id),
+            id,
+        )
+    }
+
+    /// The index key of the user's chat with a contact.
+    pub(super) fn chat_key(&self, contact: &BareJid) -> IndexKey {
+        self.resolver
+            .archive
+            .state
+            .messages
+            .archives
+            .index_key(self.user, Some(contact))
+    }
+
+    fn is_own(&self, one: &Stored) -> bool {
+        let (archives, keys) = (
+            &self.resolver.archive.state.messages.archives,
+            &one.found.index_keys,
+        );
+        match one.is_groupchat() {
+            true => keys.contains(&archives.author_key(self.user)),
+            false => archives.is_author(self.user, one.message(), keys),
+        }
+    }
+
+    /// The other party of a message, or its room.
+    pub(crate) fn contact(&self, one: &Stored) -> Jid {
+        let message = one.message();
+        one.party(
+            if one.is_groupchat() || self.is_own(one) {
+                &message.to
+            } else {
+                &message.from
+            },
+            self.resolver.domain,
+        )
+    }
+
+    /// The numbers of a conversation's messages, newest first. In a room, most markers and reactions are left out.
+    fn newest_first(
+        &self,
+        key: IndexKey,
+        is_room: bool,
+    ) -> io::Result<impl Iterator<Item = io::Result<u64>>> {
+        let archive = self.resolver.archive;
+        let (archived, backfill) = (
+            archive.state.messages.archived(),
+            &archive.state.messages.backfill,
+        );
+        let texts = is_room.then(|| room_texts_key(key));
+        let first = texts.map(|texts| {
+            archive
+                .index
+                .find(texts, archived.clone(), Order::Ascending, 1)
+        });
+        let border = first
+            .transpose()?
+            .and_then(|mut first| first.pop())
+            .unwrap_or(archived.end);
+        let mut parts = Vec::new();
+        for Segment { ids, is_backfill } in backfill.segments(archived) {
+            let part = |ids| Segment { ids, is_backfill };
+            parts.push((key, part(ids.start..ids.end.min(border))));
+            parts.extend(texts.map(|texts| (texts, part(ids.start.max(border)..ids.end))));
+        }
+        let (mut fetched, mut limit) = (VecDeque::new(), FETCHED.start);
+        Ok(iter::from_fn(move || {
+            while fetched.is_empty() {
+                let (key, mut part) = parts.pop()?;
+                let found =
+                    match archive
+                        .index
+                        .find(key, backfill.trim(&part), Order::Descending, limit)
+                    {
+                        Ok(found) => found,
+                        Err(error) => return Some(Err(error)),
+                    };
+                fetched.extend(found.iter().filter(|id| backfill.is_in(&part, **id)));
+                if let Some(oldest) = found.last().filter(|_| found.len() == limit) {
+                    part.ids.end = *oldest;
+                    parts.push((key, part));
+                }
+                limit = FETCHED.end.min(4 * limit);
+            }
+            fetched.pop_front().map(Ok)
+        }))
+    }
+
+    /// Counts back to the user's own last message, or to the newest one that a marker names (XEP-0333,
+    /// XEP-0490). `None` if the conversation has no message to list.
+    pub(super) fn summarise(
+        &self,
+        key: IndexKey,
+        room: Option<&BareJid>,
+    ) -> io::Result<Option<Summary>> {
+        let (mut last, mut unread, mut examined) = (
+            None,
+            Vec::new(),
+            Range {
+                start: u64::MAX,
+                end: 0,
+            },
+        );
+        let mut examine = |id: u64| examined = examined.start.min(id)..examined.end.max(id + 1);
+        let (mut displayed, mut synced, mut is_read) = (BTreeSet::new(), None, false);
+        for id in self.newest_first(key, room.is_some())? {
+            let Some(one) = self.resolver.get(id?)? else {
+                continue;
+            };
+            examine(one.id());
+            let is_text = match one.purpose() {
+                Purpose::Text => true,
+                Purpose::Correction(_) => false,
+                _ => {
+                    let marker = self.is_own(&one).then(|| one.content().displayed());
+                    displayed.extend(marker.flatten().map(Reference::of));
+                    continue;
+                }
+            };
+            if last.is_none() {
+                let original = (!is_text).then(|| self.resolver.original(&one));
+                match original.transpose()?.flatten() {
+                    Some(original) => examine(original.id()),
+                    None => last = Some(one.id()),
+                }
+                synced = self.synced_marker(&self.contact(&one))?;
+            }
+            let is_displayed = || {
+                self.resolver
+                    .names(&one)
+                    .iter()
+                    .any(|name| displayed.contains(&Reference::of(name)))
+            };
+            is_read = is_read
+                || is_text && self.is_own(&one)
+                || synced.is_some_and(|read| self.rank(one.id()) <= self.rank(read))
+                || !displayed.is_empty() && is_displayed();
+            if is_text
+                && !is_read
+                && !self
+                    .resolver
+                    .archive
+                    .state
+                    .messages
+                    .retracted
+                    .contains(one.id())
+            {
+                unread.push(one.id());
+            }
+            if last.is_some() && (is_read || unread.len() == UNREAD_MAX) {
+                break;
+            }
+        }
+        if let Some(room) = room {
+            self.apply_room_markers(room, &mut unread)?;
+        }
+        Ok(last.map(|last| Summary {
+            last: self.rank(last),
+            unread: u32::try_from(unread.len()).unwrap_or(u32::MAX),
+            examined,
+        }))
+    }
+
+    /// Removes the messages that the user has marked as displayed, in the room or through the API.
+    fn apply_room_markers(&self, room: &BareJid, unread: &mut Vec<u64>) -> io::Result<()> {
+        let (archive, ids) = (self.resolver.archive, &self.resolver.ids);
+        let messages = &archive.state.messages;
+        for key in [self.chat_key(room), messages.archives.author_key(self.user)] {
+            let Some(oldest) = unread.iter().min() else {
+                break;
+            };
+            for own in archive.by_index_key(key, *oldest..messages.archived().end) {
+                let own = Stored::from(own?);
+                if own.message().to.bare == *room
+                    && own.message().to.resource.is_none()
+                    && own.purpose() == Purpose::Other
+                    && let Some(read) = own.content().displayed().and_then(|id| ids.number(id))
+                {
+                    unread.retain(|id| self.rank(*id) > self.rank(read));
+                }
+                if unread.is_empty() {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The node in which the user's clients say how far they have displayed each conversation (XEP-0490).
+    pub(super) fn synced_markers(&self) -> Option<&Arc<pubsub::Node>> {
+        let address = pubsub::Address::of_account(self.user, ns::DISPLAYED_SYNC);
+        self.resolver.archive.state.pubsub.get(&address)
+    }
+
+    /// The number of the message that this node has for a conversation.
+    pub(super) fn synced_marker(&self, with: &Jid) -> io::Result<Option<u64>> {
+        let Some(item) = self
+            .synced_markers()
+            .and_then(|node| node.item(&with.to_string()))
+        else {
+            return Ok(None);
+        };
+        let published =
+            crate::pubsub::read(self.tables, Arc::clone(item)).map_err(io::Error::other)?;
+        Ok(published.and_then(|(_, payload)| {
+            let displayed = Element::stored(&payload).ok()?;
+            let stanza_id = displayed.child("stanza-id", ns::STANZA_ID)?;
+            self.resolver.ids.number(stanza_id.attr("id")?)
+        }))
+    }
+}
