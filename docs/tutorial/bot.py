@@ -22,11 +22,11 @@ def answer(message: dict[str, Any]) -> None:
     # Two bots that answered each other would never stop.
     if message["sentBy"] or not message["body"]:
         return
-    reply = {"from": BOT, "to": message["from"], "body": f"You said: {message['body'][:200]}"}
+    reply = {"to": message["from"], "body": f"You said: {message['body'][:200]}"}
     try:
         hearth_api.post("/hearth/v1/messages", reply, idempotency_key=f"reply-{message['id']}")
     except hearth_api.ApiError as error:
-        # The user has been deleted, or has blocked the bot. That must not hold up the others.
+        # The user has been deleted, has left the room, or has blocked the bot. That must not hold up the others.
         if error.status not in (404, 409):
             raise
         print(f"Cannot answer {message['from']}: {error}", file=sys.stderr)

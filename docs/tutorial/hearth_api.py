@@ -4,6 +4,7 @@ import json
 import os
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 import uuid
 from typing import Any
@@ -27,9 +28,27 @@ def get(path: str) -> Any:
 
 
 def post(path: str, body: dict[str, Any], idempotency_key: str | None = None) -> Any:
+    return _write("POST", path, json.dumps(body).encode(), idempotency_key=idempotency_key)
+
+
+def put(path: str, body: dict[str, Any]) -> None:
+    _write("PUT", path, json.dumps(body).encode())
+
+
+def patch(path: str, body: dict[str, Any]) -> None:
+    _write("PATCH", path, json.dumps(body).encode())
+
+
+def upload(owner: str, name: str, content_type: str, content: bytes) -> str:
+    """Stores a file and returns its URL."""
+    query = urllib.parse.urlencode({"from": owner, "name": name})
+    return _write("POST", f"/hearth/v1/files?{query}", content, content_type)["url"]
+
+
+def _write(method: str, path: str, body: bytes, content_type: str = "application/json", idempotency_key: str | None = None) -> Any:
     """All attempts have the same Idempotency-Key, so the request is executed only once."""
-    headers = {"Content-Type": "application/json", "Idempotency-Key": idempotency_key or str(uuid.uuid4())}
-    return _call(urllib.request.Request(URL + path, json.dumps(body).encode(), headers))
+    headers = {"Content-Type": content_type, "Idempotency-Key": idempotency_key or str(uuid.uuid4())}
+    return _call(urllib.request.Request(URL + path, body, headers, method=method))
 
 
 def _call(request: urllib.request.Request) -> Any:

@@ -15,11 +15,13 @@ VISITOR = "mira"
 BOT = "helpbot"
 PAGE = pathlib.Path(__file__).with_name("index.html")
 STROPHE_CDN = "https://cdn.jsdelivr.net/npm/strophe.js@5.0.0/dist/strophe.umd.min.js"
+# The id of the confirmation of each order that has not shipped. A real application keeps it in its database.
+confirmations: dict[str, str] = {}
 
 
-def create_user(username: str, properties: list[dict[str, str]]) -> None:
+def create_user(username: str) -> None:
     """Creates the account unless it exists. Nobody needs its password, so it is random."""
-    account = {"username": username, "password": secrets.token_urlsafe(), "properties": properties}
+    account = {"username": username, "password": secrets.token_urlsafe()}
     try:
         hearth_api.post("/plugins/restapi/v1/users", account)
     except hearth_api.ApiError as error:
@@ -40,9 +42,24 @@ def chat_login(username: str) -> dict[str, str]:
 
 def place_order(username: str) -> dict[str, str]:
     order = secrets.token_hex(4)
-    message = {"from": BOT, "to": username, "body": f"Thank you! Order {order} is on its way."}
-    hearth_api.post("/hearth/v1/messages", message, idempotency_key=f"order-{order}")
+    receipt = hearth_api.upload(BOT, "receipt.txt", "text/plain", f"Order {order}: one tin of tea".encode())
+    message = {"from": BOT, "to": username, "body": f"Thank you for order {order}!", "attachments": [{"url": receipt}]}
+    confirmations[order] = hearth_api.post("/hearth/v1/messages", message, idempotency_key=f"order-{order}")["id"]
     return {"order": order}
+
+
+def ship_orders() -> None:
+    while confirmations:
+        order, message_id = confirmations.popitem()
+        hearth_api.patch(f"/hearth/v1/users/{BOT}/messages/{message_id}", {"body": f"Order {order} has shipped."})
+
+
+def unread_count(username: str) -> int:
+    return hearth_api.get(f"/hearth/v1/users/{username}/conversations?limit=1")["unread"]
+
+
+def mark_read(username: str) -> None:
+    hearth_api.put(f"/hearth/v1/users/{username}/conversations/{BOT}/read", {})
 
 
 class Portal(BaseHTTPRequestHandler):
@@ -51,6 +68,8 @@ class Portal(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == "/":
             self.respond("text/html; charset=utf-8", PAGE.read_bytes())
+        elif self.path == "/unread":
+            self.respond_json(unread_count(VISITOR))
         elif self.path != "/strophe.js":
             self.send_error(404)
         elif "://" in self.strophe:
@@ -65,6 +84,12 @@ class Portal(BaseHTTPRequestHandler):
             self.respond_json(chat_login(VISITOR))
         elif self.path == "/orders":
             self.respond_json(place_order(VISITOR))
+        elif self.path == "/shipments":
+            ship_orders()
+            self.respond_json({})
+        elif self.path == "/read":
+            mark_read(VISITOR)
+            self.respond_json({})
         else:
             self.send_error(404)
 
@@ -85,9 +110,7 @@ def main() -> None:
     parser.add_argument("--strophe", default=STROPHE_CDN, help="URL or path of strophe.umd.min.js")
     options = parser.parse_args()
     Portal.strophe = options.strophe
-    create_user(VISITOR, [])
-    # The bot never logs in, so its offline queue would fill up.
-    create_user(BOT, [{"key": "hearth.offlineQueue", "value": "false"}])
+    create_user(VISITOR)
     with ThreadingHTTPServer(("127.0.0.1", options.port), Portal) as server:
         print(f"Open http://127.0.0.1:{server.server_port}/", flush=True)
         server.serve_forever()

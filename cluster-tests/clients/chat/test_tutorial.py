@@ -11,12 +11,15 @@ import textwrap
 import pytest
 import requests
 
-from harness import npm
+from harness import npm, uploads
 from harness.browser import WebBrowser
-from harness.login_tokens import listed, revoke, session
-from harness.node import DOMAIN, Node
+from harness.chat_api import account, call, get, post, received
+from harness.login_tokens import issue, listed, revoke, session
+from harness.node import DOMAIN, PASSWORD, Node
 from harness.paths import ROOT, SUITE
 from harness.waiting import TIMEOUT, eventually
+from harness.xmpp.muc import MUC
+from harness.xmpp.user import User, body, create_room
 
 DOCS = ROOT / "docs"
 EXAMPLE = DOCS / "tutorial"
@@ -25,16 +28,27 @@ TUTORIAL = (DOCS / "tutorial.md").read_text("utf-8")
 
 @pytest.fixture
 def node():
-    node = Node().serving()
+    node = Node(uploads.LISTENER).serving()
     yield node
     assert node.stop() == 0, "".join(node.log)
 
 
 @pytest.fixture
-def run(node):
+def keys(node):
+    """Sends the tutorial's curl requests in their order. Returns the API keys by name."""
+    keys = {}
+    for url, data in re.findall(r"^\$ curl .* (\S+) \\\n +-d '(.*)'$", TUTORIAL, re.MULTILINE):
+        url = url.replace("$keys", re.search(r"\$ keys=(\S+)", TUTORIAL)[1]).replace("http://127.0.0.1:9090", node.url)
+        answer = requests.post(url, json=json.loads(data), auth=("admin", PASSWORD), timeout=TIMEOUT)
+        assert answer.status_code == 201, answer.text
+        if url.endswith("/keys"):
+            keys[answer.json()["name"]] = answer.json()["key"]
+    return keys
+
+
+@pytest.fixture
+def run(node, keys):
     """Runs a program of the example with the API key that the tutorial creates for it. Yields its first line of output."""
-    bodies = [json.loads(body) for body in re.findall(r"-d '(.*scopes.*)'", TUTORIAL)]
-    keys = {body["name"]: node.api("POST", "/keys", own=True, json=body).json()["key"] for body in bodies}
 
     @contextlib.contextmanager
     def run(program, *arguments):
@@ -74,6 +88,9 @@ def test_the_visitor_is_logged_in_notified_and_answered(strophe, browser, node, 
         browser.wait("return document.querySelectorAll('#messages li').length >= arguments[0]", length)
         return browser.run("return [...document.querySelectorAll('#messages li')].map((item) => item.textContent)")
 
+    def wait_for_badge(text):
+        browser.wait("const badge = document.getElementById('unread'); return (badge.hidden ? '' : badge.textContent) === arguments[0]", text)
+
     def say(text):
         browser.type("#text", text)
         browser.click("#send")
@@ -83,9 +100,20 @@ def test_the_visitor_is_logged_in_notified_and_answered(strophe, browser, node, 
         browser.open(portal.removeprefix("Open "))
         wait_for_status(f"Connected as mira@{DOMAIN}")
         browser.click("#order")
-        assert re.fullmatch("helpbot: Thank you! Order [0-9a-f]{8} is on its way.", chat(1)[0])
+        order, receipt = re.fullmatch(r"helpbot: Thank you for order (\w+)!\s+(https://\S+)", chat(1)[0]).groups()
+        assert uploads.https(node, "GET", receipt).data.decode() == f"Order {order}: one tin of tea"
+        wait_for_badge("1 unread")
+
+        browser.click("#ship")
+        eventually(lambda: "shipped" in chat(1)[-1], "the edit")
+        assert chat(1) == [f"helpbot: Order {order} has shipped.\n{receipt}"]
+        assert requests.get(portal.removeprefix("Open ") + "unread", timeout=TIMEOUT).json() == 1
+        browser.click("#unread")
+        wait_for_badge("")
+
         say("<b>Tea</b> & cake?")
         assert chat(3)[1:] == ["you: <b>Tea</b> & cake?", "helpbot: You said: <b>Tea</b> & cake?"]
+        wait_for_badge("1 unread")
         assert browser.complaints() == []
 
         (token,) = listed(node, "mira")
@@ -102,7 +130,7 @@ def test_a_restarted_bot_answers_each_message_once(node, run, tmp_path):
     cursor = tmp_path / "data/helpbot.cursor"
     with run("portal.py", "--port", "0"):
         pass
-    # The accounts exist at the portal's second start.
+    # The account exists at the portal's second start.
     with run("portal.py", "--port", "0") as portal:
         login = requests.post(portal.removeprefix("Open ") + "chat-login", timeout=TIMEOUT).json()
     mira = session(node, "mira", login["password"], "web").send("<presence/>")
@@ -129,6 +157,27 @@ def test_a_restarted_bot_answers_each_message_once(node, run, tmp_path):
     assert archive(node, "mira") == ["one", "You said: one", "two", "You said: two", "three", "You said: three"]
     queued = node.api("GET", f"/archive/messages/unread/helpbot@{DOMAIN}").json()
     assert queued["count"] == 0, "the bot's messages do not wait for a login"
+
+
+def test_the_bot_answers_an_occupant_in_private(node, run, tmp_path):
+    asker, bystander = User(node), User(node)
+    room = create_room(node, bystander.jid)
+    bystander.join(room, "Bystander")
+    asker.join(room, "Asker")
+    client = session(node, "helpbot", issue(node, "helpbot")["password"], "room")
+    client.send(f"<presence to='{room}/Help'><x xmlns='{MUC}'/></presence>")
+    asker.expect("presence", sender=f"{room}/Help")
+    with run("bot.py", "--cursor", tmp_path / "cursor"):
+        asker.message(f"{room}/Help", body("My card was declined"))
+        assert asker.expect("message", type="chat", sender=f"{room}/Help").body == "You said: My card was declined"
+    assert received(bystander) == []
+    assert get(node, f"/rooms/{room.partition('@')[0]}/messages")["messages"] == []
+
+
+def test_the_key_of_the_bot_is_limited_to_its_account(node, keys):
+    other = account(node)
+    assert call(node, "GET", f"/users/{other}/messages", keys["helpbot"]).status_code == 403
+    assert post(node, "helpbot", "Hello", other, keys["helpbot"]).status_code == 403
 
 
 @pytest.mark.smoke
