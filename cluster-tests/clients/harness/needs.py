@@ -70,6 +70,11 @@ NEEDS = {
     "cargo": Need(("cargo",), advice="install Rust"),
     "chromium": Need(("chromium", "chromedriver"), packages="chromium chromium-driver"),
     "curl": Need(("curl",), packages="curl"),
+    "dino": Need(
+        ("dino-im", "Xvfb", "xdotool", "xclip", "dbus-daemon"),
+        ("/usr/libexec/at-spi2-registryd", "/usr/lib/python3/dist-packages/gi/overrides/Gio.py"),
+        packages="dino-im xvfb xdotool xclip dbus-daemon at-spi2-core python3-gi",
+    ),
     "dnsmasq": Need(("dnsmasq",), packages="dnsmasq-base"),
     "dpkg": Need(("dpkg-deb",), packages="dpkg"),
     "ejabberd": Need(("erl",), ("/usr/lib/*/ejabberd-*/ebin", "/usr/lib/erlang/lib/p1_sqlite3-*"), packages="ejabberd erlang-p1-sqlite3"),

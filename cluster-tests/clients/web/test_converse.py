@@ -2,9 +2,6 @@
 
 import base64
 import contextlib
-import functools
-import http.server
-import threading
 
 import pytest
 
@@ -14,21 +11,9 @@ from harness.cluster import start_cluster
 from harness.rest import create_user
 from harness.xmpp.client import wait_for_pubsub
 from harness.xmpp.pubsub import PICTURES
-from web.converse import JANE, POLICY, ConverseWindow, Page, websocket
+from web.converse import JANE, ConverseWindow, site
 
 AVATARS = [base64.b64encode(picture).decode() for picture in PICTURES]
-
-
-@contextlib.contextmanager
-def site(folder, nodes):
-    """Serves the page, which may reach only itself and the nodes."""
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Page, directory=folder)) as server:
-        server.policy = POLICY.format(" ".join(map(websocket, nodes)))
-        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}/"
-        finally:
-            server.shutdown()
 
 
 @pytest.fixture
