@@ -14,7 +14,7 @@
 //! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
 //! - Capacity by cluster size and by data size: `capacity-nodes`, `capacity-data`.
 //! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`, `bosh`.
-//! - The chat API of a cluster: `chat`, `chat-search`.
+//! - The chat API of a cluster: `chat`, `chat-search`, `conversations`.
 //! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
 //! - The cost of request tracing and the metrics history: `tracing`.
 //! - Every one of them: `all`.
@@ -146,6 +146,9 @@ fn run(plan: &Plan) {
     }
     if plan.selects_explicitly("chat-search") {
         cluster::chat::measure_search(plan, &mut table);
+    }
+    if plan.selects_explicitly("conversations") {
+        cluster::chat::measure_conversations(plan, &mut table);
     }
     if plan.selects_explicitly("cluster") {
         cluster::etcd::measure(plan, &mut table);

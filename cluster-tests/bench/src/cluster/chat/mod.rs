@@ -1,5 +1,6 @@
 //! Benchmarks of the chat API on three nodes: sending, receiving and searching messages.
 
+mod conversations;
 mod receive;
 mod search;
 mod send;
@@ -10,6 +11,7 @@ use measurement::table::Table;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+pub(crate) use self::conversations::measure as measure_conversations;
 pub(crate) use self::search::measure as measure_search;
 use crate::plan::Plan;
 use crate::support::cluster::BenchCluster;
