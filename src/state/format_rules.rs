@@ -148,6 +148,8 @@ since! {
     limits_job_failure_bytes,
     /// A job stores the errors that its submitter expects for individual lines.
     has_expected_job_errors,
+    /// Every node remembers the steps of a job's upload. Release 0.2.0 did not.
+    records_job_steps,
     /// A job follows the rename or deletion of its owner.
     jobs_follow_owner,
 

@@ -49,6 +49,18 @@ def test_an_interrupted_upload_can_be_retried(node):
     assert submit(node, lines, headers=KEY).json()["id"] == first.json()["id"]
 
 
+def test_an_upload_that_is_discarded_before_its_end_can_be_retried(node):
+    lines = new_groups(2)
+    with upload_partly(node, lines) as connection:
+        [job] = eventually(lambda: jobs(node), "the job to arrive")
+        for _ in ("stop", "remove"):
+            assert node.api("DELETE", f"/jobs/{job['id']}", own=True).ok
+        connection.sendall(json.dumps(lines[-1]).encode()[-9:])
+        assert connection.recv(12) == b"HTTP/1.1 503"
+    assert failures(node, submit(node, lines, headers=KEY)) == {}
+    assert group_names(node) == {"g0", "g1"}
+
+
 def test_an_upload_resumes_after_a_crash_only_with_the_same_lines(node):
     lines = [{**line, "body": {**line["body"], "description": "x" * 250}} for line in new_groups(5000)]
     with upload_partly(node, lines):

@@ -66,6 +66,8 @@ pub(super) fn recall(state: &State, key: Option<IdempotencyKey>) -> Option<Outco
 
 /// Whether a job was discarded before it started, so that a retry must upload it again.
 pub(super) fn was_discarded(state: &State, caller: &Caller, job: u64) -> bool {
-    let has = |step: Step| recall(state, step.key(caller, job, UploadDigest::default())).is_some();
-    state.jobs.get(job).is_none() && has(Step::Opened) && !has(Step::Started)
+    let outcome = |step: Step| recall(state, step.key(caller, job, UploadDigest::default()));
+    // A job can also expire before it is opened, if its first attempt has timed out.
+    let has_steps = state.rules().records_job_steps() || outcome(Step::Opened).is_some();
+    state.jobs.get(job).is_none() && has_steps && outcome(Step::Started).is_none()
 }

@@ -119,7 +119,12 @@ impl<'s> JobUpload<'s> {
             .manager
             .backend
             .execute(Request::privileged(self.caller, Command::Jobs(change)).with_key(key));
-        committed.await
+        committed.await.map_err(|error| match error {
+            ServiceError::Refused(Refusal::JobNotFound(_)) => ServiceError::Temporary(
+                "The job was discarded before it had arrived; send it again".into(),
+            ),
+            error => error,
+        })
     }
 
     /// Sets the digest of the upload up to and including the line that is added next.
