@@ -91,6 +91,11 @@ impl Presenter<'_> {
         self.show(one, one, &[ns::OOB, ns::FILE_SHARING])
     }
 
+    /// Like [`Self::as_sent`], without the quotation.
+    pub(crate) fn as_created(&self, one: &Stored) -> io::Result<ChatMessage> {
+        self.show(one, one, &[ns::OOB, ns::FILE_SHARING, ns::REPLY])
+    }
+
     /// A message with its latest text and its reactions.
     pub(crate) fn current(&self, original: &Stored) -> io::Result<ChatMessage> {
         Ok(self.current_version(original)?.0)

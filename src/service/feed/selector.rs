@@ -105,7 +105,7 @@ impl<'a> Selector<'a> {
                     one.content().retracts().is_some(),
                     original.content().is_tombstone(),
                 ) {
-                    (true, true) => DELETED,
+                    (true, true) if !self.is_second_notice(one) => DELETED,
                     (false, false) if !self.is_superseded(one)? => UPDATED,
                     _ => return Ok(None),
                 };
@@ -119,7 +119,11 @@ impl<'a> Selector<'a> {
                 let Some(offline) = self.select(one).filter(|_| is_new()) else {
                     return Ok(None);
                 };
-                (CREATED, presenter.as_sent(one)?, offline)
+                let message = match has_updates {
+                    true => presenter.as_created(one)?,
+                    false => presenter.as_sent(one)?,
+                };
+                (CREATED, message, offline)
             }
         };
         let position = Position {
@@ -154,6 +158,11 @@ impl<'a> Selector<'a> {
             && (filter.users.is_empty() && filter.rooms.is_empty()
                 || is_in_room && (filter.offline || filter.rooms.contains(&one.message().to.bare))
                 || filter.users.iter().any(|user| has_it(user)))
+    }
+
+    /// Whether it announces the moderation of a correction, after that of the original.
+    fn is_second_notice(&self, one: &Stored) -> bool {
+        one.is_moderation_notice(self.domain) && one.content().archive_references().next().is_some()
     }
 
     /// Whether a later reaction in a room will report the same state. A reader that lags would otherwise

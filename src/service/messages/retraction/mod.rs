@@ -22,11 +22,10 @@ use tokio::sync::Semaphore;
 
 pub use self::moderation::{Moderation, Moderator};
 use self::search::RetractionSearch;
-use self::version::Version;
 pub use self::version::author_markers;
-pub(super) use self::version::tombstones_of;
+pub(super) use self::version::{Version, tombstones_of};
 use super::MessageManager;
-use crate::archive::{ArchiveError, scan};
+use crate::archive::{ArchiveError, ArchiveIds, scan};
 use crate::backend;
 use crate::rooms::HISTORY_LENGTH;
 use crate::rooms::occupant_id_secret;
@@ -189,25 +188,38 @@ impl MessageManager {
         let conversation = Conversation::Room(moderation.room.clone());
         let tombstones =
             self.prepare_tombstones(&server, &conversation, moderation.markers(), find);
-        let tombstones = tombstones.await?;
-        let retracted = self.backend.local().messages.retracted.clone();
-        if tombstones.iter().all(|one| retracted.contains(one.message)) {
+        let mut tombstones = tombstones.await?;
+        let state = self.backend.local();
+        if tombstones
+            .iter()
+            .all(|one| state.messages.retracted.contains(one.message))
+        {
             return Ok(Vec::new());
         }
-        let mut notice = Some(ModerationNotice {
-            stanza: StanzaText::new(moderation.notice()).as_str().into(),
-            text: MODERATION_TEXT.into(),
-            history: HISTORY_LENGTH,
-        });
-        let removal = |batch: &[Tombstone]| Removal {
-            tombstones: batch.to_vec(),
+        tombstones.sort_by_key(|one| one.message);
+        let ids = ArchiveIds::new(state.properties.cluster_key(), &state.messages);
+        let original = tombstones.first().map(|one| ids.of(one.message));
+        let original = original.unwrap_or_else(|| moderation.stanza_id.clone());
+        let removal = |tombstones: &[Tombstone], notice: Option<Element>| Removal {
+            tombstones: tombstones.to_vec(),
             room: RoomRetraction {
                 address: moderation.room.clone(),
                 placeholder: MODERATED_TEXT.into(),
-                notice: notice.take(),
+                notice: notice.map(|notice| ModerationNotice {
+                    stanza: StanzaText::new(notice).as_str().into(),
+                    text: MODERATION_TEXT.into(),
+                    history: HISTORY_LENGTH,
+                }),
             },
         };
-        Ok(tombstones.chunks(TOMBSTONES_MAX).map(removal).collect())
+        let mut notice = Some(moderation.notice(&original));
+        let batches = tombstones.chunks(TOMBSTONES_MAX);
+        let mut removals: Vec<_> = batches.map(|batch| removal(batch, notice.take())).collect();
+        if let [_, .., latest] = &tombstones[..] {
+            let notice = moderation.notice_for_correction(&ids.of(latest.message), original);
+            removals.push(removal(&[], Some(notice)));
+        }
+        Ok(removals)
     }
 
     async fn prepare_tombstones(

@@ -8,6 +8,7 @@ use hearth_xml::{Element, ns};
 use uuid::Uuid;
 
 use crate::Invalid;
+use crate::archive::archive_reference;
 
 /// The longest reason, in bytes.
 const REASON_MAX: usize = 1024;
@@ -74,10 +75,19 @@ impl Moderation {
         moderated.with_children(self.reason(ns::MODERATE_0))
     }
 
-    pub(super) fn notice(&self) -> Element {
-        let retract = Element::new("retract", ns::RETRACT).with_attr("id", &*self.stanza_id);
+    /// A second notice, because some clients know a corrected message only by the stanza id of its latest version.
+    pub(super) fn notice_for_correction(&self, correction: &str, original: String) -> Element {
+        let mut notice = self
+            .notice(correction)
+            .with_child(archive_reference(original));
+        notice.set_attr("id", Uuid::new_v4().to_string());
+        notice
+    }
+
+    pub(super) fn notice(&self, stanza_id: &str) -> Element {
+        let retract = Element::new("retract", ns::RETRACT).with_attr("id", stanza_id);
         let fastened = Element::new("apply-to", ns::FASTEN)
-            .with_attr("id", &*self.stanza_id)
+            .with_attr("id", stanza_id)
             .with_child(self.legacy(Element::new("retract", ns::RETRACT_0)));
         Element::new("message", ns::CLIENT)
             .with_attr("type", "groupchat")

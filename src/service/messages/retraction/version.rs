@@ -43,16 +43,11 @@ pub(in crate::messages) fn tombstones_of(
         let Some(own) = resolver.archive.get(number)?.map(Version::new) else {
             continue;
         };
-        // A private message in a room is archived for its recipient first, and then for its sender.
         let is_private = original.content().is_marked_private() && !original.is_groupchat();
-        let before = is_private
-            .then(|| resolver.archive.get(number - 1))
+        let copy = is_private
+            .then(|| own.recipients_copy(resolver))
             .transpose()?
             .flatten();
-        let copy = before
-            .filter(|one| find_author_key(&one.index_keys).is_some())
-            .map(Version::new)
-            .filter(|one| one.is_copy_of(&own));
         tombstones.extend(
             copy.into_iter()
                 .chain([own])
@@ -92,6 +87,13 @@ impl Version {
     pub(crate) fn is_copy_of(&self, other: &Self) -> bool {
         self.client_ids().eq(other.client_ids())
             && self.content.bodies().next() == other.content.bodies().next()
+    }
+
+    /// A private message in a room is archived for its recipient first, and then for its sender. Blocks.
+    pub(crate) fn recipients_copy(&self, resolver: &Resolver) -> io::Result<Option<Self>> {
+        let before = resolver.archive.get(self.number() - 1)?;
+        let before = before.filter(|one| find_author_key(&one.index_keys).is_some());
+        Ok(before.map(Self::new).filter(|one| one.is_copy_of(self)))
     }
 
     /// Keeps only what clients need to recognize the message, and adds `markers`.
