@@ -268,16 +268,29 @@ def chat(api, own):
     token = own("POST /users/{username}/logins", "ann", json={"seconds": 600, "name": "phone"}).body
     ann = Raw(api.node).start_tls().login("ann", "phone")
     ann.send(f"<presence to='{room}/Ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>").collect("message", child="subject")
-    own("POST /messages", json={"to": "ann", "from": "bob", "body": "Hello"})
+    file = own("POST /files", params={"name": "menu.txt", "from": "bob"}, data=b"Soup", headers={"Content-Type": "text/plain"}).body
+    extras = {"attachments": [{**file, "description": "The menu"}], "metadata": {"order": 7}, "thread": "lunch"}
+    hello = own("POST /messages", json={"to": "ann", "from": "bob", "body": "Hello", **extras}).body["id"]
+    reply = own("POST /messages", json={"to": "bob", "from": "ann", "body": "Soop", "replyTo": hello}).body["id"]
+    own("PATCH /users/{username}/messages/{message}", "ann", reply, json={"body": "Soup"})
+    assert own("GET /users/{username}/messages/{message}", "ann", reply).body["edited"]
+    own("DELETE /users/{username}/messages/{message}", "ann", reply)
+    own("PUT /users/{username}/conversations/{with}/read", "ann", "bob", json={"upTo": hello})
     sent = own("POST /messages", json={"to": room, "nick": "Portal", "body": "Welcome"}).body["id"]
-    page = {"start": "2020-01-01T00:00:00Z", "end": FUTURE, "order": "newest", "limit": 5}
+    reaction = f"<reactions xmlns='urn:xmpp:reactions:0' id='{sent}'><reaction>👍</reaction></reactions><store xmlns='urn:xmpp:hints'/>"
+    ann.send(f"<message to='{room}' type='groupchat'>{reaction}</message>").collect("message", child="reactions")
+    own("PATCH /rooms/{roomName}/messages/{message}", "lobby", sent, json={"body": "Welcome, all"})
+    assert own("GET /rooms/{roomName}/messages/{message}", "lobby", sent).body["reactions"]
+    page = {"start": "2020-01-01T00:00:00Z", "end": FUTURE, "order": "newest", "limit": 5, "updates": "true"}
     assert own("GET /users/{username}/messages", "ann", params={**page, "with": "bob", "text": "hello"}).body["messages"]
     assert own("GET /rooms/{roomName}/messages", "lobby", params=page).body["messages"]
     assert own("GET /users/{username}/conversations", "ann").body["conversations"]
     assert own("GET /messages", params={"after": start, "to": "ann", "offline": "true"}).body["events"]
+    assert own("GET /messages", params={"after": start, "updates": "true"}).body["events"]
     own("GET /messages", params={"room": "lobby"}, headers={"Accept": EVENTS, "Last-Event-ID": start}, until="messages.created")
     own("GET /messages", params={"after": own("GET /changes").body["next"]}, status=[410])
     own("DELETE /rooms/{roomName}/messages/{message}", "lobby", sent, params={"reason": "Spam"})
+    own("DELETE /rooms/{roomName}/messages", "lobby")
     own("PUT /rooms/{roomName}/occupants/{nick}", "lobby", "Ann", json={"role": "visitor", "reason": "Quiet"})
     own("DELETE /rooms/{roomName}/occupants/{nick}", "lobby", "Ann")
     assert own("GET /users/{username}/logins", "ann").body["logins"]
@@ -307,6 +320,7 @@ def system(api, own):
 def keys(api, own):
     settings = {"scopes": ["users:read"], "expires": FUTURE, "addresses": ["127.0.0.0/8"], "rate": {"requests": 3, "seconds": 3600}}
     own("POST /keys", json={"name": "plain", "scopes": ["rooms:read"], "expires": None})
+    own("POST /keys", json={"name": "bot", "scopes": ["chat:write"], "expires": None, "account": "ann"})
     own("POST /keys", json={"name": "portal", **settings})
     own("PUT /keys/{name}", "portal", json=settings, status=[428])
     own("PUT /keys/{name}", "portal", json=settings, headers={"If-Match": own.etag("GET /keys/{name}", "portal")})
@@ -408,7 +422,7 @@ def changes(own, start):
 def components(own):
     own("POST /components", json={"name": "irc", "secret": "first"})
     own("POST /components", json={"name": "irc", "secret": "first"}, status=[409])
-    own("PUT /components/{component}", "irc", json={"secret": "second"})
+    own("PUT /components/{component}", "irc", json={"secret": "second", "upload": True})
     assert own("GET /components").body["components"] == [own("GET /components/{component}", "irc").body]
     own("DELETE /components/{component}", "irc")
     own("GET /components/{component}", "irc", status=[404])

@@ -170,6 +170,7 @@ def test_an_archive_lists_what_people_wrote_without_receipts_and_markers(nodes):
     stanza = Stanza(first.pop("stanza"))
     assert (stanza.get("id"), stanza.get("from"), stanza.body) == ("first", f"{ann.jid}/r", "helo")
     flags = {"encrypted": False, "retracted": False, "nick": None, "sentBy": None}
+    flags |= {"attachments": [], "metadata": None, "replyTo": None, "thread": None}
     assert first == {"id": first["id"], "type": "chat", "from": ann.jid, "to": bob.jid, "body": "helo", **flags}
     assert (second["body"], third["body"], third["encrypted"]) == ("hello", None, True)
     assert archived(nodes[2], ann.user, text="c2VjcmV0") == []

@@ -212,7 +212,7 @@ def test_an_unknown_recipient_or_sender_is_not_found(nodes):
     room = create_room(nodes[0], jid(ann))
     for to in ("nobody", jid("nobody"), f"{ann}@elsewhere", f"{ann}@elsewhere.example", f"{name_of(room)}@conference.elsewhere.example"):
         assert failure(post(nodes[0], to, "hello")) == (404, "UserNotFoundException"), to
-    assert "on this server" in post(nodes[0], f"{ann}@elsewhere", "hello").json()["message"]
+    assert "an allowed server" in post(nodes[0], f"{ann}@elsewhere", "hello").json()["message"]
     for to in (f"nowhere@conference.{DOMAIN}", f"{name_of(room)}@other.{DOMAIN}"):
         assert failure(post(nodes[0], to, "hello")) == (404, "RoomNotFoundException"), to
     assert failure(post(nodes[0], None, "hello", group="Nobody")) == (404, "GroupNotFoundException")
@@ -233,7 +233,6 @@ def test_an_invalid_request_sends_nothing(nodes):
         {"to": [ann], "body": "list"},
         {"to": ann, "body": "unknown field", "sender": ann},
         {"to": f"{jid(ann)}/phone", "body": "resource"},
-        {"to": f"{room}/Nick", "body": "private"},
         {"to": ann, "from": f"{jid(ann)}/phone", "body": "resource"},
         {"to": ann, "nick": "Nick", "body": "not a room"},
         *({"to": room, "nick": nick, "body": "nickname"} for nick in ("", "x" * 2000, "bell \x07")),

@@ -80,10 +80,13 @@ pub(crate) async fn conversations(call: Call) -> Result<Response> {
         .service
         .archive
         .conversations(&call.caller, name, after, limit);
-    Ok(Response::json(
-        StatusCode::OK,
-        &found.await.map_err(chat_error)?,
-    ))
+    let page = found.await.map_err(chat_error)?;
+    // That command fails on any other field of a page.
+    if call.is_from_cli_0_3 {
+        let page = serde_json::json!({ "conversations": page.conversations, "next": page.next });
+        return Ok(Response::json(StatusCode::OK, &page));
+    }
+    Ok(Response::json(StatusCode::OK, &page))
 }
 
 async fn page(call: &Call, owner: Owner) -> Result<Response> {

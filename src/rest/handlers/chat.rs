@@ -218,7 +218,8 @@ pub(crate) fn chat_error(error: ServiceError) -> ApiError {
         let (exception, message, name) = match refusal {
             Refusal::UserNotFound(jid) if jid.contains('@') => (
                 "UserNotFoundException",
-                "Could not get user: the JID must be that of an account, a guest, an occupant, a component or an allowed server",
+                "Could not get user: the JID must be that of an account, a guest, an occupant, \
+                 a component or an allowed server",
                 jid,
             ),
             Refusal::UserNotFound(name) => return Some(unknown_user(name)),

@@ -62,8 +62,11 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
                     "offline",
                     "Only messages with a recipient who is offline, or absent from the room",
                 ),
-                boolean("updates", "Also report edits, reactions and retractions, and messages that have only a payload"),
-integer(
+                boolean(
+                    "updates",
+                    "Also report edits, reactions, retractions and payloads",
+                ),
+                integer(
                     "limit",
                     "The maximum number of events, up to 1000; the default is 100",
                 ),
@@ -78,29 +81,58 @@ integer(
             "Read the archive of a user",
             handler!(archives::of_user),
         )
-        .gives_json::<bodies::ArchivedMessages>().refusals(&[404, 409])
+        .gives_json::<bodies::ArchivedMessages>()
+        .refusals(&[404, 409])
         .query(&[
             string("with", "Only messages exchanged with this user or JID"),
             START,
             END,
-            TEXT, UPDATES, ORDER,
+            TEXT,
+            UPDATES,
+            ORDER,
             LIMIT,
             AFTER,
         ])],
     },
     Route {
-    path: "/users/{username}/messages/{message}",
-    endpoints: &[
-        get(ARCHIVE, "Read a message of a user", handler!(archives::message_of_user)).gives_json::<ChatMessage>().refusals(&[404, 409]),
-        patch(CHAT, "Edit a message of a user", handler!(chat::edit_in_chat)).takes_json::<bodies::MessageEdit>().without_dry_run().refusals(&[404, 409]),
-        delete(CHAT, "Retract a message of a user", handler!(chat::retract_in_chat)).without_dry_run().refusals(&[404, 409]),
-    ],
-},
-Route {
-    path: "/users/{username}/conversations/{with}/read",
-    endpoints: &[put(CHAT, "Mark a conversation as read", handler!(chat::mark_read)).takes_optional_json::<bodies::ReadMarker>().without_dry_run().refusals(&[404, 409])],
-},
-Route {
+        path: "/users/{username}/messages/{message}",
+        endpoints: &[
+            get(
+                ARCHIVE,
+                "Read a message of a user",
+                handler!(archives::message_of_user),
+            )
+            .gives_json::<ChatMessage>()
+            .refusals(&[404, 409]),
+            patch(
+                CHAT,
+                "Edit a message of a user",
+                handler!(chat::edit_in_chat),
+            )
+            .takes_json::<bodies::MessageEdit>()
+            .without_dry_run()
+            .refusals(&[404, 409]),
+            delete(
+                CHAT,
+                "Retract a message of a user",
+                handler!(chat::retract_in_chat),
+            )
+            .without_dry_run()
+            .refusals(&[404, 409]),
+        ],
+    },
+    Route {
+        path: "/users/{username}/conversations/{with}/read",
+        endpoints: &[put(
+            CHAT,
+            "Mark a conversation as read",
+            handler!(chat::mark_read),
+        )
+        .takes_optional_json::<bodies::ReadMarker>()
+        .without_dry_run()
+        .refusals(&[404, 409])],
+    },
+    Route {
         path: "/users/{username}/conversations",
         endpoints: &[get(
             ARCHIVE,
@@ -113,28 +145,63 @@ Route {
     },
     Route {
         path: "/rooms/{roomName}/messages",
-        endpoints: &[get(
-            ARCHIVE,
-            "Read the archive of a room",
-            handler!(archives::of_room),
-        )
-        .gives_json::<bodies::ArchivedMessages>().refusals(&[404, 409])
-        .query(&[
-            SERVICE,
-            string("with", "Only messages from this user or JID"),
-            START,
-            END,
-            TEXT, UPDATES, ORDER,
-            LIMIT, AFTER, ]),
-delete(CHAT, "Clear the archive of a room", handler!(chat::clear_room)).without_dry_run().refusals(&[404]).query(&[SERVICE]),
-], }, Route { path: "/rooms/{roomName}/messages/{message}", endpoints: &[
-get(ARCHIVE, "Read a message of a room", handler!(archives::message_of_room)).gives_json::<ChatMessage>().refusals(&[404, 409]).query(&[SERVICE]),
-patch(CHAT, "Edit a message of a room", handler!(chat::edit_in_room)).takes_json::<bodies::MessageEdit>().without_dry_run().refusals(&[404, 409]).query(&[SERVICE]),
-delete(
-            CHAT,
-            "Remove a message from a room",
-            handler!(chat::remove_message)).refusals(&[404, 409])
-        .query(&[SERVICE, REASON])],
+        endpoints: &[
+            get(
+                ARCHIVE,
+                "Read the archive of a room",
+                handler!(archives::of_room),
+            )
+            .gives_json::<bodies::ArchivedMessages>()
+            .refusals(&[404, 409])
+            .query(&[
+                SERVICE,
+                string("with", "Only messages from this user or JID"),
+                START,
+                END,
+                TEXT,
+                UPDATES,
+                ORDER,
+                LIMIT,
+                AFTER,
+            ]),
+            delete(
+                CHAT,
+                "Clear the archive of a room",
+                handler!(chat::clear_room),
+            )
+            .without_dry_run()
+            .refusals(&[404])
+            .query(&[SERVICE]),
+        ],
+    },
+    Route {
+        path: "/rooms/{roomName}/messages/{message}",
+        endpoints: &[
+            get(
+                ARCHIVE,
+                "Read a message of a room",
+                handler!(archives::message_of_room),
+            )
+            .gives_json::<ChatMessage>()
+            .refusals(&[404, 409])
+            .query(&[SERVICE]),
+            patch(
+                CHAT,
+                "Edit a message of a room",
+                handler!(chat::edit_in_room),
+            )
+            .takes_json::<bodies::MessageEdit>()
+            .without_dry_run()
+            .refusals(&[404, 409])
+            .query(&[SERVICE]),
+            delete(
+                CHAT,
+                "Remove a message from a room",
+                handler!(chat::remove_message),
+            )
+            .refusals(&[404, 409])
+            .query(&[SERVICE, REASON]),
+        ],
     },
     Route {
         path: "/rooms/{roomName}/occupants/{nick}",

@@ -168,16 +168,29 @@ pub(crate) static ROUTES: &[Route] = &[
 pub(crate) static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/files",
-        endpoints: &[get(FILES, "List uploaded files", handler!(files::list))
-            .gives::<entities::UploadedFiles>()
-            .keyed_by("id")
-            .query(&[
-                string("username", "Only the files of this user"),
-                string("search", "Only files with this text in their names"),
-                boolean("largest", "Sort by size, largest first, instead of by date"),
-                boolean("unavailable", "Only files that no reachable node stores"), ]),
-post(super::chat::CHAT, "Upload a file", handler!(files::upload)).takes_file().gives_json::<bodies::chat::FileLink>().without_dry_run().refusals(&[404, 409, 411])
-.query(&[string("name", "The name of the file"), string("from", "The user who owns it; the default is the account of the API key, or else the server")])],
+        endpoints: &[
+            get(FILES, "List uploaded files", handler!(files::list))
+                .gives::<entities::UploadedFiles>()
+                .keyed_by("id")
+                .query(&[
+                    string("username", "Only the files of this user"),
+                    string("search", "Only files with this text in their names"),
+                    boolean("largest", "Sort by size, largest first, instead of by date"),
+                    boolean("unavailable", "Only files that no reachable node stores"),
+                ]),
+            post(super::chat::CHAT, "Upload a file", handler!(files::upload))
+                .takes_file()
+                .gives_json::<bodies::chat::FileLink>()
+                .without_dry_run()
+                .refusals(&[404, 409, 411])
+                .query(&[
+                    string("name", "The name of the file"),
+                    string(
+                        "from",
+                        "Its owner; the default is the API key's account, or the server",
+                    ),
+                ]),
+        ],
     },
     Route {
         path: "/files/{file}",

@@ -302,6 +302,10 @@ impl Request for Incoming<'_> {
         idempotency::key(self.request, caller, body)
     }
 
+    fn user_agent(&self) -> Option<&[u8]> {
+        Some(self.request.headers().get(header::USER_AGENT)?.as_bytes())
+    }
+
     fn is_csv(&self) -> bool {
         self.heads.has_csv_body()
     }

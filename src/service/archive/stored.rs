@@ -112,8 +112,12 @@ impl Stored {
     pub(crate) fn precedes(&self, later: &Self) -> bool {
         let archives = |one: &Self| archives_with(&one.found.index_keys).collect::<BTreeSet<_>>();
         let is_shared = |index_key: &IndexKey| later.found.index_keys.contains(index_key);
+        // The keys of a conversation change with a rename, and the archives do not.
+        let is_note = |one: &Self| one.message().from.bare == one.message().to.bare;
+        let is_local =
+            !self.is_groupchat() && (archives(self).len() == 2 || is_note(self) && is_note(later));
         self.id() < later.id()
-            && self.conversation_keys().iter().any(is_shared)
+            && (is_local || self.conversation_keys().iter().any(is_shared))
             && archives(self) == archives(later)
             && (!self.is_groupchat() || self.message().to == later.message().to)
     }

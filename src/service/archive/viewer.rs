@@ -70,14 +70,21 @@ impl Viewer {
         self.account.as_ref().is_none_or(|(_, own)| own == user)
     }
 
+    pub(crate) fn check_unlocked(&self, state: &State) -> Result<(), Refusal> {
+        match &self.account {
+            Some((name, _)) if state.lockouts.contains(name) => {
+                Err(Refusal::UserLocked(name.to_string()))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Checks that the viewer may read an archive.
     pub(crate) fn check(&self, state: &State, owner: &Owner) -> Result<(), Refusal> {
         let Some((name, jid)) = &self.account else {
             return Ok(());
         };
-        if state.lockouts.contains(name) {
-            return Err(Refusal::UserLocked(name.to_string()));
-        }
+        self.check_unlocked(state)?;
         let is_own = match owner {
             Owner::User(user) => user == name,
             Owner::Room(room, since) => room_of(state, room)

@@ -97,6 +97,9 @@ impl MessageReader {
     ) -> Result<usize, FollowError> {
         let backend = Arc::clone(&self.feed.backend);
         let state = backend.local();
+        // Otherwise the reader would pass the messages that it may read after the lockout.
+        let viewer = self.feed.archive.viewer(caller);
+        viewer.check_unlocked(&state).map_err(ServiceError::from)?;
         let numbers = self.last + 1..state.messages.archived().end;
         if numbers.is_empty() {
             return Ok(0);

@@ -116,6 +116,7 @@ impl Feed {
     ) -> Result<MessageFilter, ServiceError> {
         let (users, rooms) = (&requested.to, &requested.room);
         let viewer = self.archive.viewer(caller);
+        viewer.check_unlocked(state)?;
         if users.len() + rooms.len() > FILTER_MAX {
             let rule = format!("a filter can name at most {FILTER_MAX} users and rooms");
             return Err(Invalid::Request(rule).into());

@@ -8,15 +8,15 @@ use std::time::Duration;
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids::random_bytes;
-
 use hearth_base::secrets::ScramHash;
 use hearth_state::State;
-use hearth_state::files::{FileId, FileRefusal, Owner};
+use hearth_state::files::{File, FileId, FileRefusal, Owner};
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
 use super::FileManager;
 use super::{limits, max_file_size, media_type, space_available_at};
+use crate::Invalid;
 
 /// How long a slot is valid for starting the upload, as recommended by the XEP.
 const SLOT_LIFETIME: Duration = Duration::from_secs(300);
@@ -39,12 +39,26 @@ pub struct Slot {
     until: Timestamp,
 }
 
+impl Slot {
+    /// For uploading a file again, which takes no more space.
+    pub(super) fn of(file: &File) -> Self {
+        Self {
+            id: file.id,
+            owner: file.owner.clone(),
+            name: file.name.clone(),
+            kind: Some(file.media_type.clone()),
+            size: file.size,
+            until: file.uploaded,
+        }
+    }
+}
+
 /// Why a slot request was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SlotError {
     #[error("the maximum file size is {0} bytes")]
     TooLarge(u64),
-    #[error("the file name must be 1 to 255 bytes long and must not consist only of dots")]
+    #[error("the file name must be 1 to 255 bytes of text and must not consist only of dots")]
     Name,
     #[error("the file must not be empty")]
     Empty,
@@ -68,7 +82,10 @@ impl FileManager {
         kind: Option<&str>,
     ) -> Result<(Slot, String), SlotError> {
         let (state, now) = (self.backend.local(), Timestamp::now());
-        if name.len() > NAME_MAX || name.chars().all(|c| c == '.') {
+        if name.len() > NAME_MAX
+            || name.chars().all(|c| c == '.')
+            || Invalid::check_xml_chars(name, "the name").is_err()
+        {
             return Err(SlotError::Name);
         }
         let max_size = max_file_size(&state);

@@ -108,11 +108,15 @@ impl FileManager {
         if let Some(user) = owner.user().filter(|user| !state.users.contains(user)) {
             return Err(ServiceError::from(Refusal::UserNotFound(user.to_string())).into());
         }
-        drop(state);
-        let (mut slot, _) = self.new_slot(owner, name, size, kind)?;
         // A retry with the same idempotency key gets the same URL.
         let id = self.backend.secret_bytes(caller, b"file")?;
-        slot.id = id.first_chunk().copied().map_or(slot.id, FileId);
+        let id = id.first_chunk().copied().map(FileId);
+        let mut slot = match id.and_then(|id| state.files.with_id(&id)) {
+            Some(file) if file.size == size => Slot::of(file),
+            _ => self.new_slot(owner, name, size, kind)?.0,
+        };
+        slot.id = id.unwrap_or(slot.id);
+        drop(state);
         let upload = self.receive(slot, None, chunks).await?;
         let (id, hash) = (upload.file.id, upload.file.hash);
         self.backend

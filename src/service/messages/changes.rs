@@ -14,9 +14,9 @@ use hearth_xml::{Element, ns};
 
 use super::MessageManager;
 use super::post::{check_content, new_stanza, reply_elements};
-use super::retraction::{RETRACTED_TEXT, RETRACTION_TEXT, author_markers, tombstones_of};
+use super::retraction::{RETRACTED_TEXT, RETRACTION_TEXT, Version, author_markers, tombstones_of};
 use crate::archive::{
-    ArchiveError, Author, Extras, Owner, Presenter, Stored, archive_reference, room_of,
+    ArchiveError, Author, Extras, Owner, Presenter, Resolver, Stored, archive_reference, room_of,
 };
 use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
@@ -45,7 +45,7 @@ struct Target {
     original: Stored,
     /// The author's current JID.
     author: BareJid,
-    /// The recipient's current address. `None` if the account has been deleted.
+    /// The recipient's current address. `None` if the account has been deleted, or the nickname is now another's.
     to: Option<Jid>,
 }
 
@@ -79,7 +79,8 @@ impl Presenter<'_> {
         ))?;
         let message = original.message();
         let to = if message.to.domain() != domain.as_str() {
-            Some(original.party(&message.to, domain))
+            let to = original.party(&message.to, domain);
+            (!self.has_changed_hands(&original, &to)?).then_some(to)
         } else if message.to.bare == message.from.bare {
             Some(author.clone().into())
         } else {
@@ -94,6 +95,25 @@ impl Presenter<'_> {
             author,
             to,
         })
+    }
+
+    /// Whether a private message went to a nickname that somebody else has now.
+    fn has_changed_hands(&self, sent: &Stored, to: &Jid) -> io::Result<bool> {
+        let Resolver {
+            archive, domain, ..
+        } = self.resolver;
+        let room = room_of(&archive.state, &to.bare).zip(to.resource.as_ref());
+        let Some(occupant) = room.and_then(|(room, nick)| room.with_nick(nick).next()) else {
+            return Ok(false);
+        };
+        let sent = archive.get(sent.id())?.map(Version::new);
+        let copy = sent.map(|sent| sent.recipients_copy(&self.resolver));
+        let (now, archives) = (&occupant.session.bare, &archive.state.messages.archives);
+        let is_recipient = |Version { found, .. }| match now.local_user(domain) {
+            Some(user) => found.index_keys.contains(&archives.index_key(&user, None)),
+            None => found.archived.message.to.bare == *now,
+        };
+        Ok(!copy.transpose()?.flatten().is_some_and(is_recipient))
     }
 
     /// The children of a correction, which replaces the whole message and so repeats its extras.
@@ -159,10 +179,15 @@ impl MessageManager {
     /// Where the updates of a message go. In a room they have its nickname, which clients require.
     async fn recipient_of(&self, target: &Target) -> Result<Recipient, ServiceError> {
         let message = target.original.message();
-        let to = target
-            .to
-            .as_ref()
-            .ok_or_else(|| Refusal::UserNotFound(message.to.bare.to_string()))?;
+        let gone = || {
+            Refusal::UserNotFound(
+                target
+                    .original
+                    .party(&message.to, self.backend.domain())
+                    .to_string(),
+            )
+        };
+        let to = target.to.as_ref().ok_or_else(gone)?;
         let mut recipient = self.recipient(&target.author, &to.to_string()).await?;
         if let Recipient::Room(room) = &mut recipient {
             room.nick.clone_from(&message.from.resource);

@@ -83,6 +83,9 @@ impl MessageManager {
             _ => return Err(Invalid::Request("nick applies only to a room".into()).into()),
         }
         let mut children = message.extras.to_elements(message.body);
+        // Without it, some clients do not say that they have displayed the message.
+        let has_body = children.iter().any(|child| child.is("body", ns::CLIENT));
+        children.extend(has_body.then(|| Element::new("markable", ns::MARKERS)));
         if let Some(id) = message.reply_to {
             children.extend(Box::pin(self.reply(caller, &from, &to, id)).await?);
         }

@@ -21,7 +21,9 @@ use crate::{Caller, Invalid, ServiceError};
 struct Mark {
     /// The contact, the occupant or the room.
     with: Jid,
-    /// The id by which a chat marker names the last message that is read.
+    /// The number of the last message that is read.
+    number: u64,
+    /// The id by which a chat marker names it.
     name: String,
     /// Its stanza id, and the archive that this is from. `None` if the user's clients know of it already.
     stanza_id: Option<(String, BareJid)>,
@@ -61,18 +63,10 @@ impl MessageManager {
                 Ok(marks(presenter, &summariser, addresses, up_to.as_deref()))
             })
             .await??;
-        for (
-            n,
-            Mark {
-                with,
-                name,
-                stanza_id,
-            },
-        ) in marks.into_iter().enumerate()
-        {
+        for (n, mark) in marks.into_iter().enumerate() {
+            let with = mark.with;
             // The marker comes first, because its log entry checks the caller's permissions.
-
-            let marker = Element::new("displayed", ns::MARKERS).with_attr("id", name);
+            let marker = Element::new("displayed", ns::MARKERS).with_attr("id", mark.name);
             let private = with
                 .resource
                 .is_some()
@@ -84,8 +78,9 @@ impl MessageManager {
                 Recipient::OwnArchive(with.clone()),
                 stanza,
             );
-            self.send(&caller.nth(n), post).await?;
-            if let Some(stanza_id) = stanza_id {
+            let posted = self.send(&caller.nth(n), post).await?;
+            // A retry gets the marker of its first attempt, which does not cover later messages.
+            if let Some(stanza_id) = mark.stanza_id.filter(|_| mark.number < posted.id) {
                 self.synchronise(caller, &user, &with, stanza_id).await?;
             }
         }
@@ -174,6 +169,7 @@ fn marks(
         };
         let is_synced = summariser.is_synced(&with, end.last.id())?;
         marks.push(Mark {
+            number: end.last.id(),
             name: resolver.name(&end.last),
             stanza_id: (!is_synced).then(|| (resolver.ids.of(end.last.id()), by)),
             with,

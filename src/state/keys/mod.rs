@@ -448,7 +448,7 @@ pub mod arbitrary {
         let by = || prop::option::of(Just(name("ann")));
         let limited = (
             permissions(),
-            prop::option::weighted(0.3, Just(name("bob"))),
+            prop::option::weighted(0.3, prop::sample::select(vec![name("ann"), name("bob")])),
         );
         let limited = limited.prop_map(|(permissions, account)| Permissions {
             account,

@@ -300,6 +300,10 @@ fn check_history(seed: u64, coverage: &mut Coverage) {
         );
     }
 
+    for (_, key) in states.reused.keys.iter() {
+        assert_ne!(key.permissions.account, Some(name(REUSED)));
+    }
+
     assert!(states.apply_and_compare(arbitrary::command(arbitrary::create(REUSED))));
     for _ in 0..FUTURE_LENGTH {
         let proposal = generator.next(&states.reused);

@@ -95,6 +95,7 @@ impl Archive {
     /// Compares random searches with a linear scan.
     fn check(&self, rng: &mut SeededRng) {
         let archived = self.index.archived().borrow().clone();
+        let view = self.index.view(archived.clone());
         for _ in 0..200 {
             let index_key = index_key(rng.below(11));
             let start = archived.start + rng.below(archived.end - archived.start);
@@ -110,11 +111,10 @@ impl Archive {
                 ),
                 (Order::Descending, all.rev().take(limit).collect()),
             ] {
-                let found = self
-                    .index
-                    .find(index_key, ids.clone(), order, limit)
-                    .unwrap();
-                assert_eq!(found, expected, "{index_key:?} {ids:?} {order:?} {limit}");
+                for index in [&self.index as &dyn FindByIndexKey, &view] {
+                    let found = index.find(index_key, ids.clone(), order, limit).unwrap();
+                    assert_eq!(found, expected, "{index_key:?} {ids:?} {order:?} {limit}");
+                }
             }
         }
     }

@@ -155,8 +155,12 @@ impl PublicRequest<'_> {
             }
             (IqTarget::Server, None) if self.sender.is_foreign() => {
                 let services = self.chat_services(&state).into_iter();
+                let component = state.components.get(self.sender.jid.domain());
+                let upload = component
+                    .filter(|one| one.may_upload)
+                    .and_then(|_| self.upload_service());
                 Ok(Some(query.with_children(
-                    services.chain(self.pubsub_service(&state)),
+                    services.chain(self.pubsub_service(&state)).chain(upload),
                 )))
             }
             (IqTarget::Server, None) => {

@@ -141,7 +141,7 @@ fn error_message(original: &Message, error: &StanzaError) -> Option<Message> {
             has_body: false,
             is_transient: true,
             is_private: true,
-            purpose: Default::default(),
+            ..Handling::default()
         },
     })
 }

@@ -88,8 +88,8 @@ impl<'de> Visitor<'de> for Items<'_, '_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
         while let Some(key) = map.next_key::<String>()? {
-            // The cursor of a page.
-            if key == "next" {
+            // The cursor and the total of a page.
+            if key == "next" || key == "unread" {
                 map.next_value::<IgnoredAny>()?;
                 continue;
             }
@@ -123,7 +123,7 @@ mod tests {
     fn the_items_of_every_list_are_found() {
         assert_eq!(items(r#"{"a":["x",{"b":[1]}],"c":[2]}"#).unwrap().len(), 3);
         assert_eq!(items("[1, 2]").unwrap(), ["1", "2"]);
-        assert_eq!(items(r#"{"a":[1],"next":"p2"}"#).unwrap(), ["1"]);
+        assert_eq!(items(r#"{"a":[1],"next":"p2","unread":3}"#).unwrap(), ["1"]);
         assert_eq!(items("[]").unwrap(), [""; 0]);
     }
 

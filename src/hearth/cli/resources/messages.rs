@@ -29,7 +29,6 @@ static VERBS: &[Verb] = &[
         "Send a message to a user, a group or a room",
         post("/messages").own(),
     )
-    .named(&["body"])
     .more(send_arguments)
     .run(send),
     verb(
@@ -119,6 +118,10 @@ fn send_arguments() -> Vec<Arg> {
     );
     let option = |name, value, help| option(name, name, value, help);
     vec![
+        Arg::new("body")
+            .help("Text of the message")
+            .value_name("TEXT")
+            .required_unless_present_any(["attach", "metadata"]),
         option(
             "to",
             "USER|JID",

@@ -92,7 +92,7 @@ async fn poll(call: Call, topic: Topic) -> Result<Response> {
             StatusCode::GONE,
             &ChangesLostError::new(&lost, &after),
         )),
-        Err(FollowError::Service(error)) => Err(error.into()),
+        Err(FollowError::Service(error)) => Err(chat_error(error)),
     }
 }
 
