@@ -1,14 +1,25 @@
 """Helpers for the tests of the chat API (docs/chat.md)."""
 
+import contextlib
 import itertools
+import json
+import os
+import subprocess
+import threading
 
+import requests
+
+from harness.cli import cli_environment
+from harness.node import SECRET
 from harness.rest import create_user
-from harness.waiting import eventually
+from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.stanzas import change
-from harness.xmpp.user import User
+from harness.xmpp.user import User, body, create_room
 
 OLDER_AREAS = ("users", "groups", "rosters", "rooms", "sessions", "messages", "properties", "audit", "cluster", "keys", "privacy", "pubsub")
 OLDER_SCOPES = ["backup:read", *(f"{area}:write" for area in OLDER_AREAS)]
+INVALID, NOT_ALLOWED, NO_MESSAGE = (400, "IllegalArgumentException"), (409, "NotAllowedException"), (404, "MessageNotFoundException")
+STORE = "<store xmlns='urn:xmpp:hints'/>"
 serials = itertools.count()
 
 
@@ -46,6 +57,11 @@ def send(node, to, body, sender=None, **more):
 def failure(answer):
     assert not answer.ok, answer.text
     return answer.status_code, answer.json()["exception"]
+
+
+def succeeds(answer):
+    assert answer.ok, f"{answer.status_code} {answer.text}"
+    return answer
 
 
 def ready(nodes):
@@ -95,9 +111,9 @@ def create_group(node, *members):
     return name
 
 
-def create_key(node, *scopes):
+def create_key(node, *scopes, **more):
     """Returns the name and the secret of a new API key."""
-    answer = call(node, "POST", "/keys", json={"name": f"key{next(serials)}", "scopes": scopes, "expires": None})
+    answer = call(node, "POST", "/keys", json={"name": f"key{next(serials)}", "scopes": scopes, "expires": None, **more})
     assert answer.status_code == 201, answer.text
     return answer.json()["name"], answer.json()["key"]
 
@@ -109,6 +125,101 @@ def archive_path(owner):
 
 def archived(node, owner, **query):
     return get(node, archive_path(owner), **query)["messages"]
+
+
+def fetch(node, owner, id, key=None):
+    """The current state of a message."""
+    return get(node, f"{archive_path(owner)}/{id}", key)
+
+
+def edit(node, owner, id, text, **more):
+    return call(node, "PATCH", f"{archive_path(owner)}/{id}", json={"body": text}, **more)
+
+
+def retract(node, owner, id, **more):
+    return call(node, "DELETE", f"{archive_path(owner)}/{id}", **more)
+
+
+def mark_read(node, name, contact, up_to=None, **more):
+    return call(node, "PUT", f"/users/{name}/conversations/{contact}/read", json=up_to and {"upTo": up_to}, **more)
+
+
+def conversations(node, name, key=None):
+    """The contact, the last text and the unread count of each conversation. They must fit on one page."""
+    page = get(node, f"/users/{name}/conversations", key)
+    assert (page["next"], page["unread"]) == (None, sum(one["unread"] for one in page["conversations"])), page
+    return [(one["with"], one["lastMessage"]["body"], one["unread"]) for one in page["conversations"]]
+
+
+def upload(node, name, data, sender=None, key=None, headers=None, kind="image/png"):
+    return call(node, "POST", "/files", key, {"Content-Type": kind, **(headers or {})}, params={"name": name, "from": sender}, data=data)
+
+
+def position(node):
+    return get(node, "/messages")["next"]
+
+
+def events(node, after, **query):
+    """All events of the message feed after a position."""
+    found = []
+    while (page := get(node, "/messages", after=after, **query))["events"]:
+        found, after = found + page["events"], page["next"]
+    return found
+
+
+@contextlib.contextmanager
+def stream(node, headers=None, **query):
+    """The frames of an event stream, without heartbeats."""
+    headers = {"Authorization": SECRET, "Accept": "text/event-stream", **(headers or {})}
+    with requests.get(f"{node.url}/hearth/v1/messages", params=query, headers=headers, stream=True, timeout=TIMEOUT) as answer:
+        assert answer.status_code == 200, answer.text
+
+        def frames():
+            frame, heartbeats = {}, 0
+            for line in answer.iter_lines(chunk_size=None):
+                if line:
+                    name, _, value = line.decode().partition(": ")
+                    frame[name] = value
+                    continue
+                if frame.get("event") == "heartbeat":
+                    heartbeats += 1
+                    assert heartbeats * 15 < TIMEOUT, "only heartbeats arrive"
+                elif "data" in frame:
+                    yield frame
+                frame = {}
+
+        yield frames()
+
+
+@contextlib.contextmanager
+def watch(node, *options):
+    """The output of `hearth message watch`."""
+    command = [os.environ["HEARTH_BIN"], "message", "watch", *options]
+    with subprocess.Popen(command, env=cli_environment(node), stdout=subprocess.PIPE, encoding="utf-8") as process:
+        watchdog = threading.Timer(TIMEOUT, process.kill)
+        watchdog.start()
+        try:
+            yield process.stdout
+        finally:
+            watchdog.cancel()
+            process.kill()
+
+
+def delivered(receiver):
+    """The events that a webhook's receiver has got, without repeated deliveries."""
+    deliveries = {headers["webhook-id"]: payload for headers, payload in list(receiver.deliveries)}
+    return [event for payload in deliveries.values() for event in json.loads(payload)["events"]]
+
+
+@contextlib.contextmanager
+def webhook(node, receiver, key=None, **messages):
+    """A webhook for messages, which is the receiver's only one."""
+    receiver.deliveries.clear()
+    id = succeeds(call(node, "POST", "/webhooks", key, json={"url": receiver.url, "messages": messages})).json()["id"]
+    try:
+        yield id
+    finally:
+        call(node, "DELETE", f"/webhooks/{id}")
 
 
 def bodies(messages):
@@ -123,6 +234,91 @@ def stanza_id(message):
 def received(client):
     """The bodies of the messages that have arrived so far."""
     return [stanza.body for stanza in client.settle() if stanza.name == "message" and stanza.body]
+
+
+def arrival(client, id):
+    """Waits for the message with this archive id."""
+    while True:
+        message = client.expect("message", child="stanza-id")
+        if stanza_id(message) == id:
+            return message
+
+
+def reactions(id, *emojis):
+    return f"<reactions xmlns='urn:xmpp:reactions:0' id='{id}'>{''.join(f'<reaction>{one}</reaction>' for one in emojis)}</reactions>{STORE}"
+
+
+def displayed(id):
+    return f"<displayed xmlns='urn:xmpp:chat-markers:0' id='{id}'/>{STORE}"
+
+
+def reply(id):
+    return f"<reply xmlns='urn:xmpp:reply:0' id='{id}'/>"
+
+
+class Dialogue:
+    """The clients of two new users on different nodes, in a `chat` or in a `room` that Bob owns.
+
+    `to_bob` and `to_ann` are the addresses to write to, and `archive` is the owner of an archive in which Ann's messages can be changed."""
+
+    def __init__(self, nodes, kind):
+        self.nodes, self.is_room = nodes, kind == "room"
+        self.ann, self.bob = online(nodes[0]), online(nodes[1])
+        self.to_bob, self.to_ann, self.archive, self.bobs_archive = self.bob.jid, self.ann.jid, self.ann.user, self.bob.user
+        if self.is_room:
+            self.to_bob = self.to_ann = self.archive = self.bobs_archive = create_room(nodes[0], self.bob.jid)
+            self.bob.join(self.archive, "Bob")
+            self.ann.join(self.archive, "Ann")
+
+    def post(self, text, **fields):
+        """Sends as Ann through the API, and returns the stanza that Bob gets."""
+        return arrival(self.bob, send(self.nodes[0], self.to_bob, text, self.ann.user, **fields)["id"])
+
+    def write(self, content, id=None):
+        """Sends from Ann's client, and returns the stanza that Bob gets."""
+        return self._exchange(self.ann, self.to_bob, self.bob, content, id)
+
+    def answer(self, content, id=None):
+        """Sends from Bob's client, and returns the stanza that Ann gets."""
+        return self._exchange(self.bob, self.to_ann, self.ann, content, id)
+
+    def _exchange(self, sender, to, recipient, content, id):
+        id = id or f"message{next(serials)}"
+        sender.message(to, content, id)
+        message = recipient.expect("message", id=id)
+        if self.is_room:
+            sender.expect("message", id=id)
+        return message
+
+    def say(self, by, text):
+        """A text from Ann, by the `api` or by her `client`."""
+        return self.post(text) if by == "api" else self.write(body(text))
+
+    def edit(self, by, message, text):
+        """Returns the correction that Bob gets."""
+        if by == "client":
+            return self.write(body(text, message.get("id")))
+        succeeds(edit(self.nodes[1], self.archive, stanza_id(message), text))
+        return self.bob.expect("message", child="replace")
+
+    def retract(self, by, message):
+        """Returns the retraction that Bob gets. In a room, the API's is a moderation notice."""
+        if by == "client":
+            self.ann.retract(self.to_bob, self.name(message))
+        else:
+            succeeds(retract(self.nodes[1], self.archive, stanza_id(message)))
+        return self.bob.expect("message", child="retract")
+
+    def name(self, message):
+        """The id by which a reply, a reaction, a marker or a retraction names a message."""
+        return stanza_id(message) if self.is_room else message.get("id")
+
+    def state(self, message):
+        """The current state of a message, from the node that has no client."""
+        return fetch(self.nodes[2], self.archive, stanza_id(message))
+
+    def listed(self, **query):
+        return archived(self.nodes[2], self.archive, **query)
 
 
 class Audit:
