@@ -79,7 +79,7 @@ def main() -> int:
         found = list(checker.violations(history))
         report += [f"{name}: {text}" for text in found[:SHOWN_VIOLATIONS]]
         report += [f"{name}: and {len(found) - SHOWN_VIOLATIONS} more"] * (len(found) > SHOWN_VIOLATIONS)
-    print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "uploaded", "revoked", "resumption")))
+    print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "change", "uploaded", "revoked", "resumption")))
     print(f"The highest memory use of a node was {max((event.mib for event in history.of('memory')), default=0)} MiB.")
     if not report:
         shutil.rmtree(folder)

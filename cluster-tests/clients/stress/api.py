@@ -71,11 +71,11 @@ class Api:
         room = {"roomName": name, "persistent": True, "logEnabled": True, "maxUsers": 0, "broadcastPresenceRoles": roles}
         await self.call("POST", f"{OPENFIRE}/chatrooms", json=room)
 
-    async def archive(self, owner: str) -> list[dict]:
+    async def archive(self, owner: str, **query: object) -> list[dict]:
         """All messages of `users/<name>` or `rooms/<name>`."""
         messages, after = [], None
         while True:
-            page = await self.get(f"{HEARTH}/{owner}/messages", limit=100, after=after)
+            page = await self.get(f"{HEARTH}/{owner}/messages", limit=100, after=after, **query)
             messages += page["messages"]
             if not (after := page.get("next")):
                 return messages

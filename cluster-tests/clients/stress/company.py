@@ -65,10 +65,10 @@ class Company:
         self.archives.add(owner)
         return owner
 
-    async def issue_key(self, *scopes: str) -> tuple[str, str]:
+    async def issue_key(self, *scopes: str, **fields: object) -> tuple[str, str]:
         """The name and the secret of a new API key."""
         while True:
-            key = {"name": (name := self.unique("key")), "scopes": scopes, "expires": None}
+            key = {"name": (name := self.unique("key")), "scopes": scopes, "expires": None, **fields}
             # The response to a retry does not repeat the secret.
             if secret := (await self.api.call("POST", f"{HEARTH}/keys", also=(409,), json=key)).json().get("key"):
                 return name, secret

@@ -14,6 +14,11 @@ pytestmark = pytest.mark.smoke
 CHECKERS = modules("checkers")
 MESSAGE = {"kind": "sent", "sender": "ann", "readers": ["bob"], "stores": ["archive"], "listeners": [], "may_repeat": False}
 STATUS = {"kind": "status", "node": 0, "summary": ""}
+CHANGE = {"kind": "change", "conversation": "bob with ann", "is_followed": True}
+SHOWN = {"kind": "shown", "route": "users/bob"}
+COUNTED = {"kind": "counted", "conversation": "bob with ann", "total": 3, "counts": [1, 2]}
+DRAFT, EDITED, FINAL = ({"body": body, "metadata": {"ticket": 1}} for body in ("draft", "edited", "final"))
+RETRACTED = {"retracted": True}
 CORRECT = {
     "first sent": MESSAGE | {"at": 1, "text": "one"},
     "first acknowledged": {"kind": "acknowledged", "at": 2, "text": "one"},
@@ -61,6 +66,36 @@ CORRECT = {
     "replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
     "other replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
     "backup": {"kind": "restored", "since": 3, "error": None, "store": "archive", "texts": ["one"]},
+    "draft": CHANGE | {"at": 1, "done": 2, "id": "a", "content": DRAFT},
+    "edit": CHANGE | {"at": 3, "done": 6, "id": "a", "content": EDITED},
+    "mistake": CHANGE | {"at": 7, "done": 8, "id": "b", "content": {"body": "oops"}},
+    "question": CHANGE | {"at": 9, "done": 10, "id": "c", "content": {"body": "why?"}},
+    "mark": {"kind": "marked", "conversation": "bob with ann", "at": 13, "done": 16, "up_to": "a"},
+    "retraction": CHANGE | {"at": 19, "done": 20, "id": "b", "content": RETRACTED},
+    "edit that timed out": CHANGE | {"at": 23, "done": None, "id": "a", "content": FINAL},
+    "message that timed out": CHANGE | {"at": 30, "done": None, "id": None, "content": {"body": "hello?"}},
+    "read during the edit": SHOWN | {"since": 4, "at": 7, "id": "a", "content": DRAFT},
+    "read after the edit": SHOWN | {"since": 7, "at": 8, "id": "a", "content": EDITED},
+    "read after the retraction": SHOWN | {"since": 21, "at": 22, "id": "b", "content": RETRACTED},
+    "read before the late edit": SHOWN | {"since": 24, "at": 25, "id": "a", "content": EDITED},
+    "read of the late edit": SHOWN | {"since": 26, "at": 27, "id": "a", "content": FINAL},
+    "last read": SHOWN | {"since": 28, "at": 29, "id": "a", "content": FINAL},
+    "read of the late message": SHOWN | {"since": 31, "at": 32, "id": "d", "content": {"body": "hello?"}},
+    "list": {"kind": "listed", "route": "users/bob", "conversation": "bob with ann", "ids": ["a", "b", "c", "d"]},
+    "draft in the feed": {"kind": "reported", "type": "messages.created", "id": "a", "content": DRAFT},
+    "edit in the feed": {"kind": "reported", "type": "messages.updated", "id": "a", "content": EDITED},
+    "question in the feed": {"kind": "reported", "type": "messages.created", "id": "c", "content": {"body": "why?"}},
+    "retraction in the feed": {"kind": "reported", "type": "messages.deleted", "id": "b", "content": RETRACTED},
+    "late message in the feed": {"kind": "reported", "type": "messages.created", "id": "d", "content": {"body": "hello?"}},
+    "end of the feed": {"kind": "followed"},
+    "count after the edit": COUNTED | {"since": 11, "at": 12, "unread": 3},
+    "count during the mark": COUNTED | {"since": 14, "at": 17, "unread": 3},
+    "count after the mark": COUNTED | {"since": 17, "at": 18, "unread": 2},
+    "count after the retraction": COUNTED | {"since": 21, "at": 22, "unread": 1},
+    "count without the late message": COUNTED | {"since": 31, "at": 31, "unread": 1},
+    "last count": COUNTED | {"since": 40, "at": 41, "unread": 2},
+    "own message": {"kind": "disclosed", "route": "the feed", "id": "a", "parties": ["ann", "bob"], "own": ["bob", "room"]},
+    "another's archive": {"kind": "denied", "route": "users/ann/messages"},
 }
 MISTAKES = [
     ("backup", "backup", {"texts": []}),
@@ -68,6 +103,8 @@ MISTAKES = [
     ("files", "download", {"digest": "b"}),
     ("files", "download", {"status": 404, "is_final": False}),
     ("files", "download", {"status": 503}),
+    ("isolation", "own message", {"parties": ["ann", "eve"]}),
+    ("isolation", "another's archive", {"kind": "admitted"}),
     ("linearizability", "registers", {"is_linearizable": False}),
     ("memory", "after the burst", {"mib": 700}),
     ("messages", "said in a room", {"listeners": ["ann"]}),
@@ -99,6 +136,28 @@ MISTAKES = [
     ("status", "late status", {"is_healthy": True}),
     ("status", "status at the end", {"since": 160, "at": 161}),
     ("status", "recovery", {"complaints": ["", "Degraded", ""]}),
+    ("unread", "count after the edit", {"unread": 4}),
+    ("unread", "count after the edit", {"unread": 2}),
+    ("unread", "count during the mark", {"unread": 1}),
+    ("unread", "count after the mark", {"unread": 3}),
+    ("unread", "count after the retraction", {"unread": 2}),
+    ("unread", "last count", {"unread": 0}),
+    ("unread", "last count", {"unread": 3}),
+    ("unread", "last count", {"total": 4}),
+    ("updates", "draft in the feed", {"content": {"body": "draft"}}),
+    ("updates", "question in the feed", {"kind": "lost"}),
+    ("updates", "edit in the feed", {"kind": "lost"}),
+    ("updates", "retraction in the feed", {"kind": "lost"}),
+    ("updates", "edit that timed out", {"done": 24}),
+    ("updates", "late message in the feed", {"type": "messages.deleted", "id": "b"}),
+    ("versions", "read after the edit", {"content": DRAFT}),
+    ("versions", "read after the edit", {"content": {"body": "edited"}}),
+    ("versions", "read after the edit", {"content": FINAL}),
+    ("versions", "read after the retraction", {"content": {"body": "oops"}}),
+    ("versions", "last read", {"content": EDITED}),
+    ("versions", "read of the late message", {"content": EDITED}),
+    ("versions", "list", {"ids": ["b", "c"]}),
+    ("versions", "list", {"ids": ["a", "a", "b", "c"]}),
 ]
 
 
