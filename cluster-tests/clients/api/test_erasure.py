@@ -8,7 +8,8 @@ import pytest
 
 from api.jobs import failures, submit
 from harness import uploads
-from harness.chat_api import call, get
+from harness.chat_api import archive_path, call, get, ready, send
+from harness.cluster import start_cluster
 from harness.login_tokens import issue
 from harness.node import DOMAIN, Node, jid
 from harness.paths import ROOT
@@ -142,6 +143,69 @@ class Author:
     def app_password(self, text):
         issue(self.node, self.name, name=text)
 
+    def post(self, to, text="Hello", **fields):
+        """Sends a message through the API and returns its id."""
+        return send(self.node, to, text, self.name, **fields)["id"]
+
+    def patch(self, owner, id, text):
+        assert call(self.node, "PATCH", f"{archive_path(owner)}/{id}", json={"body": text}).ok
+
+    def metadata(self, text):
+        self.post(self.friend.jid, metadata={"note": text})
+
+    def payload(self, text):
+        self.post(self.absent, None, metadata={"note": text})
+
+    def attachment(self, text):
+        self.post(self.friend.jid, attachments=[{"url": f"https://files.example/{text}"}])
+
+    def attachment_description(self, text):
+        self.post(self.room(), attachments=[{"url": "https://files.example/photo", "description": text}])
+
+    def thread(self, text):
+        self.post(self.friend.jid, thread=text)
+
+    def reply(self, text):
+        self.post(self.friend.jid, text, replyTo=send(self.node, self.name, "A question", self.friend.user)["id"])
+
+    def edited_message(self, text):
+        self.patch(self.name, self.post(self.friend.jid), text)
+
+    def edited_room_message(self, text):
+        room = self.room()
+        self.patch(room, self.post(room), text)
+
+    def reaction(self, text):
+        self.friend.message(jid(self.name), body("Good news"), "news").settle()
+        self.client.message(self.friend.jid, reactions("news", text))
+
+    def room_reaction(self, text):
+        room = self.room()
+        self.client.message(room, reactions(self.friend.say(room, body("Good news"), room), text))
+
+    def file_through_the_api(self, text):
+        answer = call(self.node, "POST", "/files", params={"name": f"{text}.txt", "from": self.name}, data=text)
+        assert answer.status_code == 201, answer.text
+        return answer.json()["url"]
+
+
+def reactions(id, text):
+    return f"<reactions xmlns='urn:xmpp:reactions:0' id='{id}'><reaction>{text}</reaction></reactions><store xmlns='urn:xmpp:hints'/>"
+
+
+# What the chat API stores or shows besides the text of a message.
+CHAT_WRITERS = [
+    Author.metadata,
+    Author.payload,
+    Author.attachment,
+    Author.attachment_description,
+    Author.thread,
+    Author.reply,
+    Author.edited_message,
+    Author.edited_room_message,
+    Author.reaction,
+    Author.room_reaction,
+]
 
 # The ways in which each collection of the state gets a user's text. A new collection fails the test until it is listed here.
 WRITERS = {
@@ -157,6 +221,7 @@ WRITERS = {
         Author.private_room_message,
         Author.invitation,
         Author.message_in_a_destroyed_room,
+        *CHAT_WRITERS,
     ],
     "audit": [Author.replaced_email],
     "private": [Author.private_xml],
@@ -164,7 +229,7 @@ WRITERS = {
     "pubsub": [Author.publish, Author.post_in_a_shared_node],
     "devices": [Author.device_name],
     "jobs": [Author.email_from_a_job],
-    "files": [Author.file],
+    "files": [Author.file, Author.file_through_the_api],
     "login_tokens": [Author.app_password],
     "components": [Author.message_to_a_component],
 }
@@ -182,6 +247,7 @@ def test_every_collection_is_covered():
 def readable(node, starts):
     """A backup, which has the state and the tables, and what the feeds and the audit log return."""
     feeds = [call(node, "GET", path, params={"after": start, "limit": 1000}) for path, start in starts.items()]
+    feeds.append(call(node, "GET", "/messages", params={"after": starts["/messages"], "limit": 1000, "updates": "true"}))
     answers = [*feeds, call(node, "GET", "/backup"), node.api("GET", "/logs/security?limit=5000")]
     assert all(answer.ok for answer in answers)
     return b"".join(answer.content for answer in answers)
@@ -223,6 +289,86 @@ def test_an_export_has_every_text_and_an_erasure_leaves_none(seed):
         assert get(node, "/audit/verification")["intact"]
     finally:
         node.kill()
+
+
+@pytest.fixture(scope="module")
+def nodes():
+    nodes = ready(start_cluster(config=uploads.LISTENER))
+    yield nodes
+    for node in nodes:
+        node.kill()
+
+
+def chat_routes(node, user, start, paths):
+    """What each route of the chat API shows to a user's applications. `paths` are those of single messages."""
+    conversations = get(node, f"/users/{user}/conversations")
+    rooms = [one["with"] for one in conversations["conversations"] if "@conference." in one["with"]]
+    lists = {archive_path(owner): get(node, archive_path(owner), updates="true")["messages"] for owner in (user, *rooms)}
+    paths |= {f"{path}/{message['id']}" for path, messages in lists.items() for message in messages}
+    singles = [call(node, "GET", path) for path in paths]
+    assert {answer.status_code for answer in singles} <= {200, 404}
+    feed = get(node, "/messages", after=start, updates="true", limit=1000)
+    return {"conversations": str(conversations), "lists": str(lists), "singles": "".join(answer.text for answer in singles), "feed": str(feed)}
+
+
+def test_no_node_shows_what_an_erased_user_did_through_the_chat_api(nodes):
+    author, paths = Author(nodes[0], "chatty"), set()
+    friend, start = author.friend.user, get(nodes[0], "/messages")["next"]
+    # The payload goes to the friend too, so that one user's routes show everything.
+    author.absent = friend
+    for writer in CHAT_WRITERS:
+        writer(author, f"secret-{writer.__name__}.")
+        author.client.settle()
+    author.post(friend, "secret-last.")
+    texts = {writer.__name__ for writer in CHAT_WRITERS} | {"last"}
+
+    def found(node):
+        return {route: set(re.findall(r"secret-(\w+)\.", text)) for route, text in chat_routes(node, friend, start, paths).items()}
+
+    # This also fills each node's cache of conversations.
+    for node in nodes:
+        last = {"last", "attachment_description", "edited_room_message", "room_reaction"}
+        assert found(node) == {"conversations": last, "lists": texts, "singles": texts, "feed": texts}
+        assert get(node, f"/users/{friend}/conversations")["unread"] > 0
+    assert call(nodes[1], "POST", f"/users/{author.name}/erasure?messages=true").ok
+    for node in nodes:
+        assert found(node) == {"conversations": set(), "lists": set(), "singles": set(), "feed": set()}
+        page = get(node, f"/users/{friend}/conversations")
+        assert page["unread"] == 0
+        assert [(one["lastMessage"]["body"], one["lastMessage"]["reactions"]) for one in page["conversations"]] == [("Good news", [])] * 2
+
+
+@pytest.mark.parametrize("messages", ["true", "false"])
+def test_an_erasure_takes_the_uploads_read_markers_and_keys_of_the_account(nodes, messages):
+    first = nodes[0]
+    author = Author(first, f"reader-{messages}")
+    name, room, url = author.name, author.room(), author.file_through_the_api("photo")
+    key = call(first, "POST", "/keys", json={"name": name, "account": name, "scopes": ["archive:read", "chat:write"], "expires": None}).json()["key"]
+    for to, contact in ((name, author.friend.user), (room, room)):
+        send(first, to, "Read me", author.friend.user)
+        assert call(first, "PUT", f"/users/{name}/conversations/{contact}/read", key).ok
+
+    def unread(node, key=None):
+        return {one["with"]: one["unread"] for one in get(node, f"/users/{name}/conversations", key)["conversations"]}
+
+    def has_markers():
+        return "urn:xmpp:mds:displayed" in call(first, "GET", f"/users/{name}/export").text
+
+    assert has_markers()
+    for node in nodes:
+        assert unread(node, key) == {author.friend.jid: 0, room: 0}
+        assert uploads.https(node, "GET", url).data == b"photo"
+    assert call(nodes[1], "POST", f"/users/{name}/erasure?messages={messages}").ok
+
+    # Nor does the next holder of the name inherit them.
+    create_user(first, name)
+    assert first.api("POST", f"/chatrooms/{room.partition('@')[0]}/members/{name}").ok
+    assert not has_markers()
+    for node in nodes:
+        assert unread(node) == {room: 1}
+        assert call(node, "GET", f"/users/{name}/messages", key).status_code == 401
+        assert call(node, "GET", f"/keys/{name}").status_code == 404
+        assert uploads.https(node, "GET", url).status == 404
 
 
 def test_an_export_has_no_audit_entries_of_an_earlier_holder_of_the_name(node):
