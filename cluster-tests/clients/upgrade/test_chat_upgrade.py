@@ -1,12 +1,14 @@
 """The chat API during and after an upgrade from a release that writes store format 3."""
 
 import os
+import subprocess
 
 import pytest
 
 from harness import uploads
 from harness.chat_api import (
     Dialogue,
+    account,
     archived,
     bodies,
     call,
@@ -29,10 +31,11 @@ from harness.chat_api import (
     succeeds,
     upload,
 )
+from harness.cli import cli_environment
 from harness.cluster import start_cluster
-from harness.node import OLD
+from harness.node import OLD, jid
 from harness.servers.webhooks import Receiver, allowing
-from harness.waiting import eventually
+from harness.waiting import TIMEOUT, eventually
 from harness.xmpp import component
 from harness.xmpp.user import body
 
@@ -134,3 +137,12 @@ def test_new_writes_wait_for_format_4_and_the_messages_of_the_last_release_have_
         assert conversations(nodes[2], talk.bob.user) == [(talk.to_ann, "new", 3)]
         succeeds(mark_read(nodes[1], talk.bob.user, talk.to_ann, ids[3]))
         assert get(nodes[2], f"/users/{talk.bob.user}/conversations")["unread"] == 1
+
+
+@pytest.mark.needs("release")
+def test_the_command_line_of_the_last_release_lists_conversations(node):
+    ann, bob = account(node), account(node)
+    send(ready([node])[0], ann, "unread text", bob)
+    command = [OLD, "message", "conversations", ann]
+    done = subprocess.run(command, env=cli_environment(node), capture_output=True, text=True, timeout=TIMEOUT, check=False)
+    assert done.returncode == 0 and jid(bob) in done.stdout and "unread text" in done.stdout, done.stdout + done.stderr
