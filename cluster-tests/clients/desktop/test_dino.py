@@ -107,7 +107,7 @@ def test_the_api_reports_a_reply(dino, helpdesk):
         helpdesk.edit(id, "Is Friday fine?")
         dino.shows("Is Friday fine?  (edited)")
     dino.reply("It is.")
-    assert helpdesk.expect("created", replyTo=id)["body"] == "It is."
+    helpdesk.expect("created", body="It is.", replyTo=id)
 
 
 def test_the_api_reports_a_reaction(node, dino, helpdesk):
