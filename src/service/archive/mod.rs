@@ -221,28 +221,31 @@ impl ArchiveManager {
         if !self.backend.archive_index.is_ready().await {
             return Err(ArchiveError::IndexNotReady.into());
         }
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
-        trace::spawn_blocking(self.with_presenter(caller, state, work))
-            .await
-            .map_err(ServiceError::internal)?
+        self.present_within(&QUERIES, caller, state, work).await?
     }
 
-    /// Wraps `work` for a blocking thread.
-    pub(crate) fn with_presenter<T, W: FnOnce(&Presenter) -> T>(
+    /// Like [`Self::present`], with one of these permits. The thread keeps it if the request times out.
+    pub(crate) async fn present_within<T: Send + 'static>(
         &self,
+        permits: &'static Semaphore,
         caller: &Caller,
         state: Arc<State>,
-        work: W,
-    ) -> impl FnOnce() -> T + use<T, W> {
+        work: impl FnOnce(&Presenter) -> T + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        let permit = permits.acquire().await.map_err(ServiceError::internal)?;
         let index = Arc::new(self.backend.archive_index.view(state.messages.archived()));
         let (archive, viewer) = (Archive { index, state }, self.viewer(caller));
         let domain = self.backend.domain().clone();
-        move || {
+        let work = move || {
+            let _permit = permit;
             work(&Presenter {
                 resolver: Resolver::new(&archive, &domain),
                 viewer: &viewer,
             })
-        }
+        };
+        trace::spawn_blocking(work)
+            .await
+            .map_err(ServiceError::internal)
     }
 
     async fn read_archive<T: Send + 'static>(

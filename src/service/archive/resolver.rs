@@ -5,8 +5,8 @@
 //! means the latest earlier message with that id in the same conversation, and only the author can correct
 //! or retract it.
 
-use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 
@@ -33,6 +33,8 @@ pub(crate) struct Resolver<'a> {
     pub domain: &'a Domain,
     pub ids: ArchiveIds<'a>,
     reads: Cell<usize>,
+    /// The number of the first version, for each version that has been followed back.
+    firsts: RefCell<BTreeMap<u64, u64>>,
 }
 
 /// A search for the updates of one message.
@@ -56,6 +58,7 @@ impl<'a> Resolver<'a> {
             domain,
             ids: ArchiveIds::new(state.properties.cluster_key(), &state.messages),
             reads: Cell::new(0),
+            firsts: RefCell::default(),
         }
     }
 
@@ -99,12 +102,14 @@ impl<'a> Resolver<'a> {
         client_id.map_or_else(|| self.ids.of(one.id()), str::to_owned)
     }
 
-    /// The message that `later` means by `name`.
+    /// A version of the message that `later` means by `name`. For its author, that can be an earlier correction
+    /// with the same reference, which is closer than the original and expires later.
     fn named(&self, later: &Stored, name: &str, is_own: bool) -> io::Result<Option<Stored>> {
         let fits = |one: &Stored| {
             one.precedes(later)
                 && (!is_own || one.author(self.domain) == later.author(self.domain))
-                && self.names(one).iter().any(|own| own == name)
+                && (self.names(one).iter().any(|own| own == name)
+                    || is_own && one.content().corrects() == Some(name))
                 && one.content().is_message()
         };
         let references = later.content().archive_references().take(2);
@@ -145,13 +150,21 @@ impl<'a> Resolver<'a> {
         let Some(mut one) = self.named(later, name, is_own)? else {
             return Ok(None);
         };
-        while self.reads() < reads_max
+        let (mut firsts, mut followed) = (self.firsts.borrow_mut(), Vec::new());
+        while !firsts.contains_key(&one.id())
+            && self.reads() < reads_max
             && let Some(name) = one.content().corrects()
             && let Some(earlier) = self.named(&one, name, true)?
         {
+            followed.push(one.id());
             one = earlier;
         }
-        Ok(Some(one))
+        let first = *firsts.entry(one.id()).or_insert(one.id());
+        firsts.extend(followed.into_iter().map(|number| (number, first)));
+        match first == one.id() {
+            true => Ok(Some(one)),
+            false => self.get(first),
+        }
     }
 
     /// The message that a correction, a reaction or a retraction is about. A correction without one is a
@@ -184,11 +197,19 @@ impl<'a> Resolver<'a> {
         let mut updates = Updates {
             resolver: self,
             original,
-            reads_max: self.reads() + READS_MAX,
+            reads_max: if all {
+                usize::MAX
+            } else {
+                self.reads() + READS_MAX
+            },
             legacy: self.legacy_updates(original)?,
             versions: BTreeSet::from([original.id()]),
             names: self.names(original),
         };
+        // It is itself a correction, of a message that has expired.
+        updates
+            .names
+            .extend(original.content().corrects().map(str::to_owned));
         updates.find_corrections(if all { usize::MAX } else { VERSIONS_MAX })?;
         Ok(updates)
     }
@@ -242,8 +263,10 @@ impl Updates<'_> {
     }
 
     fn is_meant(&self, later: &Stored, name: Option<&str>, is_own: bool) -> io::Result<bool> {
-        let named = name.map_or(Ok(None), |name| self.resolver.named(later, name, is_own))?;
-        Ok(named.is_some_and(|one| self.versions.contains(&one.id())))
+        let named = name.map_or(Ok(None), |name| {
+            self.resolver.first_version(later, name, is_own)
+        })?;
+        Ok(named.is_some_and(|one| one.id() == self.original.id()))
     }
 
     /// Finds up to `limit` corrections for each name.

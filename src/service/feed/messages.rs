@@ -6,10 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::position::{Epoch, Position};
-use hearth_base::telemetry::trace;
 use hearth_state::webhooks::MessageFilter;
 use hearth_state::{State, encoding};
 use hearth_store::ArchiveIndex;
+use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use super::selector::Selector;
@@ -19,6 +19,9 @@ use crate::{Caller, ServiceError};
 
 /// How many messages are read at a time. Each may have the size of the largest stanza.
 const READ_MAX: usize = 64;
+
+/// Limits concurrent reads. Archive queries have permits of their own, so neither waits for the other.
+static READS: Semaphore = Semaphore::const_new(8);
 
 /// A reader of the message feed.
 pub(super) struct MessageReader {
@@ -119,9 +122,12 @@ impl MessageReader {
             );
             (filled, last)
         };
-        let work = trace::spawn_blocking(self.feed.archive.with_presenter(caller, state, work));
         let last;
-        (*batch, last) = work.await.map_err(ServiceError::internal)?;
+        (*batch, last) = self
+            .feed
+            .archive
+            .present_within(&READS, caller, state, work)
+            .await?;
         let last = last.map_err(|error| ServiceError::from(ArchiveError::from(error)))?;
         self.check_retained(&backend.local())?;
         let examined = usize::try_from(last - mem::replace(&mut self.last, last));

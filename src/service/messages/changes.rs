@@ -4,7 +4,7 @@ use std::io;
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_state::messages::{
-    self, Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation, PostedRetraction, Recipient,
+    self, Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation, PostedRetraction, Purpose, Recipient,
     RoomRetraction, TOMBSTONES_MAX, archives_with, room_index_key,
 };
 use hearth_state::rooms::Address;
@@ -124,6 +124,9 @@ impl Presenter<'_> {
         if original.content().is_tombstone() {
             return Err(ChangeError::NotAllowed("the message has been retracted"));
         }
+        if original.purpose() == Purpose::Other {
+            return Err(ChangeError::NotAllowed("a payload has no text to edit"));
+        }
         if content.is_encrypted() {
             return Err(ChangeError::NotAllowed(
                 "an encrypted message cannot be edited",
@@ -212,16 +215,15 @@ impl MessageManager {
         };
         let (target, children) = self.with_target(caller, (owner, id), correction).await?;
         let to = self.recipient_of(&target).await?;
-        self.send(
-            caller,
-            self.new_post(caller, target.author, to, new_stanza(children)),
-        )
-        .await?;
+        let mut post = self.new_post(caller, target.author, to, new_stanza(children));
+        // Before format 4, a message has no purpose, and the API cannot retract one.
+        post.corrects = (post.purpose != Purpose::Unknown).then(|| target.original.id());
+        self.send(caller, post).await?;
         Ok(())
     }
 
-    /// Replaces all versions of a message with tombstones, and tells the recipients (XEP-0424). Nothing happens
-    /// if it has been removed already.
+    /// Replaces all versions of a message with tombstones, and tells the recipients (XEP-0424) unless
+    /// it has been removed already.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -231,21 +233,38 @@ impl MessageManager {
         owner: Owner,
         id: String,
     ) -> Result<(), ChangeError> {
+        // An edit can be committed after the search for versions, but not after the retraction.
+        if self
+            .retract_versions(caller, owner.clone(), id.clone())
+            .await?
+        {
+            self.retract_versions(caller, owner, id).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the original was among them.
+    async fn retract_versions(
+        &self,
+        caller: &Caller,
+        owner: Owner,
+        id: String,
+    ) -> Result<bool, ChangeError> {
         let details = format!("id = {id}");
         let prepare = |presenter: &Presenter, target: &Target| {
             let retraction = presenter.retraction(&target.original);
-            let tombstones = tombstones_of(
+            let mut tombstones = tombstones_of(
                 &presenter.resolver,
                 &target.original,
                 &author_markers(&retraction),
             )?;
+            let retracted = &presenter.resolver.archive.state.messages.retracted;
+            tombstones.retain(|one| !retracted.contains(one.message));
             Ok((retraction, tombstones))
         };
         let (target, (retraction, tombstones)) =
             self.with_target(caller, (owner, id), prepare).await?;
-        if target.original.content().is_tombstone() {
-            return Ok(());
-        }
+        let has_original = !target.original.content().is_tombstone();
         let recipient = match self.recipient_of(&target).await {
             Err(ServiceError::Refused(_)) if !target.original.is_groupchat() => Recipient::Nobody,
             recipient => recipient?,
@@ -262,7 +281,7 @@ impl MessageManager {
             AuditText::with_details(format!("retracted a message of {}", target.author), details);
         // The original comes last, so that a retry finds the versions that are left.
         for (left, batch) in tombstones.chunks(TOMBSTONES_MAX).enumerate().rev() {
-            let to = if left == 0 {
+            let to = if left == 0 && has_original {
                 recipient.clone()
             } else {
                 Recipient::Nobody
@@ -276,11 +295,13 @@ impl MessageManager {
                 room: room.clone(),
             });
             let command = Command::Messages(messages::Command::Post(Box::new(post)));
+            // Only the notice must not be repeated.
+            let key = caller.idempotency_key.filter(|_| left == 0 && has_original);
             self.backend
-                .execute(Request::audited(&caller.nth(left), text.clone(), command))
+                .execute(Request::audited(caller, text.clone(), command).with_key(key))
                 .await?;
         }
-        Ok(())
+        Ok(has_original)
     }
 
     /// Erases the messages that a room has now, from its archive and its history. `on_progress` is called after

@@ -135,6 +135,7 @@ impl MessageManager {
             stanza: StanzaText::new(stanza).as_str().into(),
             caller: caller.name.as_str().into(),
             retraction: None,
+            corrects: None,
         }
     }
 

@@ -90,7 +90,8 @@ impl Refusal {
             | PushRegistrationNotFound(_)
             | AdministratorRevoked
             | CredentialsRevoked
-            | LimitedToAccount => &mut [],
+            | LimitedToAccount
+            | MessageRemoved => &mut [],
         }
     }
 

@@ -225,4 +225,7 @@ pub enum Refusal {
     #[error("the API key is limited to the messages of one account")]
     #[serde(serialize_with = "Since::<4>::unit")]
     LimitedToAccount,
+    #[error("the message has been retracted")]
+    #[serde(serialize_with = "Since::<4>::unit")]
+    MessageRemoved,
 }

@@ -138,6 +138,7 @@ fn post() -> impl Strategy<Value = Post> {
     parts.prop_map(move |(from, to, stanza, purpose, retraction)| Post {
         purpose,
         retraction,
+        corrects: matches!(purpose, Purpose::Correction(_)).then_some(3),
         from: hearth_base::jid::BareJid::new(from.as_ref(), &domain()),
         to,
         stanza,

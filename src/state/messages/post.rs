@@ -37,6 +37,9 @@ pub struct Post {
     /// Present if the stanza is a retraction by the author (XEP-0424).
     #[serde(with = "Since::<4>")]
     pub retraction: Option<PostedRetraction>,
+    /// The number of the message that the stanza corrects, which must not have been removed.
+    #[serde(with = "Since::<4>")]
+    pub corrects: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -193,6 +196,10 @@ impl Messages {
                 return Err(Refusal::UserLocked(name.to_string()));
             }
             _ => {}
+        }
+        let is_removed = |number| self.retracted.contains(number) || self.erased.contains(number);
+        if post.corrects.is_some_and(is_removed) {
+            return Err(Refusal::MessageRemoved);
         }
         match post.retraction.take() {
             Some(retraction) => self.post_retraction(cx, &post, retraction, reads),

@@ -9,7 +9,7 @@ mod inbox;
 mod summary;
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::jid::{Jid, Localpart};
 use hearth_state::Refusal;
@@ -18,6 +18,7 @@ use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use schemars::JsonSchema;
 use serde::Serialize;
+use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use self::inbox::Inbox;
 pub(crate) use self::summary::Summariser;
@@ -93,23 +94,26 @@ impl Default for Inboxes {
 }
 
 impl Inboxes {
-    /// Reads the user's inbox as of the summariser's state or a later one. Blocks.
-    fn read<T>(
-        &self,
-        summariser: &Summariser,
-        read: impl FnOnce(&Inbox) -> T,
-    ) -> Result<T, ServiceError> {
+    /// Requests for the same user wait here, where they occupy no thread.
+    async fn lock(&self, user: &Localpart) -> Result<OwnedMutexGuard<Inbox>, ServiceError> {
         let empty = || Ok::<_, ServiceError>((Arc::default(), 1));
-        let (shared, _) = self.0.get_or_insert_with(summariser.user, empty)?;
-        let mut inbox = shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let (shared, _) = self.0.get_or_insert_with(user, empty)?;
+        Ok(shared.lock_owned().await)
+    }
+
+    /// Brings an inbox up to the summariser's state, unless it has a later one. Blocks.
+    fn update(
+        &self,
+        inbox: &mut OwnedMutexGuard<Inbox>,
+        summariser: &Summariser,
+    ) -> Result<(), ServiceError> {
         if !inbox.is_ahead_of(summariser) {
             inbox.update(summariser)?;
         }
-        self.0.insert(
-            summariser.user.clone(),
-            (Arc::clone(&shared), inbox.bytes() as u64),
-        );
-        Ok(read(&inbox))
+        let shared = Arc::clone(OwnedMutexGuard::mutex(inbox));
+        self.0
+            .insert(summariser.user.clone(), (shared, inbox.bytes() as u64));
+        Ok(())
     }
 }
 
@@ -135,6 +139,7 @@ impl ArchiveManager {
         let text = AuditText::new(format!("read the conversations of user {user}"));
         self.audit_read(caller, text).await?;
         let (inboxes, tables) = (self.inboxes.clone(), Arc::clone(&self.backend.tables));
+        let mut inbox = inboxes.lock(&user).await?;
         self.present(caller, state, move |presenter| {
             let resolver = &presenter.resolver;
             let summariser = Summariser {
@@ -146,13 +151,11 @@ impl ArchiveManager {
             let before = cursor
                 .transpose()?
                 .map_or((true, u64::MAX), |id| summariser.rank(id));
-            let (found, unread) = inboxes.read(&summariser, |inbox| {
-                let found = inbox.before(before).take(limit + 1);
-                (
-                    Vec::from_iter(found.map(|one| (one.last.1, one.unread))),
-                    inbox.unread,
-                )
-            })?;
+            inboxes.update(&mut inbox, &summariser)?;
+            let found = inbox.before(before).take(limit + 1);
+            let found = Vec::from_iter(found.map(|one| (one.last.1, one.unread)));
+            let unread = inbox.unread;
+            drop(inbox);
             let page = ConversationPage {
                 conversations: Vec::new(),
                 next: None,

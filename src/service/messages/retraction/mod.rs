@@ -162,16 +162,32 @@ impl MessageManager {
             ),
         ];
         let text = AuditText::with_details(summary, details);
-        let removals = self.prepare_removals(&moderation).await?;
-        for (n, removal) in removals.into_iter().enumerate() {
+        let remove = async |removal, key| {
             let command = Command::Messages(messages::Command::Remove(Box::new(removal)));
-            self.backend
-                .execute(backend::Request::audited(
-                    &caller.nth(n),
-                    text.clone(),
-                    command,
-                ))
-                .await?;
+            let request = backend::Request::audited(caller, text.clone(), command);
+            self.backend.execute(request.with_key(key)).await
+        };
+        for (n, removal) in self
+            .prepare_removals(&moderation)
+            .await?
+            .into_iter()
+            .enumerate()
+        {
+            let key = caller
+                .idempotency_key
+                .filter(|_| removal.room.notice.is_some());
+            remove(removal, key.map(|key| key.nth(n))).await?;
+        }
+        // An edit can be committed after the search for versions, but not after the removal. The original is
+        // left only after a dry run, or if it was in the history alone.
+        let left = self.prepare_removals(&moderation).await?;
+        if left
+            .first()
+            .is_some_and(|first| first.room.notice.is_none())
+        {
+            for removal in left {
+                remove(removal, None).await?;
+            }
         }
         Ok(())
     }
@@ -212,7 +228,10 @@ impl MessageManager {
                 }),
             },
         };
-        let mut notice = Some(moderation.notice(&original));
+        let is_announced = tombstones
+            .first()
+            .is_some_and(|one| state.messages.retracted.contains(one.message));
+        let mut notice = (!is_announced).then(|| moderation.notice(&original));
         let batches = tombstones.chunks(TOMBSTONES_MAX);
         let mut removals: Vec<_> = batches.map(|batch| removal(batch, notice.take())).collect();
         if let [_, .., latest] = &tombstones[..] {

@@ -100,6 +100,7 @@ fn post(input: Input, to: messages::Recipient) -> Command {
         caller: "API key portal".into(),
         purpose: messages::Purpose::Text,
         retraction: None,
+        corrects: None,
     })))
 }
 
@@ -127,6 +128,7 @@ fn message_builders() -> Vec<Builder> {
                 stanza: input.text(),
                 caller: "API key portal".into(),
                 purpose: messages::Purpose::Other,
+                corrects: None,
                 retraction: Some(messages::PostedRetraction {
                     tombstones,
                     room: None,
