@@ -268,7 +268,7 @@ def chat(api, own):
     token = own("POST /users/{username}/logins", "ann", json={"seconds": 600, "name": "phone"}).body
     ann = Raw(api.node).start_tls().login("ann", "phone")
     ann.send(f"<presence to='{room}/Ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>").collect("message", child="subject")
-    file = own("POST /files", params={"name": "menu.txt", "from": "bob"}, data=b"Soup", headers={"Content-Type": "text/plain"}).body
+    file = own("POST /files", params={"name": "menu.txt", "from": "bob"}, data=b"Soup", headers={"Content-Type": "application/octet-stream"}).body
     extras = {"attachments": [{**file, "description": "The menu"}], "metadata": {"order": 7}, "thread": "lunch"}
     hello = own("POST /messages", json={"to": "ann", "from": "bob", "body": "Hello", **extras}).body["id"]
     reply = own("POST /messages", json={"to": "bob", "from": "ann", "body": "Soop", "replyTo": hello}).body["id"]

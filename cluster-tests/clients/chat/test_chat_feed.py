@@ -1,14 +1,9 @@
 """The message feed: long polling, server-sent events, webhooks and `hearth message watch`."""
 
 import concurrent.futures
-import contextlib
 import json
-import os
-import subprocess
-import threading
 
 import pytest
-import requests
 from standardwebhooks import Webhook
 
 from harness.chat_api import (
@@ -21,21 +16,26 @@ from harness.chat_api import (
     call,
     create_group,
     create_key,
+    delivered,
+    events,
     failure,
     get,
     hibernate,
     name_of,
     online,
+    position,
     post,
     ready,
     send,
+    stream,
+    watch,
 )
-from harness.cli import cli_environment, cli_output
+from harness.cli import cli_output
 from harness.cluster import leader, start_cluster
-from harness.node import DOMAIN, SECRET, Node, jid
+from harness.node import DOMAIN, Node, jid
 from harness.rest import create_user
 from harness.servers.webhooks import Receiver, allowing
-from harness.waiting import TIMEOUT, eventually
+from harness.waiting import eventually
 from harness.xmpp.user import User, body, create_room
 
 
@@ -55,54 +55,12 @@ def nodes(receiver):
         node.kill()
 
 
-def position(node):
-    return get(node, "/messages")["next"]
-
-
-def events(node, after, **query):
-    """All events after a position."""
-    found = []
-    while (page := get(node, "/messages", after=after, **query))["events"]:
-        found, after = found + page["events"], page["next"]
-    return found
-
-
 def texts(found):
     return [event["data"]["body"] for event in found]
 
 
 def missed(node, after, **query):
     return [(event["data"]["body"], sorted(event["data"]["offline"])) for event in events(node, after, offline="true", **query)]
-
-
-@contextlib.contextmanager
-def stream(node, headers=None, **query):
-    """The frames of an event stream, without heartbeats."""
-    headers = {"Authorization": SECRET, "Accept": "text/event-stream", **(headers or {})}
-    with requests.get(f"{node.url}/hearth/v1/messages", params=query, headers=headers, stream=True, timeout=TIMEOUT) as answer:
-        assert answer.status_code == 200, answer.text
-
-        def frames():
-            frame, heartbeats = {}, 0
-            for line in answer.iter_lines(chunk_size=None):
-                if line:
-                    name, _, value = line.decode().partition(": ")
-                    frame[name] = value
-                    continue
-                if frame.get("event") == "heartbeat":
-                    heartbeats += 1
-                    assert heartbeats * 15 < TIMEOUT, "only heartbeats arrive"
-                elif "data" in frame:
-                    yield frame
-                frame = {}
-
-        yield frames()
-
-
-def delivered(receiver):
-    """The events that the receiver has got, without repeated deliveries."""
-    deliveries = {headers["webhook-id"]: payload for headers, payload in list(receiver.deliveries)}
-    return [event for payload in deliveries.values() for event in json.loads(payload)["events"]]
 
 
 def test_an_event_has_the_archived_message_and_is_the_same_on_every_node(nodes):
@@ -377,21 +335,6 @@ def test_a_webhook_with_an_invalid_filter_is_not_created(nodes, receiver):
         ({"messages": {}, "types": ["users"]}, 400),
     ]:
         assert call(nodes[0], "POST", "/webhooks", json={"url": receiver.url, **fields}).status_code == status, fields
-
-
-@contextlib.contextmanager
-def watch(node, *options):
-    """The output of `hearth message watch`."""
-    environment = cli_environment(node)
-    command = [os.environ["HEARTH_BIN"], "message", "watch", *options]
-    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, encoding="utf-8") as process:
-        watchdog = threading.Timer(TIMEOUT, process.kill)
-        watchdog.start()
-        try:
-            yield process.stdout
-        finally:
-            watchdog.cancel()
-            process.kill()
 
 
 def test_watch_prints_earlier_and_new_messages_with_its_filters(nodes):

@@ -140,17 +140,18 @@ def test_a_removed_message_and_its_correction_become_tombstones(nodes):
     room, owner, author = meet(nodes)
     start = get(nodes[0], "/messages")["next"]
     id = author.say(room, body("hunter2"), "first")
-    author.say(room, body("hunter3", corrects="first"), "second")
+    correction = author.say(room, body("hunter3", corrects="first"), "second")
     author.say(room, body("kept"), "third")
     audit = Audit(nodes[0])
     assert call(nodes[2], "DELETE", message(room, id), params={"reason": REASON}).status_code == 200
     for client in (owner, author):
-        notice = client.expect("message", sender=room, child="moderated")
-        assert (notice.all("retract")[0].get("id"), notice.all("reason")[0].text) == (id, REASON)
+        for version in (id, correction):
+            notice = client.expect("message", sender=room, child="moderated")
+            assert (notice.all("retract")[0].get("id"), notice.all("reason")[0].text) == (version, REASON)
     (entry,) = audit.read()
     assert entry["summary"] == f"removed a message of MUC room {name_of(room)}" and id in entry["details"] and REASON in entry["details"]
     assert call(nodes[0], "DELETE", message(room, id)).status_code == 200
-    assert contents(owner.archive(room)) == ["retracted", "retracted", "kept", "retract"]
+    assert contents(owner.archive(room)) == ["retracted", "retracted", "kept", "retract", "retract"]
     for node in nodes:
         messages = archived(node, room)
         assert [(one["body"], one["retracted"]) for one in messages] == [(None, True), (None, True), ("kept", False)]

@@ -1,6 +1,7 @@
 """The state of a message: edits, retractions and reactions, in fetches, lists and the feed."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -235,6 +236,45 @@ def test_a_message_can_be_changed_after_a_rename(nodes, renamed):
     succeeds(retract(nodes[1], names["author"], id))
     assert [bodies(archived(nodes[2], name, updates="true")) for name in names.values()] == [[None]] * 2
     assert not any(archived(nodes[2], name, updates="true") for name in successors)
+
+
+def test_an_edit_that_races_a_retraction_leaves_no_text(nodes, talk):
+    with ThreadPoolExecutor() as pool:
+        for _ in range(8):
+            id = send(nodes[0], talk.to_bob, "secret", talk.ann.user)["id"]
+            edited = pool.submit(edit, nodes[0], talk.archive, id, "another secret")
+            succeeds(retract(nodes[1], talk.archive, id))
+            assert edited.result().ok or failure(edited.result()) == NOT_ALLOWED
+    assert talk.listed(text="secret") == []
+
+
+def test_a_repeated_retraction_removes_a_late_correction(nodes, talk):
+    message = talk.write(body("secret"))
+    talk.retract("api", message)
+    talk.edit("client", message, "another secret")
+    succeeds(retract(nodes[1], talk.archive, stanza_id(message)))
+    assert talk.listed(text="secret") == []
+
+
+def test_corrections_without_their_original_are_one_message(nodes, talk):
+    versions = [talk.write(body(f"secret {n}", "expired")) for n in range(3)]
+    assert [(one["id"], one["body"]) for one in talk.listed(updates="true")] == [(stanza_id(versions[0]), "secret 2")]
+    succeeds(retract(nodes[1], talk.archive, stanza_id(versions[-1])))
+    assert talk.listed(text="secret") == []
+
+
+def test_a_long_series_of_corrections_is_one_message(nodes, talk):
+    message = talk.write(body("0 %"))
+    for percent in range(1, 100):
+        talk.ann.message(talk.to_bob, body(f"{percent} %", message.get("id")), f"progress{percent}")
+    talk.edit("client", message, "done")
+    assert bodies(talk.listed(updates="true")) == ["done"]
+    assert conversations(nodes[2], talk.bob.user) == [(talk.to_ann, "done", 1)]
+
+
+def test_a_payload_cannot_be_edited(nodes, talk):
+    id = send(nodes[0], talk.to_bob, None, talk.ann.user, metadata={"order": 7})["id"]
+    assert failure(edit(nodes[1], talk.archive, id, "text")) == NOT_ALLOWED
 
 
 def test_a_message_is_found_only_in_its_own_archives_and_changed_only_in_its_authors(nodes):

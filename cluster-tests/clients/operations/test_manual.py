@@ -69,6 +69,7 @@ curl() { command curl --fail "$@"; }
 """
 FILES = {
     "new-password": "password-from-a-file\n",
+    "invoice.pdf": "%PDF-1.7\n",
     "secret": "secret-from-a-file-0123\n",
     "people.csv": "Login;Name;E-Mail;Department\nmaren;Maren Vogt;;Sales\nmira;Mira Hölt;mira@mail.example;Night Shift\n",
 }

@@ -29,7 +29,9 @@ fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
         let mut endpoints = route.endpoints.iter();
         endpoints.any(|endpoint| endpoint.method.as_str() == *method)
     };
-    let methods = ["GET", "POST", "PUT", "DELETE"].into_iter().filter(has);
+    let methods = ["GET", "POST", "PUT", "PATCH", "DELETE"]
+        .into_iter()
+        .filter(has);
     let endpoint = format!("{}{}", base.path(), route.path);
     let is_probe = route.access() == Access::Public;
     methods

@@ -20,6 +20,7 @@ const THREAD_MAX: usize = 256;
 /// A file that a message links to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub struct Attachment {
     /// An `https://` or `http://` URL.
     pub url: String,

@@ -156,6 +156,9 @@ impl Generator {
             Command::Federation(federation::Command::AddDirected(new)) => {
                 new.session.serial = serial_of(&new.session.jid)
             }
+            Command::Components(components::Command::AddDirected(new)) => {
+                new.session.serial = serial_of(&new.session.jid)
+            }
             Command::Jobs(jobs::Command::Begin(job)) if state.users.contains(REUSED) => {
                 job.issuer = issuer
             }

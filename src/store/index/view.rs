@@ -68,6 +68,7 @@ impl FindByIndexKey for IndexView {
             found.extend(self.unindexed_entries()?.range(range).map(|(_, id)| id));
         }
         found.sort_unstable();
+        found.dedup();
         Ok(first_in_order(found.into_iter(), order, limit))
     }
 

@@ -7,13 +7,14 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
-use hearth_state::messages::{Purpose, Reference, Segment, room_texts_key};
+use hearth_state::messages::{Purpose, Reference, Segment, room_index_key, room_texts_key};
 use hearth_state::{IndexKey, pubsub};
 use hearth_store::{Order, TableReader};
 use hearth_xml::{Element, ns};
 
 use crate::archive::resolver::Resolver;
 use crate::archive::stored::Stored;
+use crate::archive::viewer::room_of;
 
 /// Counting unread messages stops here.
 const UNREAD_MAX: usize = 100;
@@ -209,7 +210,10 @@ impl Summariser<'_> {
     fn apply_room_markers(&self, room: &BareJid, unread: &mut Vec<u64>) -> io::Result<()> {
         let (archive, ids) = (self.resolver.archive, &self.resolver.ids);
         let messages = &archive.state.messages;
-        for key in [self.chat_key(room), messages.archives.author_key(self.user)] {
+        let jid = BareJid::new(Some(self.user), self.resolver.domain);
+        let in_room = room_of(&archive.state, room)
+            .map(|one| room_index_key(room, one.since, Some(jid.as_str())));
+        for key in in_room.into_iter().chain([self.chat_key(room)]) {
             let Some(oldest) = unread.iter().min() else {
                 break;
             };
@@ -218,6 +222,7 @@ impl Summariser<'_> {
                 if own.message().to.bare == *room
                     && own.message().to.resource.is_none()
                     && own.purpose() == Purpose::Other
+                    && self.is_own(&own)
                     && let Some(read) = own.content().displayed().and_then(|id| ids.number(id))
                 {
                     unread.retain(|id| self.rank(*id) > self.rank(read));

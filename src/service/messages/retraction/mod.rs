@@ -161,10 +161,13 @@ impl MessageManager {
                 moderation.reason.as_deref().unwrap_or_default()
             ),
         ];
-        let text = AuditText::with_details(summary, details);
-        let remove = async |removal, key| {
+        let mut text = Some(AuditText::with_details(summary, details));
+        let mut remove = async |removal, key| {
             let command = Command::Messages(messages::Command::Remove(Box::new(removal)));
-            let request = backend::Request::audited(caller, text.clone(), command);
+            let request = match text.take() {
+                Some(text) => backend::Request::audited(caller, text, command),
+                None => backend::Request::unaudited(caller, command),
+            };
             self.backend.execute(request.with_key(key)).await
         };
         for (n, removal) in self

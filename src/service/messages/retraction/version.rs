@@ -102,6 +102,7 @@ impl Version {
         let references = [
             ("origin-id", ns::STANZA_ID),
             ("replace", ns::CORRECT),
+            ("reference", ns::HEARTH_CHAT),
             ("occupant-id", ns::OCCUPANT_ID),
         ];
         let references = references.into_iter().filter_map(|(name, namespace)| {

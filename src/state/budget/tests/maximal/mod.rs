@@ -48,7 +48,7 @@ const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::En
     Sessions::Replaced Sessions::Move Sessions::Lost \
     Users::Strengthen Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \
     Audit::EraseDetails Cleanups::ContinueRevocation Components::ConfirmCancellations Keys::DeleteWithIssued \
-    Rooms::Decline Webhooks::TakeOver";
+    Rooms::Decline Webhooks::TakeOver Components::AllowUpload";
 
 /// What a command is built from: lists of `count` items, and `text` bytes of text in all.
 #[derive(Clone, Copy, Debug)]
