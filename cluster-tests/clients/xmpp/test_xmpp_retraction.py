@@ -145,7 +145,8 @@ def test_all_versions_of_a_corrected_message_are_removed(nodes, remover, named):
         author.retract(room, versions[named]).settle()
     else:
         assert owner.moderate(room, versions[named]).get("type") == "result"
-    assert contents(owner.archive(room)) == [*["retracted"] * 3, "another author", "retracted", "the id again", "its correction", "retract"]
+    notices = ["retract"] * (1 if remover == "author" else 2)
+    assert contents(owner.archive(room)) == [*["retracted"] * 3, "another author", "retracted", "the id again", "its correction", *notices]
 
 
 def test_more_corrections_than_fit_into_one_log_entry_are_removed(nodes):
@@ -155,7 +156,7 @@ def test_more_corrections_than_fit_into_one_log_entry_are_removed(nodes):
         author.message(room, body("hunter2", "a"), f"c{number}")
     author.settle()
     assert owner.moderate(room, stanza_id).get("type") == "result"
-    assert contents(owner.archive(room)) == ["retracted"] * 99 + ["retract"]
+    assert contents(owner.archive(room)) == ["retracted"] * 98 + ["retract"] * 2
     assert "hunter2" not in nodes[2].api("GET", f"/users/{author.user}/export", own=True).text
 
 
