@@ -44,6 +44,7 @@ fn a_component_is_registered_changed_and_deleted_without_revealing_its_secret() 
         "node": null,
         "connectedSince": null,
         "queued": 0,
+        "upload": false,
     });
     assert_eq!(shown, expected);
     let listed = own(&node, "GET", "/components", None).value();

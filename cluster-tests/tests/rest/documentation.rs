@@ -240,10 +240,20 @@ fn the_examples_of_the_openapi_documents_work() {
         "post /import",
         // These need a room with messages and occupants, or a token.
         "get /rooms/{roomName}/messages",
+        "delete /rooms/{roomName}/messages",
+        "get /rooms/{roomName}/messages/{message}",
+        "patch /rooms/{roomName}/messages/{message}",
         "delete /rooms/{roomName}/messages/{message}",
         "put /rooms/{roomName}/occupants/{nick}",
         "delete /rooms/{roomName}/occupants/{nick}",
         "delete /users/{username}/logins/{login}",
+        // These need a conversation.
+        "get /users/{username}/messages/{message}",
+        "patch /users/{username}/messages/{message}",
+        "delete /users/{username}/messages/{message}",
+        "put /users/{username}/conversations/{with}/read",
+        // This node has no port for downloads.
+        "post /files",
         // These need XMPP clients that publish, upload and log in.
         "delete /users/{username}/avatar",
         "delete /files/{file}",
