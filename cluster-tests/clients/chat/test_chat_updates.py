@@ -388,6 +388,7 @@ def test_clearing_a_room_erases_its_archive_and_history_without_an_event(nodes):
     kept = send(nodes[0], other, "in another room")["id"]
     _, weak = create_key(nodes[0], *OLDER_SCOPES, "archive:read")
     assert call(nodes[1], "DELETE", archive_path(room), weak).status_code == 403
+    assert failure(retract(nodes[1], room, "")) == NO_MESSAGE
     audit = Audit(nodes[0])
     succeeds(call(nodes[1], "DELETE", archive_path(room)))
     assert audit.summaries() == [f"cleared the messages of MUC room {room}"]

@@ -96,7 +96,7 @@ impl Request {
         let supports_dry_run = parameters.iter().any(|one| one["name"] == "dryRun");
         for parameter in parameters {
             let name = format!("{{{}}}", parameter["name"].as_str().unwrap());
-            let value = parameter["schema"]["example"].as_str().unwrap_or_default();
+            let value = parameter["schema"]["example"].as_str().unwrap_or("1");
             path = path.replace(&name, &value.replace(' ', "%20"));
         }
         let content = &operation["requestBody"]["content"];
