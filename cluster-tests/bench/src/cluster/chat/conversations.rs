@@ -45,7 +45,6 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
         helpdesk.create(&leader.client().json());
         helpdesk.fill(&client);
     }
-    cluster.await_idle();
 
     for helpdesk in &HELPDESKS {
         let what = format!("{} conversations", helpdesk.conversations);
