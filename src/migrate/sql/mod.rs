@@ -138,6 +138,15 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         token.ok_or_else(|| DumpError::truncated("within a statement"))
     }
 
+    /// A semicolon always ends a statement, so that it ends at the same place whether it is read or
+    /// skipped.
+    fn token_in_parentheses(&mut self) -> Result<Token> {
+        match self.token()? {
+            Token::Sign(b';') => Err(DumpError::damaged("a parenthesis is not closed")),
+            token => Ok(token),
+        }
+    }
+
     /// Skips the rest of a statement. The last statement needs its semicolon too: only comments may
     /// be missing after it.
     fn skip(&mut self) -> Result<()> {
@@ -315,7 +324,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     fn column_list(&mut self) -> Result<Columns> {
         let mut columns = Vec::new();
         loop {
-            match self.token()? {
+            match self.token_in_parentheses()? {
                 Token::Sign(b')') => return Ok(Rc::from(columns)),
                 token => columns.extend(token.name()),
             }
@@ -381,7 +390,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         // A word before a string gives its notation, and one after it gives its type.
         let (mut values, mut value, mut word, mut depth) = (Vec::new(), None, None, 0);
         loop {
-            match self.token()? {
+            match self.token_in_parentheses()? {
                 Token::Sign(b')') if depth == 0 => {
                     let plain = self.plain(word)?;
                     values.push(value.or(plain));

@@ -126,10 +126,9 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     fn skip_type(&mut self) -> Result<()> {
         let mut depth = 1_usize;
         while depth > 0 {
-            match self.token()? {
+            match self.token_in_parentheses()? {
                 Token::Sign(b'(') => depth += 1,
                 Token::Sign(b')') => depth -= 1,
-                Token::Sign(b';') => return Err(DumpError::damaged("a CAST is not closed")),
                 _ => {}
             }
         }

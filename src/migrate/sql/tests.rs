@@ -186,6 +186,17 @@ fn rows_after_an_unreadable_statement_are_an_error() {
 }
 
 #[test]
+fn a_semicolon_within_a_row_or_a_column_list_is_damage() {
+    for dump in [
+        "INSERT INTO ofuser (username, name) VALUES ('ann';,'Ann'),('bob','Bob');",
+        "INSERT INTO ofuser (username; name) VALUES ('ann','Ann');",
+    ] {
+        let error = rows(dump.as_bytes(), false).err().map(|e| e.to_string());
+        assert!(error.is_some_and(|e| e.contains("not closed")), "{dump}");
+    }
+}
+
+#[test]
 fn dumps_of_two_servers_are_refused() {
     let one = "CREATE TABLE `ofUser` (`username` text);\n";
     let dump = |first, second| format!("USE `{first}`;\n{one}USE `{second}`;\n{one}");
