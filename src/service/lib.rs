@@ -35,7 +35,7 @@
 //! quotas, audit, retention     per-account quotas; the audit log; the schedule for expiring old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
-//! date_time                    timestamps in JSON bodies
+//! date_time, blocking          timestamps in JSON bodies; work that blocks a thread
 //! ```
 
 pub mod api_keys;
@@ -45,6 +45,7 @@ mod audit_text;
 pub mod auth;
 mod backend;
 pub mod backup;
+mod blocking;
 mod caller;
 pub mod certificates;
 pub mod cluster;

@@ -37,7 +37,6 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart};
-use hearth_base::telemetry::trace;
 use hearth_state::messages::Archived;
 use hearth_state::{State, Table};
 use tokio::sync::Semaphore;
@@ -60,6 +59,7 @@ pub use self::text::TextFilter;
 pub(crate) use self::verify::ExpectedMessage;
 pub(crate) use self::viewer::{Viewer, room_of};
 use super::ServiceError;
+use crate::blocking;
 use crate::{Backend, Caller};
 
 /// The maximum number of messages in one page.
@@ -237,15 +237,12 @@ impl ArchiveManager {
         let (archive, viewer) = (Archive { index, state }, self.viewer(caller));
         let domain = self.backend.domain().clone();
         let work = move || {
-            let _permit = permit;
             work(&Presenter {
                 resolver: Resolver::new(&archive, &domain),
                 viewer: &viewer,
             })
         };
-        trace::spawn_blocking(work)
-            .await
-            .map_err(ServiceError::internal)
+        blocking::run(permit, work).await
     }
 
     async fn read_archive<T: Send + 'static>(
@@ -257,7 +254,7 @@ impl ArchiveManager {
             Ok(archive) => archive,
             Err(error) => return Ok(Err(error)),
         };
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let reader = Reader {
             table: Arc::clone(&self.backend.tables),
             index,
@@ -268,7 +265,6 @@ impl ArchiveManager {
             archives: state.messages.archives.clone(),
             owner,
         };
-        let read = trace::spawn_blocking(move || read(reader));
-        read.await.map_err(ServiceError::internal)
+        blocking::run(permit, move || read(reader)).await
     }
 }

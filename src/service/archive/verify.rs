@@ -5,7 +5,6 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::telemetry::trace;
 use hearth_state::messages::Message;
 use hearth_state::{IndexKey, State};
 use hearth_store::TableReader;
@@ -14,6 +13,7 @@ use super::ArchiveManager;
 use super::timeline::Timeline;
 use super::{Archive, ArchiveError, QUERIES};
 use crate::ServiceError;
+use crate::blocking;
 
 /// A message that should be in the archive.
 pub(crate) struct ExpectedMessage {
@@ -39,7 +39,7 @@ impl ArchiveManager {
         }
         let archive = self.open(state).await?;
         let table = Arc::clone(&self.backend.tables);
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let verify = move || -> Result<Vec<bool>, ArchiveError> {
             remove_found(&archive, &*table, &mut expected)?;
             Ok(expected
@@ -47,8 +47,7 @@ impl ArchiveManager {
                 .map(|item| item.index_keys.is_empty())
                 .collect())
         };
-        let verified = trace::spawn_blocking(verify).await;
-        Ok(verified.map_err(ServiceError::internal)??)
+        Ok(blocking::run(permit, verify).await??)
     }
 }
 

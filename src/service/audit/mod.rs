@@ -7,7 +7,6 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use hearth_base::telemetry::trace;
 use hearth_state::State;
 use hearth_state::audit::{Audit, Entry};
 use hearth_store::engine::PAGE_BYTES;
@@ -17,6 +16,7 @@ use tokio::sync::Semaphore;
 pub(crate) use self::account_history::{each_about, rename_text};
 use super::ServiceError;
 use crate::Backend;
+use crate::blocking;
 
 /// How many entries are read from disk at once.
 const CHUNK_SIZE: usize = 512;
@@ -79,17 +79,17 @@ impl AuditManager {
         query: Query,
         before: Option<u64>,
     ) -> Result<Result<Vec<Entry>, AuditError>, ServiceError> {
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);
         ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
         let table = Arc::clone(&self.backend.tables);
         let audit = state.audit.clone();
-        let read = trace::spawn_blocking(move || {
+        let read = blocking::run(permit, move || {
             let mut entries = read(table.as_ref(), ids, &query)?;
             entries.iter_mut().for_each(|entry| audit.reveal(entry));
             Ok(entries)
         });
-        read.await.map_err(ServiceError::internal)
+        read.await
     }
 
     /// The newest entries that match a search, and the id from which the search can be resumed.
@@ -102,15 +102,13 @@ impl AuditManager {
         wanted: Search,
         limit: usize,
     ) -> Result<(Vec<Entry>, u64), ServiceError> {
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, ids) = self.pin_entries(state);
         let table = Arc::clone(&self.backend.tables);
         let audit = state.audit.clone();
         let search = move || search(table.as_ref(), &audit, ids, &wanted, limit);
-        let found = trace::spawn_blocking(search).await;
-        found
-            .map_err(ServiceError::internal)?
-            .map_err(ServiceError::internal)
+        let found = blocking::run(permit, search).await?;
+        found.map_err(ServiceError::internal)
     }
 
     /// Verifies the hash chain of this node's copy of the log. Returns the number of entries.
@@ -119,12 +117,11 @@ impl AuditManager {
     /// The inner error names the first entry that is missing, damaged or modified. The outer one
     /// means that the check could not be run.
     pub async fn verify(&self) -> Result<Result<u64, AuditError>, ServiceError> {
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let _pin = self.backend.backups.pause_deletions();
         let (table, state) = (Arc::clone(&self.backend.tables), self.backend.local());
         let verify = move || verify(table.as_ref(), &state.audit);
-        let checked = trace::spawn_blocking(verify).await;
-        checked.map_err(ServiceError::internal)
+        blocking::run(permit, verify).await
     }
 
     /// Folds the entries from id `from` onwards into a value, oldest first.
@@ -135,7 +132,7 @@ impl AuditManager {
         mut value: T,
         apply: fn(&mut T, &Entry),
     ) -> Result<T, ServiceError> {
-        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);
         ids.start = ids.start.max(from).min(ids.end);
         let table = Arc::clone(&self.backend.tables);
@@ -146,10 +143,8 @@ impl AuditManager {
             });
             read.map(|()| value)
         };
-        let folded = trace::spawn_blocking(fold).await;
-        folded
-            .map_err(ServiceError::internal)?
-            .map_err(ServiceError::internal)
+        let folded = blocking::run(permit, fold).await?;
+        folded.map_err(ServiceError::internal)
     }
 
     /// The ids of the readable entries, and a guard that keeps them from being deleted.

@@ -6,7 +6,6 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::telemetry::trace;
 use hearth_state::State;
 pub use rooms::{RoomSearch, is_room_search_enabled};
 use tokio::sync::Semaphore;
@@ -15,6 +14,7 @@ pub use users::{Condition, UserSearch, fields, user_search_service};
 
 use super::ServiceError;
 use crate::Backend;
+use crate::blocking;
 pub use crate::properties::search_field::Field;
 
 /// The maximum number of concurrent searches. Each scans all users or all rooms.
@@ -47,9 +47,8 @@ impl SearchRunner {
     ) -> Result<T, ServiceError> {
         let permit = timeout(QUEUE_TIMEOUT, SEARCHES.acquire()).await;
         let permit = permit.map_err(|_| ServiceError::Overloaded)?;
-        let _permit = permit.map_err(ServiceError::internal)?;
+        let permit = permit.map_err(ServiceError::internal)?;
         let state = self.backend.read().await?;
-        let found = trace::spawn_blocking(move || search(&state)).await;
-        found.map_err(ServiceError::internal)
+        blocking::run(permit, move || search(&state)).await
     }
 }
