@@ -20,7 +20,7 @@ pub(crate) struct Stored {
     content: OnceCell<Content>,
 }
 
-/// Who has written a message.
+/// The author of a message.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Author {
     /// A local user, by archive number, which survives a rename and is never reused.

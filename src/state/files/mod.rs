@@ -58,7 +58,7 @@ macro_rules! hexadecimal {
 
 hexadecimal!(FileId, FileHash);
 
-/// Who has uploaded a file. It is stored as the username, or as `@` and the domain.
+/// The uploader of a file. It is stored as the username, or as `@` and the domain.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Owner {
     User(Localpart),
