@@ -1,4 +1,4 @@
-//! The scheduling policy of a node's threads.
+//! The kernel settings of a node's process: its scheduling policy and huge pages.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -78,4 +78,12 @@ fn all_threads_have_the_batch_policy_and_the_given_niceness() {
 #[test]
 fn a_policy_that_the_operator_chose_is_kept() {
     assert_eq!(scheduling_of(&["chrt", "--idle", "0"]).1, SCHED_IDLE);
+}
+
+#[test]
+fn a_node_uses_no_transparent_huge_pages() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = start_with_wrapper(&["env"], dir.path());
+    let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid())).unwrap();
+    assert!(status.contains("THP_enabled:\t0"), "{status}");
 }

@@ -12,9 +12,9 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::failure::{Status, refusal};
 use crate::cli::process::open_files;
-#[cfg(target_os = "linux")]
-use crate::cli::process::scheduling;
 use crate::cli::process::systemd::{self, ServiceManager};
+#[cfg(target_os = "linux")]
+use crate::cli::process::{huge_pages, scheduling};
 use crate::cli::{Failure, Settings};
 use crate::node::{Node, StartError, StartOptions};
 
@@ -111,6 +111,8 @@ impl Serve {
         let (mut config, mut options) = self.settings.load()?;
         options.restore_access = self.restore_access;
         telemetry::start(&config.log)?;
+        #[cfg(target_os = "linux")]
+        huge_pages::disable();
         telemetry::trace::set_enabled(config.telemetry.tracing);
         let _exporter = crate::otlp::Exporter::start(&config)?;
         open_files::raise_limit(&mut config);
