@@ -256,12 +256,12 @@ since! {
 
     // Chat API
 
-/// Corrections and reactions are indexed by the message that they name, and a room's texts apart from its markers.
-indexes_message_purposes,
-/// An API caller can upload files, under the rules for sending messages. The server and components can own files.
-uploads_through_api,
+    /// Corrections and reactions are indexed by the message that they name, and a room's texts apart from its markers.
+    indexes_message_purposes,
+    /// An API caller can upload files, under the rules for sending messages. The server and components can own files.
+    uploads_through_api,
 
-// Personal data
+    // Personal data
 
     /// Personal details in audit entries are encrypted with a key that is erased with their account.
     seals_personal_details,

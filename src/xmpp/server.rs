@@ -32,7 +32,6 @@ pub(crate) struct Server {
     pub handovers: Handovers,
     /// Notified when a push notification has become due.
     pub push_due: Notify,
-
     pub admission: Admission,
     pub component_admission: Admission,
     /// Schedules the clients that are being sent long lists.
@@ -42,7 +41,6 @@ pub(crate) struct Server {
 impl Server {
     pub(crate) fn new(
         service: Arc<Service>,
-
         connector: Option<Connector>,
         runtime: Handle,
     ) -> Self {
@@ -58,7 +56,6 @@ impl Server {
             bosh: Arc::new(BoshSessions::new(&service, &node)),
             handovers: Handovers::default(),
             push_due: Notify::new(),
-
             admission: Admission::new(config),
             component_admission: Admission::new(config),
             turns: ListScheduler::new(config.worker_threads()),

@@ -224,7 +224,7 @@ impl ArchiveManager {
         self.present_within(&QUERIES, caller, state, work).await?
     }
 
-    /// Like [`Self::present`], with one of these permits. The thread keeps it if the request times out.
+    /// Like [`Self::present`], with one of these permits.
     pub(crate) async fn present_within<T: Send + 'static>(
         &self,
         permits: &'static Semaphore,

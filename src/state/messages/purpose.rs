@@ -16,7 +16,7 @@ pub enum Purpose {
     /// The message is from before format 4, from an import, or from a room or a node.
     #[default]
     Unknown,
-    /// Somebody has written it.
+    /// A text that somebody wrote.
     Text,
     /// It replaces the text of an earlier message (XEP-0308).
     Correction(Reference),

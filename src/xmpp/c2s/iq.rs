@@ -229,7 +229,6 @@ impl IqRequest<'_> {
             ("disable", ns::CARBONS) => self.carbons(false).await,
             ("query", ns::REGISTER) => self.register().await,
             ("command", ns::COMMANDS) => self.command().await,
-
             ("query", ns::SEARCH) => self.search().await,
             ("services", ns::EXTDISCO) => self.relays(),
             ("credentials", ns::EXTDISCO) => self.relay_login(),

@@ -169,7 +169,6 @@ impl Xmpp {
     pub fn start(
         service: &Arc<Service>,
         listeners: Listeners,
-
         updates: Updates,
     ) -> Result<Self, XmppError> {
         let threads = ClientRuntime::start(service.config().xmpp.worker_threads())?;

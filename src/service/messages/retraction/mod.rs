@@ -4,7 +4,6 @@
 //! entry needs no search. The author's retraction stanza is then routed like any other message.
 
 mod moderation;
-
 mod search;
 mod version;
 
