@@ -44,18 +44,11 @@ from harness.cli import cli_output
 from harness.cluster import start_cluster
 from harness.node import DOMAIN, jid
 from harness.rest import create_user
-from harness.servers.webhooks import Receiver, allowing
+from harness.servers.webhooks import allowing
 from harness.waiting import eventually
 from harness.xmpp.user import body, create_room
 
 SCOPES = ("chat:write", "archive:read")
-
-
-@pytest.fixture(scope="module")
-def receiver(tmp_path_factory):
-    receiver = Receiver(tmp_path_factory.mktemp("receiver"))
-    yield receiver
-    receiver.server.shutdown()
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,6 @@ import pytest
 from harness.chat_api import (
     INVALID,
     STORE,
-    Dialogue,
     account,
     archived,
     bodies,
@@ -51,11 +50,6 @@ def nodes():
     yield ready(nodes)
     for node in nodes:
         node.kill()
-
-
-@pytest.fixture(params=["chat", "room"])
-def talk(request, nodes):
-    return Dialogue(nodes, request.param)
 
 
 def extras(message):

@@ -40,13 +40,6 @@ from harness.xmpp.user import User, body, create_room
 
 
 @pytest.fixture(scope="module")
-def receiver(tmp_path_factory):
-    receiver = Receiver(tmp_path_factory.mktemp("receiver"))
-    yield receiver
-    receiver.server.shutdown()
-
-
-@pytest.fixture(scope="module")
 def nodes(receiver):
     """The last test of this module kills one of them."""
     nodes = start_cluster(config=allowing(receiver))

@@ -51,11 +51,6 @@ def nodes():
         node.kill()
 
 
-@pytest.fixture(params=["chat", "room"])
-def talk(request, nodes):
-    return Dialogue(nodes, request.param)
-
-
 def inbox(talk):
     """The last text and the unread count of Bob's only conversation. One node answers each time, so that its cache is tested."""
     (found,) = conversations(talk.nodes[2], talk.bob.user)

@@ -46,7 +46,7 @@ from harness.cli import cli_output, run_cli
 from harness.cluster import start_cluster
 from harness.node import DOMAIN, jid
 from harness.rest import create_user
-from harness.servers.webhooks import Receiver, allowing
+from harness.servers.webhooks import allowing
 from harness.waiting import eventually
 from harness.xmpp.user import User, body, chat_history, contents, create_room
 
@@ -55,23 +55,11 @@ WRITERS = ["api", "client"]
 
 
 @pytest.fixture(scope="module")
-def receiver(tmp_path_factory):
-    receiver = Receiver(tmp_path_factory.mktemp("receiver"))
-    yield receiver
-    receiver.server.shutdown()
-
-
-@pytest.fixture(scope="module")
 def nodes(receiver):
     nodes = start_cluster(config=allowing(receiver))
     yield ready(nodes)
     for node in nodes:
         node.kill()
-
-
-@pytest.fixture(params=["chat", "room"])
-def talk(request, nodes):
-    return Dialogue(nodes, request.param)
 
 
 def changes(found):

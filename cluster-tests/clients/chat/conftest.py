@@ -1,0 +1,18 @@
+"""Fixtures that the tests of the chat API share. Each file defines its own `nodes`."""
+
+import pytest
+
+from harness.chat_api import Dialogue
+from harness.servers.webhooks import Receiver
+
+
+@pytest.fixture(scope="module")
+def receiver(tmp_path_factory):
+    receiver = Receiver(tmp_path_factory.mktemp("receiver"))
+    yield receiver
+    receiver.server.shutdown()
+
+
+@pytest.fixture(params=["chat", "room"])
+def talk(request, nodes):
+    return Dialogue(nodes, request.param)
