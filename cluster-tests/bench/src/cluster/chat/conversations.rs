@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::Instant;
 
-use cluster_tests::rest::{BASE, Client};
+use cluster_tests::rest::{BASE, Client, Response};
 use measurement::stats::PairedRatio;
 use measurement::table::{Table, Target};
 use serde_json::{Value, json};
@@ -100,19 +100,21 @@ impl Helpdesk {
         });
     }
 
-    fn page(&self, client: &Client, after: Option<&str>) -> Value {
+    fn page(&self, client: &Client, after: Option<&str>) -> Response {
         let after = after.map_or_else(String::new, |next| format!("&after={next}"));
         let target = format!(
             "/hearth/v1/users/{}/conversations?limit={PAGE}{after}",
             self.name
         );
-        ok_json(&client.absolute("GET", &target, None))
+        let response = client.absolute("GET", &target, None);
+        assert_eq!(response.status, 200);
+        response
     }
 
     fn read_all_pages(&self, client: &Client) {
-        let pages = std::iter::successors(Some(self.page(client, None)), |page| {
-            Some(self.page(client, Some(page["next"].as_str()?)))
-        });
+        let read = |after: Option<&str>| ok_json(&self.page(client, after));
+        let next = |page: &Value| Some(read(Some(page["next"].as_str()?)));
+        let pages = std::iter::successors(Some(read(None)), next);
         let listed = pages.map(|page| page["conversations"].as_array().map_or(0, Vec::len));
         assert_eq!(listed.sum::<usize>(), self.conversations);
     }
