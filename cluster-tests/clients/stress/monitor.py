@@ -55,7 +55,8 @@ async def watch_writes(company: Company, node: Member) -> None:
 async def watch_memory(company: Company, node: Member) -> None:
     while True:
         with contextlib.suppress(ProcessLookupError):
-            company.history.record("memory", node=node.index, mib=memory_usage(node.process.pid).resident // MIB)
+            usage = memory_usage(node.process.pid)
+            company.history.record("memory", node=node.index, mib=usage.resident // MIB, mapped_mib=usage.mapped // MIB)
         await asyncio.sleep(5)
 
 
