@@ -29,7 +29,8 @@ def test_three_rolling_restarts_rotate_the_secret(nodes):
     assert groups(nodes[2]) == {"After"}
     nodes[2].environment["HEARTH_CLUSTER_SECRET"] = CLUSTER_SECRET
     nodes[2].restart()
-    assert sum(one["reachable"] for one in overview(nodes[0])["nodes"]) == 2
+    # A status that the node sent before its restart counts for ten seconds.
+    eventually(lambda: sum(one["reachable"] for one in overview(nodes[0])["nodes"]) == 2, "that the old secret is refused")
 
 
 def test_a_node_whose_seeds_are_all_gone_says_so(nodes):
