@@ -1,7 +1,7 @@
 """Caps and measures the memory of a node.
 
 The cap is the process limit `RLIMIT_DATA`, which needs no cgroup. It counts private writable mappings, whether or not they
-were touched: the allocator's arenas and the stacks of threads, but not the page cache. An allocation beyond it fails, so a
+were touched: the allocator's pages and the stacks of threads, but not the page cache. An allocation beyond it fails, so a
 node ends with SIGABRT where a container's would get SIGKILL.
 """
 
@@ -10,6 +10,8 @@ import pathlib
 
 MIB = 1024**2
 GIB = 1024**3
+# By default, the allocator maps whole arenas as writable, and a node reaches the cap with 40 % of it in use.
+MAP_ON_DEMAND = {"MIMALLOC_ARENA_EAGER_COMMIT": "0", "MIMALLOC_PAGE_COMMIT_ON_DEMAND": "1"}
 
 
 class MemoryCap:
@@ -17,7 +19,7 @@ class MemoryCap:
 
     def __init__(self, limit: int):
         self.limit = limit
-        self.environment: dict[str, str] = {}
+        self.environment = MAP_ON_DEMAND
         # `exec` keeps the process id, so that signals and measurements reach the node.
         self.launcher = ["sh", "-c", f'ulimit -c 0 && ulimit -d {limit // 1024} && exec "$@"', "sh"]
 
