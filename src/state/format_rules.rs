@@ -278,6 +278,8 @@ since! {
     /// Messages from rooms, nodes and the server are delivered by the same rules as all others, and fill an offline
     /// queue no further than those of guests. A request invites each account once.
     has_one_delivery_path,
+    /// The errors for refused messages of another server wait in the queue of its link.
+    queues_bounces,
 }
 
 #[cfg(test)]

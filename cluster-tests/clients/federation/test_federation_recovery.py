@@ -16,7 +16,7 @@ from harness.servers.internet import STARTTLS_PORT
 from harness.servers.scripted_peer import chat
 from harness.waiting import eventually
 from harness.xmpp.stanzas import PING
-from harness.xmpp.streams import MUC, PUBSUB, form
+from harness.xmpp.streams import MUC, PUBSUB, SM, form
 
 pytestmark = pytest.mark.needs("dnsmasq", "namespaces")
 
@@ -109,6 +109,19 @@ def test_a_message_that_has_waited_says_since_when(hearth, start_peer):
     peer.listen()
     peer.connect()
     assert [one.get("from") for one in peer.take("message", body="waiting").all("delay")] == [DOMAIN]
+
+
+def test_the_error_for_an_acknowledged_message_survives_a_crash(hearth, start_peer):
+    peer, ann = start_peer(listens=False), hearth.online()
+    stream = peer.connect()
+    stream.send(f"<enable xmlns='{SM}'/>").take("enabled")
+    with hearth.setting("xmpp.quota.messages.bytes", "1"):
+        stream.send(chat(peer.jid(), ann.jid, "refused") + f"<r xmlns='{SM}'/>").take("a", h="1")
+    hearth.kill()
+    peer.listen()
+    hearth.start()
+    assert peer.take("message", id="refused", sender=ann.jid, to=peer.jid()).error == "resource-constraint"
+    hearth.link(peer.domain, queued=0)
 
 
 def test_names_that_do_not_exist_leave_no_link_behind(hearth, start_peer):

@@ -1,5 +1,7 @@
 //! What the connections to and from other servers write to the log.
 
+use std::sync::Arc;
+
 use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_state::budget::affordable_inbound;
 use hearth_state::directed_presence::Directed;
@@ -75,6 +77,15 @@ impl FederationManager {
             }
         }
         Ok(())
+    }
+
+    /// Queues the error stanzas for refused messages of a peer. Returns false if the queue has no room for them, or during an
+    /// upgrade to format 4.
+    pub async fn bounce(&self, link: &LinkId, errors: Vec<Arc<str>>) -> bool {
+        let command = Command::Federation(Change::Bounce((link.clone(), errors)));
+        let request = Request::as_node(command).until_applied();
+        let is_supported = self.backend.local().rules().queues_bounces();
+        is_supported && self.backend.execute(request).await.is_ok()
     }
 
     /// Records the state of a link, if it has changed.

@@ -106,6 +106,7 @@ pub fn command() -> BoxedStrategy<crate::Command> {
         1 => prop::sample::select(vec![failed, LinkState::Idle]).prop_map(|state| Command::SetStatus((link(), state))),
         1 => directed().prop_map(Command::AddDirected),
         1 => directed().prop_map(Command::RemoveDirected),
+        1 => Just(Command::Bounce((link(), vec!["<message type='error'/>".into()]))),
     ];
     prop_oneof![
         4 => own.prop_map(crate::Command::Federation),

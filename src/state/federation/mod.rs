@@ -91,6 +91,9 @@ pub enum Command {
     AddDirected(Box<Directed>),
     #[serde(serialize_with = "Since::<3>::variant")]
     RemoveDirected(Box<Directed>),
+    /// Queues the error stanzas for refused messages of the peer, all or none.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Bounce((LinkId, Vec<Arc<str>>)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -183,6 +186,27 @@ impl Federation {
         })
     }
 
+    fn bounce(
+        &mut self,
+        cx: &Context,
+        link: &LinkId,
+        errors: Vec<Arc<str>>,
+    ) -> Result<Output, Refusal> {
+        if errors.len() > MAX_RETURNED {
+            return Err(Refusal::TooMany("messages in one command".into()));
+        }
+        let items: Vec<_> = errors.into_iter().map(Item::Bounce).collect();
+        if !self.queues.has_room_for_bounces(link, &items) {
+            return Err(Refusal::TooMany("stanzas waiting for this server".into()));
+        }
+        let mut output = Output::default();
+        for item in items {
+            let (link, sender) = (link.clone(), BareJid::new(None, &link.local));
+            output.append(self.enqueue(cx, Outbound { link, sender, item }));
+        }
+        Ok(output)
+    }
+
     /// Queues the unavailable presence that ended sessions owe (RFC 6121 §4.6.3).
     fn end_directed_presence(&mut self, cx: &Context, sessions: &[Arc<Session>]) -> Output {
         let mut output = Output::default();
@@ -238,6 +262,7 @@ impl Collection for Federation {
             Command::AddGateway(new) => return Ok(self.set_gateway(new.node, Some(new))),
             Command::RemoveGateway(node) => return Ok(self.set_gateway(node, None)),
             Command::Return((link, returned)) => return self.return_stanzas(&link, returned),
+            Command::Bounce((link, errors)) => return self.bounce(cx, &link, errors),
             Command::Confirm((link, last)) => self.queues.confirm(&link, last),
             Command::SetStatus((link, state)) => self.set_status(cx, link, state),
             Command::AddDirected(new) => self.directed.add_checked(*new, reads)?,

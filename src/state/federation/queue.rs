@@ -27,6 +27,8 @@ const MAX_TOTAL: usize = 500_000;
 /// Effects cannot be refused, and one command has many messages. So a queue takes this many times its
 /// limit before it drops anything.
 const HEADROOM: usize = 2;
+/// The errors for a peer's own messages fill no more than this part of a limit, so they never keep local users from sending.
+const ERRORS_DIVISOR: usize = 4;
 /// Text in a queue counts as one more stanza for each of this many bytes.
 const BYTES_PER_STANZA: usize = 256;
 
@@ -44,6 +46,8 @@ pub enum Item {
     },
     /// The end of a session's directed presence.
     Unavailable { from: Jid, to: Jid },
+    /// The complete error stanza for a message of the peer that was refused.
+    Bounce(Arc<str>),
 }
 
 impl Item {
@@ -51,7 +55,7 @@ impl Item {
     pub fn message(&self) -> Option<u64> {
         match self {
             Self::Message(message) | Self::Groupchat { message, .. } => Some(*message),
-            Self::Subscription { .. } | Self::Unavailable { .. } => None,
+            Self::Subscription { .. } | Self::Unavailable { .. } | Self::Bounce(_) => None,
         }
     }
 
@@ -64,6 +68,7 @@ impl Item {
                 1 + (to.len() + children.as_ref().map_or(0, |text| text.len())) / BYTES_PER_STANZA
             }
             Self::Unavailable { to, .. } => 1 + to.to_string().len() / BYTES_PER_STANZA,
+            Self::Bounce(stanza) => 1 + stanza.len() / BYTES_PER_STANZA,
         }
     }
 }
@@ -204,6 +209,14 @@ impl Queues {
     fn is_full(&self, link: &LinkId, times: usize) -> bool {
         let weight = self.get(link).map_or(0, |queue| queue.weight);
         weight >= times * MAX_PER_LINK.get() || self.weight >= times * MAX_TOTAL
+    }
+
+    /// Whether a link can take these errors.
+    pub(super) fn has_room_for_bounces(&self, link: &LinkId, bounces: &[Item]) -> bool {
+        let added: usize = bounces.iter().map(Item::weight).sum();
+        let weight = self.get(link).map_or(0, |queue| queue.weight);
+        (weight + added) * ERRORS_DIVISOR <= MAX_PER_LINK.get()
+            && (self.weight + added) * ERRORS_DIVISOR <= MAX_TOTAL
     }
 
     /// Queues a stanza, or gives it back. A room message does not use the headroom.

@@ -137,6 +137,23 @@ fn a_sender_is_refused_at_the_limit_until_the_peer_confirms() {
 }
 
 #[test]
+fn the_errors_for_a_peer_leave_room_in_its_queue_for_local_users() {
+    let _limits = crate::limit::reduce();
+    let (mut world, _, serial) = world();
+    let error: Arc<str> = "<message type='error'/>".into();
+    let mut bounce = |count| {
+        let errors = vec![Arc::clone(&error); count];
+        world
+            .apply(Command::Bounce((link(), errors)))
+            .outcome
+            .is_ok()
+    };
+    assert_eq!([2, 1, 1].map(&mut bounce), [false, true, false]);
+    send(&mut world, serial, chat(REMOTE, "hi"));
+    assert_eq!(queued(&world), [Item::Bounce(error), Item::Message(1)]);
+}
+
+#[test]
 fn a_returned_message_causes_one_error_even_for_a_sender_who_is_offline() {
     let (mut world, gateway, serial) = world();
     send(&mut world, serial, chat(REMOTE, "hi"));

@@ -6,7 +6,7 @@ use hearth_xml::{Element, StreamCondition, StreamError, ns};
 
 use super::stream::ComponentStream;
 use crate::connection::channel::StreamEnd;
-use crate::foreign::{Inbox, catch_up};
+use crate::foreign::{Inbox, Response, catch_up};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 impl ComponentStream<'_> {
@@ -34,9 +34,9 @@ impl ComponentStream<'_> {
                     self.commit().await?;
                     catch_up(&self.server.service, self.channel).await?;
                 }
-                self.inbox
-                    .handle(self.server, (from, to, owner), stanza)
-                    .await
+                let handled = self.inbox.handle(self.server, (from, to, owner), stanza);
+                let (Response::Reply(response) | Response::Bounce(response)) = handled.await;
+                response
             }
         };
         response.inspect(|response| self.channel.put(response));

@@ -35,6 +35,14 @@ const MAX_REQUEST_BYTES: usize = 1024;
 const BATCH_SIZE: usize = 100;
 const BATCH_BYTES: usize = 256 << 10;
 
+/// What the sender of a stanza gets back.
+pub(crate) enum Response {
+    /// A result or an error, if the stanza needs one.
+    Reply(Option<Element>),
+    /// The error for a message that was meant for the log.
+    Bounce(Option<Element>),
+}
+
 /// What one connection has received.
 #[derive(Default)]
 pub(crate) struct Inbox {
@@ -80,9 +88,9 @@ impl Inbox {
         server: &Arc<Server>,
         (from, to, owner): (Jid, Jid, DomainOwner),
         mut stanza: Element,
-    ) -> Option<Element> {
+    ) -> Response {
         if server.router.take_response(&stanza) {
-            return None;
+            return Response::Reply(None);
         }
         self.count += 1;
         let sender = Sender::foreign(server, from);
@@ -92,12 +100,13 @@ impl Inbox {
         // Only a component that may upload reaches that service.
         let is_open = || owner == DomainOwner::Upload || access::is_open(owner, &stanza);
         if is_request && is_for_service && !is_open() {
-            return StanzaError::new(StanzaCondition::ServiceUnavailable).reply_to(&stanza);
+            let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
+            return Response::Reply(error.reply_to(&stanza));
         }
         let outcome = match (owner, stanza.name()) {
             (DomainOwner::Rooms, _) => muc::handle_stanza(&sender, to, stanza, self.count)
                 .await
-                .ok()?,
+                .unwrap_or(MessageOutcome::Done(None)),
             (_, "message") => {
                 remove_forged(&mut stanza, &sender.jid, server.service.domain());
                 self.handle_message(&sender, (to, owner), stanza).await
@@ -117,7 +126,7 @@ impl Inbox {
             }
         };
         match outcome {
-            MessageOutcome::Done(response) => response,
+            MessageOutcome::Done(response) => Response::Reply(response),
             MessageOutcome::Logged(message) => self.add_pending(server, (sender.jid, message)),
         }
     }
@@ -152,15 +161,19 @@ impl Inbox {
         MessageOutcome::Done(handled.err().and_then(|error| error.reply_to(&stanza)))
     }
 
-    /// Returns the error for a message that exceeds the budget of a log entry.
-    fn add_pending(&mut self, server: &Server, message: (Jid, NewMessage)) -> Option<Element> {
+    /// Refuses a message that exceeds the budget of a log entry, or for which the disks have no room.
+    fn add_pending(&mut self, server: &Server, message: (Jid, NewMessage)) -> Response {
         let checked = server.service.messages.check_inbound(&message);
         let Err(error) = except_retraction(checked, &message.0, &message.1) else {
             self.pending_bytes += message.1.stanza.len();
             self.pending.push(message);
-            return None;
+            return Response::Reply(None);
         };
-        crate::message::reject(&message.0, &message.1, &error.into())
+        Response::Bounce(crate::message::reject(
+            &message.0,
+            &message.1,
+            &error.into(),
+        ))
     }
 
     /// Waits while the way to the recipient's nodes is congested, which slows down a sender's burst.

@@ -13,4 +13,4 @@ mod inbound;
 pub(crate) mod presence;
 
 pub(crate) use directed::set_directed;
-pub(crate) use inbound::{Inbox, catch_up};
+pub(crate) use inbound::{Inbox, Response, catch_up};

@@ -1,5 +1,5 @@
 //! Reads the stanzas of another server. Nothing is acknowledged or answered before the messages that
-//! precede it are in the log.
+//! precede it, or their errors, are in the log.
 
 use std::convert::Infallible;
 use std::net::{Shutdown, TcpStream};
@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::incoming::{Incoming, error};
 use crate::auth::negotiation::no_quorum_error;
 use crate::connection::channel::StreamEnd;
-use crate::foreign::{Inbox, catch_up};
+use crate::foreign::{Inbox, Response, catch_up};
 use crate::message::{refusal_error, reject};
 use crate::server::Server;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -156,7 +156,7 @@ impl Incoming<'_> {
         stanza.set_attr("from", from.to_string());
         stanza.set_attr("to", to.to_string());
         let response = match self.admit(&from, &to, &stanza)? {
-            Err(error) => error.reply_to(&stanza),
+            Err(error) => Response::Reply(error.reply_to(&stanza)),
             Ok(owner) => {
                 if !Inbox::can_batch(owner, &stanza) {
                     self.commit().await?;
@@ -171,7 +171,10 @@ impl Incoming<'_> {
                     .await
             }
         };
-        self.server.router.respond(response);
+        match response {
+            Response::Reply(reply) => self.server.router.respond(reply),
+            Response::Bounce(error) => self.bounces.add(self.server, error).await,
+        }
         Ok(())
     }
 
@@ -276,14 +279,13 @@ impl Incoming<'_> {
                     ServiceError::Refused(refusal) => refusal_error(&refusal),
                     other => other.into(),
                 };
-                server.router.respond(
-                    batch
-                        .get(at)
-                        .and_then(|(from, message)| reject(from, message, &error)),
-                );
+                let message = batch.get(at);
+                let error = message.and_then(|(from, message)| reject(from, message, &error));
+                self.bounces.add(server, error).await;
             }
             server.node.wait_until_dispatched().await;
         }
+        self.bounces.commit(server).await;
         Ok(())
     }
 }

@@ -18,6 +18,7 @@ use hearth_xml::{Element, Limits, Received, ServerHeader, StreamCondition, Strea
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
+use super::bounces::Bounces;
 use super::dial::{Connector, Dial, within};
 use super::dialback::{self, Content};
 use super::tls::Chain;
@@ -49,6 +50,7 @@ pub(super) struct Incoming<'s> {
     pub authenticated: BTreeSet<LinkId>,
     dialbacks: usize,
     pub inbox: Inbox,
+    pub bounces: Bounces,
     /// How many stanzas it has carried since the peer enabled acknowledgements (XEP-0198).
     pub handled: Option<u32>,
     /// A second handle of the connection, as long as the peer uses no acknowledgements.
@@ -81,6 +83,7 @@ pub(crate) async fn serve_server(
         authenticated: BTreeSet::new(),
         dialbacks: 0,
         inbox: Inbox::default(),
+        bounces: Bounces::default(),
         handled: None,
         unacknowledged: handle.map(|handle| Arc::new(handle.into())),
     };

@@ -97,6 +97,9 @@ impl LinkTask<'_> {
             (QueuedItem::Unavailable { from, to }, _) => {
                 StanzaText::addressed(&unavailable(from).with_attr("to", to.to_string())).into()
             }
+            (QueuedItem::Bounce(stanza), _) => {
+                StanzaText::from_serialized(stanza.to_string()).into()
+            }
             (QueuedItem::Message(_) | QueuedItem::Groupchat { .. }, None) => return,
         };
         self.window.ready.push_back(unit(stanza, None));

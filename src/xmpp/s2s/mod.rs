@@ -10,6 +10,7 @@
 //! dialback      server dialback (XEP-0220)
 //! incoming      authenticates a peer's connection
 //! inbound       reads its stanzas
+//! bounces       queues the errors for its refused messages
 //! events        what the log and other nodes tell the owner of the links
 //! federation    this node's connections, and the change of the links' owner
 //! outgoing      the task of a link: connects, retries and recovers
@@ -23,6 +24,7 @@
 //! check         `hearth federation check`
 //! ```
 
+mod bounces;
 mod check;
 mod denial;
 pub(crate) mod dial;

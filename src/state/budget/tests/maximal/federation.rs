@@ -19,6 +19,10 @@ pub(super) fn builders() -> Vec<Builder> {
             federation::Command::Return((link(), returned)).into()
         },
         |input| {
+            let text: String = input.share();
+            federation::Command::Bounce((link(), input.list(|_| text.as_str().into()))).into()
+        },
+        |input| {
             let results = input.list(|at| PushResult {
                 user: name("u0"),
                 id: at as u64,
