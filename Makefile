@@ -43,10 +43,22 @@ image: ## Build the container image hearth from a static binary; pulls nothing i
 archive: image ## Pack the static binary of that image and its licences into a release archive in target
 	deploy/archive.sh $(TARGET)/image $(TARGET)
 
-deb: ## Build a Debian package in target, and check it with lintian if installed
+# PGO=1 adds profile-guided optimisation to the binary of the package, the image and the benchmarks, as in a release.
+ifeq ($(PGO),1)
+HOST := $(shell rustc --print host-tuple)
+DIST := $(TARGET)/$(HOST)/dist/hearth
+dist-server:
+	CARGO='$(CARGO)' deploy/pgo.sh $(HOST)
+bench-binaries: dist-server
+else
+DIST := $(TARGET)/dist/hearth
+dist-server:
 	$(CARGO) build --profile dist --locked --bin hearth
-	$(TARGET)/dist/hearth man --help >/dev/null
-	package=$$(deploy/deb.sh $(TARGET)/dist/hearth $(TARGET)); \
+endif
+
+deb: dist-server ## Build a Debian package in target, and check it with lintian if installed
+	$(DIST) man --help >/dev/null
+	package=$$(deploy/deb.sh $(DIST) $(TARGET)); \
 	echo "$$package"; \
 	! command -v lintian >/dev/null || lintian --allow-root --fail-on error,warning "$$package"
 
@@ -231,28 +243,28 @@ $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: --requirement $<
 	touch $@
 
-bench: ## Run the benchmarks (BENCH selects some, such as "publish directory")
+bench bench-cluster bench-federation bench-overload bench-storage: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(DIST)))
+
+bench-binaries:
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
-	CARGO='$(CARGO)' $(TARGET)/dist/bench $(BENCH)
+
+bench: bench-binaries ## Run the benchmarks (BENCH selects some, such as "publish directory")
+	$(TARGET)/dist/bench $(BENCH)
 
 bench-cluster: export ETCD_BENCH_DIR := $(TARGET)/etcd
-bench-cluster: ## Benchmark a three-node cluster against etcd, including failover (Go)
+bench-cluster: bench-binaries ## Benchmark a three-node cluster against etcd, including failover (Go)
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/load .
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/etcd go.etcd.io/etcd/server/v3
-	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
-	CARGO='$(CARGO)' $(TARGET)/dist/bench $(or $(BENCH),cluster kills freezes steady catch-up)
+	$(TARGET)/dist/bench $(or $(BENCH),cluster kills freezes steady catch-up)
 
-bench-federation: venv ## Benchmark federation against Prosody (needs root, Prosody and dnsmasq)
-	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
-	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_federation.py
+bench-federation: bench-binaries venv ## Benchmark federation against Prosody (needs root, Prosody and dnsmasq)
+	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_federation.py
 
-bench-overload: venv ## Benchmark login waves, failures and floods (needs root, Prosody, ejabberd and dnsmasq; BENCH, HEARTH_BEFORE)
-	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
-	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
+bench-overload: bench-binaries venv ## Benchmark login waves, failures and floods (needs root, Prosody, ejabberd and dnsmasq; BENCH, HEARTH_BEFORE)
+	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
 
-bench-storage: venv ## Benchmark the archive's disk use, the start and a cold search (HEARTH_BEFORE, MESSAGES)
-	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
-	HEARTH_BIN=$(TARGET)/dist/hearth PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
+bench-storage: bench-binaries venv ## Benchmark the archive's disk use, the start and a cold search (HEARTH_BEFORE, MESSAGES)
+	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
 
 clean: ## Remove the build output
 	$(CARGO) clean

@@ -31,7 +31,12 @@ else
     exit 1
 fi
 echo "building for $target" >&2
-RUSTFLAGS='-C target-feature=+crt-static' "$cargo" build --profile dist --locked --bin hearth --target "$target"
+static='-C target-feature=+crt-static'
+if [ "${PGO:-}" = 1 ]; then
+    RUSTFLAGS=$static deploy/pgo.sh "$target"
+else
+    RUSTFLAGS=$static "$cargo" build --profile dist --locked --bin hearth --target "$target"
+fi
 
 context=$built/image
 rm -rf "$context"

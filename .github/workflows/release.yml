@@ -16,7 +16,7 @@ jobs:
     defaults:
       run:
         shell: bash
-    timeout-minutes: 90
+    timeout-minutes: 150
     strategy:
       matrix:
         include:
@@ -49,7 +49,7 @@ jobs:
         run: |
           sudo apt-get update -qq
           sudo apt-get install -qq -y --no-install-recommends musl-tools
-          make archive
+          make archive PGO=1
           mv target/hearth-*.tar.gz dist
           docker tag hearth "hearth:$VERSION"
           docker run --rm "hearth:$VERSION" --version
@@ -61,7 +61,7 @@ jobs:
           DEBFULLNAME: ${{ vars.DEBFULLNAME }}
           DEBEMAIL: ${{ vars.DEBEMAIL }}
         run: |
-          make deb
+          make deb PGO=1
           # GitHub would rename the "~" of a pre-release after its checksum has been recorded.
           package=$(basename target/hearth_*.deb)
           mv "target/$package" "dist/${package//\~/-}"

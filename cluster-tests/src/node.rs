@@ -175,20 +175,25 @@ impl Node {
 
     /// Stops the process with SIGTERM and waits for it to exit.
     pub fn stop(mut self) -> ExitStatus {
+        self.terminate().expect("hearth does not stop")
+    }
+
+    fn terminate(&mut self) -> Option<ExitStatus> {
         self.signal("TERM");
         let since = Instant::now();
-        loop {
-            if let Some(status) = self.exit_status() {
-                return status;
-            }
-            assert!(since.elapsed() < START_STOP_TIMEOUT, "hearth does not stop");
+        while self.exit_status().is_none() && since.elapsed() < START_STOP_TIMEOUT {
             std::thread::sleep(Duration::from_millis(10));
         }
+        self.exit_status()
     }
 }
 
 impl Drop for Node {
     fn drop(&mut self) {
+        // An instrumented binary writes its profile when it exits.
+        if std::env::var_os("LLVM_PROFILE_FILE").is_some() && self.exit_status().is_none() {
+            self.terminate();
+        }
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

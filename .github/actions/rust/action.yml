@@ -14,7 +14,7 @@ runs:
       with:
         toolchain: 1.95.0
         targets: ${{ inputs.targets }}
-        components: clippy, rustfmt
+        components: clippy, llvm-tools, rustfmt
     # In a container, the checkout belongs to another user than the steps. The build asks Git for the commit.
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       shell: bash
