@@ -250,7 +250,13 @@ impl States {
         for (link, _) in state.federation.queues.iter() {
             self.execute_past(federation::Command::Confirm((link.clone(), u64::MAX)));
         }
-        for (domain, _) in state.components.iter() {
+        for (domain, component) in state.components.iter() {
+            // A component is owed the unavailable presence of sessions that have ended.
+            let sessions = component.directed.iter().map(|one| one.session);
+            for ended in sessions.filter(|one| state.sessions.get(&one.jid).is_none()) {
+                let end = components::Command::EndDirected((domain.clone(), ended.serial));
+                self.execute_past(end);
+            }
             self.execute_past(components::Command::ConfirmCancellations((
                 domain.clone(),
                 (u64::MAX, 0),
