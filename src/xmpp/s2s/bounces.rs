@@ -39,7 +39,10 @@ impl Bounces {
         for batch in pending.chunk_by(|(one, _), (next, _)| one == next) {
             let errors = batch.iter().map(|(_, stanza)| stanza.as_str().into());
             let (link, federation) = (&batch[0].0, &server.service.federation);
-            if !federation.bounce(link, errors.collect()).await {
+            if federation.bounce(link, errors.collect()).await {
+                // Otherwise the response to the next stanza could overtake them.
+                server.node.wait_until_dispatched().await;
+            } else {
                 for (_, stanza) in batch {
                     let error = Element::stored(&stanza.to_document());
                     server.router.respond(error.ok());
