@@ -45,9 +45,12 @@ class Api:
         """Retries until there is a final response, which must be a success or have one of the statuses in `also`."""
         headers = ({} if method == "GET" else {"Idempotency-Key": str(uuid.uuid4())}) | (headers or {})
         for turn in itertools.count(random.randrange(len(self.nodes))):
-            response = await request(self.nodes[turn % len(self.nodes)], method, path, headers=headers, **more)
+            node, since = self.nodes[turn % len(self.nodes)], self.history.now()
+            response = await request(node, method, path, headers=headers, **more)
             if response is not None and response.status_code not in RETRIED:
                 break
+            reason = "no response" if response is None else f"{response.status_code} {response.text[:300]}"
+            self.history.record("failed", since=since, text=f"{method} {node.url}{path}", reason=reason)
             await asyncio.sleep(0.5)
         if not response.ok and response.status_code not in also:
             event = self.history.record("unexpected", text=f"{method} {response.url}: {response.status_code} {response.text[:300]}")

@@ -44,9 +44,11 @@ class Workload(Base):
             await self.download(self.rng.choice(self.company.nodes), self.rng.choice(files).url, is_final=False)
 
     async def download(self, node: Member, url: str, is_final: bool) -> None:
-        response = await https(node, "GET", url)
+        since, response = self.history.now(), await https(node, "GET", url)
         status, digest = (response.status, hashlib.sha256(response.data).hexdigest()) if response else (None, None)
         self.history.record("downloaded", url=url, node=node.index, status=status, digest=digest, is_final=is_final)
+        if status != 200:
+            self.history.record("failed", since=since, text=f"a download from node {node.index}", reason=status or "no response")
 
     async def inspect(self) -> None:
         for file in self.history.of("uploaded"):
