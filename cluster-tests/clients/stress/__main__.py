@@ -1,6 +1,7 @@
 """Runs the stress test with the options in the environment, which `make stress` sets. Needs root."""
 
 import asyncio
+import itertools
 import logging
 import math
 import os
@@ -55,15 +56,22 @@ def run_isolated() -> int:
     return child.wait()
 
 
+def create_folder(parent: pathlib.Path, seed: int) -> pathlib.Path:
+    """Keeps the folders of earlier runs with this seed, because their failure may not recur."""
+    folder, numbers = parent / str(seed), itertools.count(2)
+    while folder.exists():
+        folder = parent / f"{seed}-{next(numbers)}"
+    folder.mkdir(parents=True)
+    return folder
+
+
 def main() -> int:
     if os.getpid() != 1:
         return run_isolated()
     options = read_options()
     repetition = f"make stress SEED={options.seed} NODES={options.nodes} MINUTES={options.minutes:g} USERS={options.users}"
     print(repetition, flush=True)
-    folder = pathlib.Path(os.environ["STRESS_OUTPUT"]) / str(options.seed)
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
+    folder = create_folder(pathlib.Path(os.environ["STRESS_OUTPUT"]), options.seed)
     history, report = History(options.nodes), []
     logging.getLogger("asyncio").setLevel(logging.ERROR)  # it warns of each write to a closed connection
     # Not `asyncio.run`, which would wait for the threads of unanswered requests.
@@ -75,17 +83,19 @@ def main() -> int:
         loop.run_until_complete(running)
     except (Exception, asyncio.CancelledError):  # noqa: BLE001
         report.append(f"the run has ended early:\n{traceback.format_exc()}")
+    history.save(folder / "history.jsonl")  # first, in case a checker raises an exception
     for name, checker in modules("checkers").items():
         found = list(checker.violations(history))
         report += [f"{name}: {text}" for text in found[:SHOWN_VIOLATIONS]]
         report += [f"{name}: and {len(found) - SHOWN_VIOLATIONS} more"] * (len(found) > SHOWN_VIOLATIONS)
     print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "change", "uploaded", "revoked", "resumption")))
-    print(f"The highest memory use of a node was {max((event.mib for event in history.of('memory')), default=0)} MiB.")
+    if samples := history.of("memory"):
+        peak, mapped = max(samples, key=lambda sample: sample.peak_mib), max(sample.mapped_mib for sample in samples)
+        print(f"Peak memory: {peak.peak_mib} MiB resident (node {peak.node}, by {peak.at:.0f} s), {mapped} MiB mapped. The cap applies to mapped memory.")
     if not report:
         shutil.rmtree(folder)
         print(f"Passed: {repetition}")
         return 0
-    history.save(folder / "history.jsonl")
     (folder / "violations.txt").write_text("\n".join(report) + "\n")
     print(*report, f"FAILED: {repetition}", f"The schedule, the history and the logs are in {folder}", sep="\n")
     return 1

@@ -33,6 +33,10 @@ class History:
         self.events[kind].append(event)
         return event
 
+    def announce(self, text: str) -> None:
+        """Prints a line of progress, and keeps it in the history."""
+        print(f"{self.record('announcement', text=text).at:5.0f} s  {text}", flush=True)
+
     def of(self, kind: str) -> list[Event]:
         return self.events[kind]
 

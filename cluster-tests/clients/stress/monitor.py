@@ -56,7 +56,7 @@ async def watch_memory(company: Company, node: Member) -> None:
     while True:
         with contextlib.suppress(ProcessLookupError):
             usage = memory_usage(node.process.pid)
-            company.history.record("memory", node=node.index, mib=usage.resident // MIB, mapped_mib=usage.mapped // MIB)
+            company.history.record("memory", node=node.index, mib=usage.resident // MIB, peak_mib=usage.peak_resident // MIB, mapped_mib=usage.mapped // MIB)
         await asyncio.sleep(5)
 
 

@@ -39,6 +39,7 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
     for node in company.nodes:
         company.spawn(node.supervise())
     workloads = {name: module.Workload(company) for name, module in modules("workloads").items()}
+    company.history.announce(f"setting up {company.options.users} users{' on the last release' if plan.upgrades else ''}")
     async with asyncio.timeout(SETUP_TIMEOUT):
         if not await monitor.recovers(company):
             return
@@ -54,12 +55,14 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
     working += monitor.start(company)
     if not await inject(company, plan):
         return
+    company.history.announce("waiting for every workload to make progress without faults")
     await asyncio.sleep(AFTERMATH)
     for name, workload in workloads.items():
         company.history.record("expected", name=name, kinds=workload.signs_of_progress)
     await monitor.until(lambda: not any(progress.violations(company.history)), PROGRESS_TIMEOUT)
     for task in working:
         task.cancel()
+    company.history.announce("reading the final state and restoring the last backup")
     async with asyncio.timeout(INSPECTION_TIMEOUT):
         await asyncio.gather(*(workload.stop() for workload in workloads.values()))
         await monitor.until(lambda: not any(messages.undelivered(company.history)), DELIVERY_TIMEOUT)
@@ -82,6 +85,7 @@ async def inject(company: Company, plan: schedule.Schedule) -> bool:
                 faults.create_task(step.inject(company))
         if not await monitor.recovers(company):
             return False
+        company.history.announce(f"healthy after round {number}")
         # A fault lasts until the cluster has recovered from it.
         for fault in company.history.of("fault")[earlier:]:
             fault.until = company.history.now()

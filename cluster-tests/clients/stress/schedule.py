@@ -27,7 +27,7 @@ class Step:
         fault = FAULTS[self.name]
         event = company.history.record("fault", name=self.name, nodes=self.nodes, ends_process=fault.ends_process)
         async with fault.inject(company, [company.nodes[at] for at in self.nodes], random.Random(self.seed)) as event.detail:
-            print(f"{event.at:5.0f} s  {self.name} {self.nodes} for {self.duration} s: {event.detail}", flush=True)
+            company.history.announce(f"{self.name} {self.nodes} for {self.duration} s: {event.detail}")
             await asyncio.sleep(self.duration)
 
 

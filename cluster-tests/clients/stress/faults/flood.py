@@ -22,6 +22,8 @@ async def inject(company, nodes, rng):
     # The flood should compete for the nodes, not with the other clients for the CPU.
     os.setpriority(os.PRIO_PROCESS, process.pid, 10)
     yield f"one {flood.__name__}"
+    if process.exitcode is not None:
+        company.history.announce(f"the flood has ended early, with status {process.exitcode}")
     process.kill()
     await company.api.call("DELETE", f"{HEARTH}/keys/{name}")
     await company.api.call("DELETE", f"{OPENFIRE}/groups/Absent")
