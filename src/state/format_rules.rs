@@ -280,6 +280,11 @@ since! {
     has_one_delivery_path,
     /// The errors for refused messages of another server wait in the queue of its link.
     queues_bounces,
+
+    // Administrative controls
+
+    /// Only administrators can change the properties of the archiving policy, and they take effect.
+    has_archiving_policy,
 }
 
 #[cfg(test)]

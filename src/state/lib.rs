@@ -30,9 +30,9 @@
 //! ```text
 //! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
 //!                  (of deleted accounts and revoked keys)
-//! contacts         groups, rosters, blocks (privacy lists and blocklists)
+//! contacts         groups, rosters, blocks (privacy lists and blocklists), communication_rules
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
-//!                  federation
+//!                  federation, shared_bookmarks
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
 //!                  certificates (TLS), identities (single sign-on)
 //! automation       changes (the change feed), webhooks, jobs
@@ -75,6 +75,8 @@ macro_rules! collections {
             identities: Identities = 26,
             components: Components = 27,
             federation: Federation = 28,
+            communication_rules: CommunicationRules = 29,
+            shared_bookmarks: SharedBookmarks = 30,
         }
     };
 }
@@ -85,6 +87,7 @@ pub mod blocks;
 pub mod certificates;
 pub mod changes;
 pub mod cleanups;
+pub mod communication_rules;
 pub mod components;
 pub mod devices;
 mod diff;
@@ -111,6 +114,7 @@ pub mod rooms;
 pub mod rosters;
 pub mod services;
 pub mod sessions;
+pub mod shared_bookmarks;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod users;

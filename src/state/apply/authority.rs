@@ -242,9 +242,9 @@ fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
         | Command::Vcards(_)
         | Command::Private(_)
         | Command::Files(_) => Area::Users,
-        Command::Groups(_) => Area::Groups,
+        Command::Groups(_) | Command::CommunicationRules(_) => Area::Groups,
         Command::Rosters(_) | Command::Blocks(_) => Area::Rosters,
-        Command::Services(_) | Command::Rooms(_) => Area::Rooms,
+        Command::Services(_) | Command::Rooms(_) | Command::SharedBookmarks(_) => Area::Rooms,
         Command::Messages(messages::Command::Push(_)) => Area::Sessions,
         Command::Sessions(Broadcast(_) | Announce(_)) | Command::Messages(_) => Area::Messages,
         Command::Sessions(_) | Command::Devices(_) => Area::Sessions,
@@ -310,7 +310,9 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
     use properties::Command::{Appoint, Delete, Edit, Seed, Set, Update};
     let command = match command {
         Command::Properties(command) => command,
-        Command::Certificates(_) | Command::Webhooks(webhooks::Command::TakeOver(_)) => {
+        Command::Certificates(_)
+        | Command::CommunicationRules(_)
+        | Command::Webhooks(webhooks::Command::TakeOver(_)) => {
             return true;
         }
         // Nodes fetch the signing keys from the issuer that such a key names.
@@ -342,7 +344,14 @@ fn guarded(rules: FormatRules) -> impl Iterator<Item = &'static str> {
     let security = GUARDED_SECURITY
         .into_iter()
         .filter(move |_| rules.guards_security_properties());
-    GUARDED.into_iter().chain(directory).chain(security)
+    let archiving = properties::ARCHIVING_POLICY
+        .into_iter()
+        .filter(move |_| rules.has_archiving_policy());
+    GUARDED
+        .into_iter()
+        .chain(directory)
+        .chain(security)
+        .chain(archiving)
 }
 
 /// Whether only administrators can change this property.

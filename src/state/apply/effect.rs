@@ -11,9 +11,10 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use uuid::Uuid;
 
 use crate::CollectionId::{
-    self, Audit, Blocks, Changes, Cleanups, Components, Devices, Federation, Files, Groups,
-    Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Private, Properties, PubSub,
-    Rooms, Rosters, Services, Sessions, Users, Vcards, Webhooks,
+    self, Audit, Blocks, Changes, Cleanups, CommunicationRules, Components, Devices, Federation,
+    Files, Groups, Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Private,
+    Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks, Users, Vcards,
+    Webhooks,
 };
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
@@ -314,6 +315,8 @@ pub enum Effect {
     WebhookOwnerInDoubt(u64, Arc<Webhook>),
     /// The account or key that created this webhook no longer has the name that it names.
     WebhookOwnerGone(u64),
+    /// Whether one-to-one chats are archived from now on.
+    ChatArchivingSet(bool),
 }
 
 impl Effect {
@@ -341,6 +344,8 @@ impl Effect {
                 Identities,
                 Webhooks,
                 Federation,
+                CommunicationRules,
+                SharedBookmarks,
                 Audit,
             ],
             Self::CleanupPending(_) | Self::RevocationPending(_) => &[Cleanups],
@@ -364,12 +369,12 @@ impl Effect {
             Self::IdentityUnbound(_) => &[Logins, LoginTokens],
             Self::NodeGone { .. } | Self::LoginTokensRevoked { .. } => &[Sessions],
             Self::DevicesRevoked { .. } => &[Messages, Sessions],
-            Self::GroupChanged { .. } => &[Sessions, Properties],
+            Self::GroupChanged { .. } => &[Sessions, Properties, SharedBookmarks],
             Self::DeviceLoggedIn { .. } => &[Devices],
             Self::SessionsEnded { .. } => &[Rooms, Messages, Federation],
             Self::SessionMoved(_) => &[Rooms, Messages],
-            Self::GroupDeleted(_)
-            | Self::SessionsRegrouped { .. }
+            Self::GroupDeleted(_) => &[Rooms, CommunicationRules, SharedBookmarks],
+            Self::SessionsRegrouped { .. }
             | Self::RoomsInherited { .. }
             | Self::RoomMessageSent { .. }
             | Self::RoomMessageErased { .. }
@@ -380,10 +385,11 @@ impl Effect {
             Self::RoomsOrphaned(_)
             | Self::DirectoryGroupDeleted(_)
             | Self::FirstAdminChecked(_) => &[Properties],
-            Self::GroupRenamed { .. } => &[Rooms, Properties],
+            Self::GroupRenamed { .. } => &[Rooms, Properties, CommunicationRules, SharedBookmarks],
             Self::FormatRaised { .. } => &[Properties, Changes, Users, Webhooks, Jobs, Rooms],
             Self::ServiceNeeded { .. } => &[Services],
-            Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
+            Self::ItemsRevised { .. } => &[PubSub],
+            Self::RoomEnded(_) => &[PubSub, SharedBookmarks],
             Self::AvatarChanged { .. } | Self::VcardSynced { .. } => &[Vcards],
             Self::MessageOffered(_) => &[Blocks],
             Self::FilterNeedsContact(_) => &[Rosters],
@@ -402,6 +408,7 @@ impl Effect {
             | Self::MessageLeaving(_)
             | Self::SendingOnBehalf(_)
             | Self::MessagesCharged { .. }
+            | Self::ChatArchivingSet(_)
             | Self::MessagesReceived { .. } => &[Messages],
             Self::ForOtherDomain(_)
             | Self::SubscriptionCancelled(_)

@@ -16,6 +16,7 @@ use crate::pubsub::NodeEvent;
 use crate::rooms::{Address, Cause, Room, RoomEvent};
 use crate::rosters::{Subscription, SubscriptionStanza};
 use crate::sessions::{EndReason, Session};
+use crate::shared_bookmarks::BookmarkChange;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
@@ -113,6 +114,7 @@ pub enum Event {
     PushDue,
     /// Something has happened to a PubSub node.
     PubSub(Arc<NodeEvent>),
+    SharedBookmarksChanged(Arc<BookmarkChange>),
     /// A text for every session, available or not.
     Broadcast {
         subject: Option<Arc<str>>,

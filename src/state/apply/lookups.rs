@@ -10,10 +10,11 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use uuid::Uuid;
 
 use crate::blocks::{self, Lists};
+use crate::communication_rules::CommunicationRules;
 use crate::components::Component;
 use crate::devices::PresentedToken;
 use crate::federation::{Capacity, LinkId};
-use crate::groups::{Group, SharedGroupLinks};
+use crate::groups::{Group, Groups, SharedGroupLinks};
 use crate::issuer::{KeyId, Provenance};
 use crate::keys::Key;
 use crate::quotas::{DailyUsage, QuotaLimits};
@@ -21,7 +22,7 @@ use crate::rooms::{Address, Room};
 use crate::rosters::Contact;
 use crate::sessions::Session;
 use crate::users::User;
-use crate::{CollectionId, Item, messages};
+use crate::{CollectionId, Item, Refusal, messages};
 
 /// A read from another collection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,6 +87,10 @@ pub enum Lookup {
     Component(Domain),
     /// Whether a sender can queue a stanza for another server.
     Capacity { link: LinkId, sender: BareJid },
+    /// The communication rules, and if there are any, the groups that they need.
+    CommunicationRules,
+    /// The whole collection, which is cheap to copy.
+    AllGroups,
 }
 
 impl Lookup {
@@ -112,6 +117,9 @@ impl Lookup {
             (Self::Occupant(_, nick), LookupResult::Room(Some(room))) => {
                 messages::occupant_lookups(room, nick)
             }
+            (Self::CommunicationRules, LookupResult::CommunicationRules(Some(_))) => {
+                vec![Self::AllGroups]
+            }
             _ => Vec::new(),
         }
     }
@@ -123,6 +131,7 @@ impl Lookup {
             Self::IsLocked(_) => CollectionId::Lockouts,
             Self::Group(_)
             | Self::GroupRecipients { .. }
+            | Self::AllGroups
             | Self::GroupsOf(_)
             | Self::Shared { .. }
             | Self::HasTitle(_) => CollectionId::Groups,
@@ -140,6 +149,7 @@ impl Lookup {
             Self::PendingCleanups => CollectionId::Cleanups,
             Self::DailyUsage(_) => CollectionId::Messages,
             Self::Component(_) => CollectionId::Components,
+            Self::CommunicationRules => CollectionId::CommunicationRules,
             Self::Capacity { .. } => CollectionId::Federation,
             Self::Key(_) | Self::KeyWithIssued(_) => CollectionId::Keys,
             Self::IsTokenValid(..) => CollectionId::Devices,
@@ -158,6 +168,8 @@ pub enum LookupResult {
     User(Option<Arc<User>>),
     Group(Option<Arc<Group>>),
     Groups(Vec<NamedGroup>),
+    AllGroups(Box<Groups>),
+    CommunicationRules(Option<CommunicationRules>),
     Ties(SharedGroupLinks),
     Contact(Option<Arc<Contact>>),
     /// The lists, with the name of their owner.
@@ -226,6 +238,17 @@ impl ReadSet {
             LookupResult::User(user) => user.as_ref(),
             _ => None,
         }
+    }
+
+    /// Refuses unless all accounts and groups among these lookups exist.
+    pub(crate) fn require_existing(&self, lookups: Vec<Lookup>) -> Result<(), Refusal> {
+        lookups.into_iter().try_for_each(|lookup| match lookup {
+            Lookup::User(name) if self.user(&name).is_none() => {
+                Err(Refusal::UserNotFound(name.to_string()))
+            }
+            Lookup::Group(name) if self.group(&name).is_none() => Err(Refusal::GroupNotFound(name)),
+            _ => Ok(()),
+        })
     }
 
     pub(crate) fn component(&self, domain: &Domain) -> Option<&Arc<Component>> {

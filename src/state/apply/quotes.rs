@@ -47,6 +47,8 @@ impl Refusal {
             | JwtBoundToKey(text)
             | KeyHasNoSecret(text)
             | ComponentNotFound(text)
+            | SharedBookmarkNotFound(text)
+            | RoomNotPersistent(text)
             | DomainInUse(text)
             | FederationRuleNotFound(text) => std::slice::from_mut(text),
             AffiliatesTwice(all) => all,
@@ -91,6 +93,8 @@ impl Refusal {
             | AdministratorRevoked
             | CredentialsRevoked
             | LimitedToAccount
+            | DeniedByRule
+            | CommunicationRuleNotFound(_)
             | MessageRemoved => &mut [],
         }
     }

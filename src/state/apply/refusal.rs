@@ -228,4 +228,16 @@ pub enum Refusal {
     #[error("the message has been retracted")]
     #[serde(serialize_with = "Since::<4>::unit")]
     MessageRemoved,
+    #[error("the server's communication rules do not allow contact with this recipient")]
+    #[serde(serialize_with = "Since::<4>::unit")]
+    DeniedByRule,
+    #[error("no such communication rule: {0}")]
+    #[serde(serialize_with = "Since::<4>::variant")]
+    CommunicationRuleNotFound(u64),
+    #[error("there is no shared bookmark for {0}")]
+    #[serde(serialize_with = "Since::<4>::variant")]
+    SharedBookmarkNotFound(String),
+    #[error("the room {0} ends when its last occupant leaves; make it persistent first")]
+    #[serde(serialize_with = "Since::<4>::variant")]
+    RoomNotPersistent(String),
 }

@@ -67,6 +67,8 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
         | Command::Keys(_)
         | Command::Identities(_)
         | Command::Certificates(_)
+        | Command::CommunicationRules(_)
+        | Command::SharedBookmarks(_)
         | Command::Changes(_)
         | Command::Webhooks(_)
         | Command::Devices(_)

@@ -19,6 +19,8 @@ const PER_SESSION: usize = 3;
 const OVERWRITE_MICROS: usize = 50;
 /// How many bytes the archive writes in a microsecond.
 const ARCHIVE_BYTES_PER_MICRO: usize = 60;
+/// How many communication rules are tried in a microsecond.
+const RULES_PER_MICRO: usize = 40;
 /// The size of a proposal without its messages: the sender, the domain and a few numbers.
 const MAX_PROPOSAL_OVERHEAD: usize = 8 << 10;
 
@@ -40,7 +42,10 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         Command::Retract(one) => retract(one.room.as_ref(), one.tombstones.len(), size, state),
         Command::Remove(one) => retract(Some(&one.room), one.tombstones.len(), size, state),
         Command::Restore(_) => Cost::bulk(size),
-        Command::Purge { .. } | Command::Erase(_) => Cost::default(),
+        Command::Purge { .. }
+        | Command::Erase(_)
+        | Command::UnlistBefore(_)
+        | Command::Discard(_) => Cost::default(),
     }
 }
 
@@ -106,7 +111,21 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
         }
         Some(RoomMessageKind::Private) => send_privately(&from.bare, &new.to, bytes, state),
     };
-    Cost::work(ROUTING_MICROS + bytes / ARCHIVE_BYTES_PER_MICRO) + Cost::stored(envelope) + delivery
+    Cost::work(ROUTING_MICROS + bytes / ARCHIVE_BYTES_PER_MICRO)
+        + Cost::stored(envelope)
+        + delivery
+        + rule_matching(state)
+}
+
+/// Trying the communication rules for one message.
+fn rule_matching(state: &State) -> Cost {
+    Cost::work(
+        state
+            .communication_rules
+            .list()
+            .len()
+            .div_ceil(RULES_PER_MICRO),
+    )
 }
 
 /// The occupant is searched for, and the sender's archive gets a copy.
@@ -125,7 +144,9 @@ fn send_privately(from: &BareJid, to: &Jid, bytes: usize, state: &State) -> Cost
 fn post(post: &Post, state: &State) -> Cost {
     let bytes = post.stanza.len() + ENVELOPE_BYTES + post.caller.len() + 2 * post.from.len();
     let own = sessions_of(&post.from, state);
-    let to_user = |name: &str, sessions| from_server(bytes + name.len(), own + sessions);
+    let to_user = |name: &str, sessions| {
+        from_server(bytes + name.len(), own + sessions) + rule_matching(state)
+    };
     match &post.to {
         Recipient::User(user) => to_user(user, state.sessions.of(user).count()),
         Recipient::Group(name) => {

@@ -249,6 +249,7 @@ impl Collection for Groups {
             Lookup::Group(name) | Lookup::GroupRecipients { group: name, .. } => {
                 LookupResult::Group(self.get(name).cloned())
             }
+            Lookup::AllGroups => LookupResult::AllGroups(Box::new(self.clone())),
             Lookup::GroupsOf(jid) => {
                 let entry = |name| self.by_name.get_key_value(name);
                 let entries = self.of(jid).filter_map(entry);

@@ -74,7 +74,11 @@ pub fn command() -> BoxedStrategy<Command> {
         messages,
         history: 10,
     });
-    let purge = (1..20_u64).prop_map(|before| Command::Purge { before });
+    let purge = prop_oneof![
+        (1..20_u64).prop_map(|before| Command::Purge { before }),
+        (1..20_u64).prop_map(Command::UnlistBefore),
+        vec(1..20_u64, 0..5).prop_map(Command::Discard),
+    ];
     let erasure = (1..20_u64, option::of(location()));
     let erasure = erasure.prop_map(|(message, location)| Erasure { message, location });
     let erase = vec(erasure, 0..5).prop_map(Command::Erase);

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use hearth_base::jid::{Domain, Jid};
 use serde::{Deserialize, Serialize};
 
-use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, recipient_lookups};
+use super::{
+    MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication, recipient_lookups,
+};
 use crate::components::{Component, MAX_QUEUED};
 use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal};
 
@@ -24,7 +26,10 @@ impl Inbound {
         let messages = self.messages.iter();
         let recipients = messages.flat_map(|(from, new)| recipient_lookups(cx, from, &new.to));
         recipients
-            .chain([Lookup::Component(self.component.clone())])
+            .chain([
+                Lookup::Component(self.component.clone()),
+                Lookup::CommunicationRules,
+            ])
             .collect()
     }
 }
@@ -65,7 +70,8 @@ impl Messages {
                 handling: new.handling,
             };
             let delivered = match message.from.domain() == domain.as_str() {
-                true => self.deliver(cx, &message, None, reads),
+                true => check_communication(cx, &message, reads)
+                    .and_then(|()| self.deliver(cx, &message, None, reads)),
                 false => Err(Refusal::NotPrivileged),
             };
             match delivered {

@@ -137,6 +137,7 @@ impl Messages {
             caller: caller.cloned(),
         });
         let (_, _, put) = self.archive(cx, message.clone(), None, index_keys, feed);
+        self.apply_archiving_policy();
         if message.handling.is_private {
             copied.clear();
         }

@@ -11,7 +11,7 @@ use imbl::OrdMap;
 const PAGE_BITS: u64 = 4096;
 const WORD_BITS: u64 = 64;
 
-/// The numbers of the erased messages, or of the retracted ones.
+/// The numbers of the erased messages, or of the retracted or unlisted ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Erased {
     pages: OrdMap<u64, Page>,
@@ -27,10 +27,14 @@ impl Erased {
     }
 
     pub fn contains(&self, message: u64) -> bool {
-        let (word, bit) = bit_position(message);
+        self.word_of(message) & bit_position(message).1 != 0
+    }
+
+    fn word_of(&self, message: u64) -> u64 {
         let page = self.pages.get(&(message / PAGE_BITS));
-        page.and_then(|page| page.get(word))
-            .is_some_and(|word| word & bit != 0)
+        page.and_then(|page| page.get(bit_position(message).0))
+            .copied()
+            .unwrap_or(0)
     }
 
     /// The erased messages from this number on.
@@ -51,10 +55,13 @@ impl Erased {
 
     /// The first message from this one on that is not erased.
     pub fn next_kept(&self, mut message: u64) -> u64 {
-        while self.contains(message) {
-            message += 1;
+        loop {
+            let run = (self.word_of(message) >> (message % WORD_BITS)).trailing_ones();
+            if run == 0 {
+                return message;
+            }
+            message += u64::from(run);
         }
-        message
     }
 
     /// The pages that differ from those in `known`.
@@ -96,6 +103,19 @@ impl Erased {
         bits[word] |= bit;
         self.pages.insert(message / PAGE_BITS, bits.into());
         true
+    }
+
+    pub(super) fn remove(&mut self, message: u64) {
+        let (number, (word, bit)) = (message / PAGE_BITS, bit_position(message));
+        let Some(page) = self.pages.get_mut(&number) else {
+            return;
+        };
+        if let Some(word) = Arc::make_mut(page).get_mut(word) {
+            *word &= !bit;
+        }
+        if page.iter().all(|word| *word == 0) {
+            self.pages.remove(&number);
+        }
     }
 
     /// Drops the pages whose messages are all purged.

@@ -9,6 +9,7 @@ use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
 use super::legacy_formats::send_unarchived;
 use super::{FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
 use crate::Lookup;
+use crate::communication_rules::Target;
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
 use crate::{Context, Effect, Event, IndexKey, Output, ReadSet, Refusal};
 
@@ -82,6 +83,7 @@ impl Messages {
             }
             _ => return self.send_privately(cx, reads, (&address, room), (serial, None), new),
         };
+        reads.check_communication(cx, &speaker.session.bare, Target::Room(&new.to.bare))?;
         let groupchat = Groupchat {
             nick: speaker.nick.clone(),
             from: speaker.session.clone(),
@@ -177,6 +179,9 @@ impl Messages {
             [client] => client.clone(),
             [client, ..] => client.bare.clone().into(),
         };
+        for target in [Target::Room(&new.to.bare), Target::Peer(&to.bare)] {
+            reads.check_communication(cx, &speaker.session.bare, target)?;
+        }
         let is_to_oneself = to.bare == speaker.session.bare;
         let message = Message {
             from: occupant_jid(address, speaker),
@@ -251,6 +256,7 @@ impl Messages {
                 handling: new.handling,
             };
             output.append(self.archive_for_sender(cx, sent));
+            self.apply_archiving_policy();
         }
         Ok(output)
     }

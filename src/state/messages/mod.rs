@@ -27,6 +27,7 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 mod times;
+mod unlisted;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -60,6 +61,7 @@ use serde::{Deserialize, Serialize};
 pub use skipped::ArchiveOwner;
 pub use times::{ArchiveClock, MAX_CLOCK_JUMP_MS};
 
+use super::communication_rules::Target;
 use super::encoding::{self, DecodeError};
 use super::quotas::{DailyUsage, Quota, message_cost};
 use super::{
@@ -111,6 +113,12 @@ pub enum Command {
     ReceiveRemote(Box<RemoteMessages>),
     #[serde(serialize_with = "Since::<3>::variant")]
     Push(Box<push::Command>),
+    /// Hides all messages before this number from archive queries.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    UnlistBefore(u64),
+    /// Erases those of these messages that are unlisted. The proposer has checked that they were delivered.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Discard(Vec<u64>),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -124,6 +132,7 @@ pub struct Messages {
     pub erased: Erased,
     /// The messages whose record in the archive was overwritten with a tombstone.
     pub retracted: Erased,
+    unlisted: unlisted::Unlisted,
     pub times: ArchiveClock,
     /// The newest message that clients may know by its number. Format 1 exposed all numbers.
     last_exposed_number: Option<u64>,
@@ -185,6 +194,7 @@ impl Messages {
         self.backfill.forget_before(purged + 1);
         self.erased.forget_before(purged + 1);
         self.retracted.forget_before(purged + 1);
+        self.unlisted.chats.forget_before(purged + 1);
         let is_old = |messages: &Vector<u64>| messages.front().is_some_and(|id| *id <= purged);
         let old = self.offline.iter().filter(|(_, messages)| is_old(messages));
         let old: Vec<Localpart> = old.map(|(user, _)| user.clone()).collect();
@@ -272,6 +282,7 @@ impl Messages {
         caller: Option<&Arc<str>>,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
+        check_communication(cx, message, reads)?;
         let Some(domain) = other_domain(cx, &message.to) else {
             return Ok(self.deliver(cx, message, caller, reads)?.0);
         };
@@ -390,6 +401,11 @@ impl Messages {
     }
 }
 
+/// Applies the communication rules to a message that is not for a room of this server.
+fn check_communication(cx: &Context, message: &Message, reads: &ReadSet) -> Result<(), Refusal> {
+    reads.check_communication(cx, &message.from.bare, Target::Peer(&message.to.bare))
+}
+
 /// The domain of a JID, unless it is that of the accounts.
 fn other_domain(cx: &Context, jid: &Jid) -> Option<Domain> {
     (jid.domain() != cx.domain.as_str()).then(|| jid.bare.to_domain())
@@ -417,7 +433,10 @@ impl Collection for Messages {
             Command::ReceiveRemote(inbound) => return inbound.lookups(cx),
             Command::Push(command) => return command.lookups(),
             Command::Remove(removal) => return vec![Lookup::Room(removal.room.address.clone())],
-            Command::Purge { .. } | Command::Erase(_) => return Vec::new(),
+            Command::Purge { .. }
+            | Command::Erase(_)
+            | Command::UnlistBefore(_)
+            | Command::Discard(_) => return Vec::new(),
             Command::Restore(restoration) => return restore::lookups(cx, restoration),
         };
         let (to_rooms, to_users): (Vec<_>, Vec<_>) =
@@ -427,7 +446,9 @@ impl Collection for Messages {
             .iter()
             .flat_map(|new| recipient_lookups(cx, from, &new.to));
         let lookups = lookups.chain(to_rooms.into_iter().flat_map(room_lookups));
-        lookups.chain([Lookup::Session(from.clone())]).collect()
+        lookups
+            .chain([Lookup::Session(from.clone()), Lookup::CommunicationRules])
+            .collect()
     }
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
@@ -461,6 +482,8 @@ impl Collection for Messages {
             Command::ReceiveRemote(inbound) => self.receive_remote(cx, *inbound, reads),
             Command::Push(command) => self.push.execute(cx, *command, reads),
             Command::Erase(erasures) => self.erase(erasures),
+            Command::UnlistBefore(number) => Ok(self.unlist_before(number)),
+            Command::Discard(messages) => self.discard(&messages),
             Command::Restore(restoration) => self.restore(cx, restoration, reads),
         }
     }
@@ -531,6 +554,7 @@ impl Collection for Messages {
                 self.drop_offline(&user, |message| messages.contains(&message))
             }
             Effect::MessagesCharged { user, bytes } => self.charge(cx, user, bytes),
+            Effect::ChatArchivingSet(is_on) => self.unlisted.header.includes_chats = !is_on,
             Effect::UserDeleted(name) => self.delete(&name),
             Effect::UserRenamed { from, to } => self.rename(&from, &to),
             _ => {}

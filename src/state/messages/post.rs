@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::groupchat::Groupchat;
 use super::{
     FeedInfo, Handling, Message, Messages, NewMessage, Purpose, RoomMessageKind, RoomRetraction,
-    TOMBSTONES_MAX, Tombstone,
+    TOMBSTONES_MAX, Tombstone, check_communication,
 };
 use crate::blocks::StanzaKind;
+use crate::communication_rules::Target;
 use crate::groups::Group;
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::{Address, affiliation_of};
@@ -102,7 +103,8 @@ impl Post {
 
     pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
         // With room for the lookups about the caller.
-        let mut lookups = Vec::with_capacity(10);
+        let mut lookups = Vec::with_capacity(11);
+        lookups.push(Lookup::CommunicationRules);
         match &self.to {
             Recipient::User(user) => {
                 lookups.extend(recipient_lookups(&self.from, user.clone(), &cx.domain))
@@ -246,6 +248,7 @@ impl Messages {
                     caller: Some(Arc::clone(&post.caller)),
                 };
                 let (.., put) = self.archive(cx, message, None, index_keys.clone(), Some(feed));
+                self.apply_archiving_policy();
                 Output {
                     table: vec![put],
                     ..Output::default()
@@ -313,6 +316,7 @@ impl Messages {
             let message = post.message_to(BareJid::new(Some(&user), &cx.domain));
             let delivered = self.metered(cx, post, &message, reads, |messages| {
                 post.check_own_blocks(&message.to, reads)?;
+                check_communication(cx, &message, reads)?;
                 messages.deliver(cx, &message, Some(&post.caller), reads)
             });
             match delivered {
@@ -350,6 +354,7 @@ impl Messages {
             room.check_voice(&post.from, affiliation_of(room, &post.from, reads))?;
         }
         let message = post.message_to(to.address.jid());
+        reads.check_communication(cx, &post.from, Target::Room(&message.to.bare))?;
         let groupchat = Groupchat {
             nick: room.nick_for(&post.from, to.nick.as_ref())?,
             from: message.from.clone(),

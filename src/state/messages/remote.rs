@@ -6,7 +6,9 @@ use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
 use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
-use super::{MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, recipient_lookups};
+use super::{
+    MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication, recipient_lookups,
+};
 use crate::federation::{Item, LinkId, Outbound};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::remote_serial;
@@ -30,7 +32,7 @@ pub struct RemoteMessages {
 
 impl RemoteMessages {
     pub(super) fn lookups(&self, cx: &Context) -> Vec<Lookup> {
-        let mut lookups = Vec::new();
+        let mut lookups = vec![Lookup::CommunicationRules];
         for (from, new) in &self.messages {
             match new.room {
                 Some(_) => lookups.extend(super::room_lookups(new)),
@@ -88,6 +90,7 @@ impl Messages {
             output.append(match new.room {
                 Some(_) => self.send_to_room(cx, reads, serial, &new, inbound.history)?,
                 None => {
+                    check_communication(cx, &message, reads)?;
                     self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS)?
                         .0
                 }

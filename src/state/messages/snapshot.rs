@@ -7,7 +7,7 @@ use hearth_base::formats::{self, Since};
 use hearth_base::jid::{BareJid, Localpart};
 use serde::{Deserialize, Serialize};
 
-use super::{ArchiveClock, Messages, erased, push, restore};
+use super::{ArchiveClock, Messages, erased, push, restore, unlisted};
 use crate::encoding::{self, DecodeError};
 use crate::quotas::DailyUsage;
 use crate::{FormatRules, Records};
@@ -51,6 +51,10 @@ enum Record {
     Received((BareJid, DailyUsage)),
     #[serde(serialize_with = "Since::<3>::variant")]
     Push((Localpart, Vec<push::Registration>)),
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Unlisted(unlisted::Header),
+    #[serde(serialize_with = "Since::<4>::variant")]
+    UnlistedChats((u64, erased::Page)),
 }
 
 impl Messages {
@@ -89,6 +93,11 @@ impl Messages {
         let push = self.push.iter();
         let push = push.map(|(user, all)| Record::Push((user.clone(), all.to_vec())));
         let records = records.chain(received).chain(push);
+        let unlisted =
+            Some(self.unlisted.header).filter(|header| *header != unlisted::Header::default());
+        let chats = self.unlisted.chats.pages();
+        let chats = chats.map(|(number, page)| Record::UnlistedChats((number, page.clone())));
+        let records = records.chain(unlisted.map(Record::Unlisted)).chain(chats);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -126,6 +135,8 @@ impl Messages {
             Record::Import(record) => self.load_import_record(record),
             Record::Archive(username, number) => self.archives.restore(username, number),
             Record::Retracted((number, page)) => self.retracted.restore(number, page),
+            Record::Unlisted(header) => self.unlisted.header = header,
+            Record::UnlistedChats((number, page)) => self.unlisted.chats.restore(number, page),
             Record::Erased((number, page)) => self.erased.restore(number, page),
         }
         Ok(())

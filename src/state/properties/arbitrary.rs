@@ -21,6 +21,10 @@ pub fn command() -> BoxedStrategy<Command> {
     let edit = (key(), value(), value()).prop_map(|(key, old, new)| Edit { key, old, new });
     prop_oneof![
         (key(), "[xyz]{0,3}").prop_map(|(key, value)| Command::Set { key, value }),
+        any::<bool>().prop_map(|is_on| Command::Set {
+            key: ARCHIVE_CHATS.into(),
+            value: is_on.to_string()
+        }),
         Just(Command::Set {
             key: WELCOME_ENABLED.into(),
             value: "true".into()

@@ -5,8 +5,8 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use super::account_references::replaced;
 use super::admins::AdminList;
 use super::{
-    ADMINS, CLUSTER_KEY, FIRST_ADMIN, GUESTS_ENABLED, OIDC, OIDC_EXCLUDED, OIDC_EXCLUDED_DEFAULT,
-    OIDC_ISSUER, Properties,
+    ADMINS, ARCHIVING_POLICY, CLUSTER_KEY, FIRST_ADMIN, GUESTS_ENABLED, OIDC, OIDC_EXCLUDED,
+    OIDC_EXCLUDED_DEFAULT, OIDC_ISSUER, Properties,
 };
 use crate::{Context, FormatRules, Output};
 
@@ -25,6 +25,12 @@ impl Properties {
         // Until now it had no effect.
         if introduces(FormatRules::has_guests) {
             self.stored.remove(GUESTS_ENABLED);
+        }
+        // A value that had no effect must not start to delete messages.
+        if introduces(FormatRules::has_archiving_policy) {
+            for key in ARCHIVING_POLICY {
+                self.stored.remove(key);
+            }
         }
         if let Some(stored) = self.stored.remove(CLUSTER_KEY) {
             self.adopt_cluster_key(CLUSTER_KEY, &stored.value);

@@ -73,6 +73,12 @@ pub const OIDC_EXCLUDED_DEFAULT: &str = "admin";
 /// Whether clients can log in without an account.
 pub const GUESTS_ENABLED: &str = "xmpp.auth.anonymous";
 
+/// The properties of Openfire's Monitoring plugin: whether one-to-one chats are archived, and for how many days
+/// messages are.
+pub const ARCHIVE_CHATS: &str = "conversation.messageArchiving";
+pub const ARCHIVE_MAX_AGE: &str = "conversation.maxAge";
+pub const ARCHIVING_POLICY: [&str; 2] = [ARCHIVE_CHATS, ARCHIVE_MAX_AGE];
+
 /// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
 pub const WELCOME: &str = "registration.welcome.message";
@@ -196,6 +202,10 @@ impl Properties {
         let is_on = self.value(WELCOME_ENABLED) == Some("true");
         let text = self.value(WELCOME).filter(|_| is_on);
         text.filter(|text| !text.trim().is_empty())
+    }
+
+    fn archives_chats(&self) -> bool {
+        self.value(ARCHIVE_CHATS).and_then(boolean::parse) != Some(false)
     }
 
     /// Formats 1 and 2 send a welcome message only for a lowercase `true`. From format 3 on, other
@@ -399,7 +409,13 @@ impl Collection for Properties {
             (value(ADMINS), value(ADMIN_GROUP), admins)
         });
         let is_seed = matches!(command, Command::Seed(_));
+        let archived_chats = self.archives_chats();
         let mut output = self.apply_command(cx, command)?;
+        if cx.rules().has_archiving_policy() && self.archives_chats() != archived_chats {
+            output
+                .effects
+                .push(Effect::ChatArchivingSet(!archived_chats));
+        }
         if cx.rules().normalizes_welcome_switch() {
             self.normalize_welcome();
         }

@@ -11,7 +11,6 @@ use crate::util::prefix_scan::prefix_scan;
 
 impl Sessions {
     /// All sessions, including those of dead nodes.
-    #[cfg(test)]
     pub(crate) fn with_hidden(&self) -> impl Iterator<Item = &Arc<Session>> {
         self.by_user.values().flat_map(OrdMap::values)
     }

@@ -84,6 +84,8 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
         1 => names().prop_map(|name| Command::Cleanups(cleanups::Command::Continue(name))),
         1 => files::arbitrary::command().prop_map(Command::Files),
         1 => certificate().prop_map(Command::Certificates),
+        1 => crate::communication_rules::arbitrary::command().prop_map(Command::CommunicationRules),
+        1 => crate::shared_bookmarks::arbitrary::command().prop_map(Command::SharedBookmarks),
     ]
     .boxed()
 }

@@ -45,7 +45,7 @@ fn retention(collection: CollectionId) -> Retention {
         Cleanups => Retention::DuringCleanup,
         Users | Lockouts | Groups | Rosters | Vcards | Sessions | Messages | Properties | Audit
         | Private | Blocks | Logins | PubSub | Devices | Files | Identities | Components
-        | Federation => Retention::UntilAccountEnds,
+        | Federation | CommunicationRules | SharedBookmarks => Retention::UntilAccountEnds,
         // The issuer, for display.
         Keys | Webhooks | Jobs | LoginTokens => Retention::Beyond,
         // Who said what in a room's history.

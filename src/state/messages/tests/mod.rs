@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 mod archive;
+mod policies;
 mod push;
 mod retraction;
 mod waiting;

@@ -148,6 +148,7 @@ fn message_builders() -> Vec<Builder> {
             };
             messages::Command::Erase(input.list(erasure)).into()
         },
+        |input| messages::Command::Discard(input.list(|number| number as u64)).into(),
     ]
 }
 

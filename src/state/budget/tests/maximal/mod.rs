@@ -41,7 +41,7 @@ const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::En
     Rooms::Evict Identities::LogOut Identities::Unbind \
     Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
-    Messages::Purge \
+    Messages::Purge Messages::UnlistBefore CommunicationRules::Update CommunicationRules::Delete SharedBookmarks::Delete \
     Nodes::Mark Nodes::Raise Nodes::BackedUp Properties::Appoint PubSub::Unsubscribe \
     Rooms::Revoke Rooms::Expire Rooms::GiveUp Rosters::Remove \
     Sessions::Open Sessions::Detach Sessions::Resume Sessions::Carbons Sessions::Replace \

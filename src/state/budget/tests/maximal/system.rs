@@ -6,7 +6,8 @@ use hearth_base::position::{Epoch, Position};
 
 use super::*;
 use crate::{
-    Authority, certificates, devices, files, identities, keys, properties, services, webhooks,
+    Authority, certificates, communication_rules, devices, files, identities, keys, properties,
+    services, shared_bookmarks, webhooks,
 };
 
 /// The ID of a job or webhook is the index of the log entry that creates it.
@@ -197,6 +198,18 @@ pub(super) fn builders() -> Vec<Builder> {
             let (chain, key) = (input.text(), input.text());
             certificates::Command::Set(certificates::Pem { chain, key }).into()
         },
+        |input| communication_rules::Command::Add((rule(input.text()), None)).into(),
+        |input| communication_rules::Command::Replace(input.list(|_| rule(input.share()))).into(),
+        |input| {
+            let room =
+                crate::rooms::Address::of(&BareJid::parse("lobby@rooms.elsewhere.org").unwrap());
+            let bookmark = shared_bookmarks::Bookmark {
+                name: Some(input.text()),
+                users: input.list(|number| name(&format!("u{number}"))),
+                ..Default::default()
+            };
+            shared_bookmarks::Command::Set((room.unwrap(), bookmark.into())).into()
+        },
         create_webhook,
         |input| {
             let (id, by) = (WEBHOOK, Authority::Full);
@@ -241,4 +254,16 @@ pub(super) fn builders() -> Vec<Builder> {
         |input| upload(input, 1),
         |input| files::Command::Remove(input.list(|number| number as u64)).into(),
     ]
+}
+
+fn rule(description: String) -> std::sync::Arc<communication_rules::Rule> {
+    use communication_rules::{Action, Party, Rule};
+    Rule {
+        action: Action::Deny,
+        from: Party::User(user(0)),
+        to: Party::Anyone,
+        is_enabled: true,
+        description,
+    }
+    .into()
 }

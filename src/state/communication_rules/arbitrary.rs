@@ -1,0 +1,51 @@
+//! Random commands.
+
+use proptest::collection::vec;
+use proptest::option;
+use proptest::prelude::*;
+
+use super::*;
+use crate::{groups, sessions};
+
+fn party() -> impl Strategy<Value = Party> {
+    prop_oneof![
+        1 => Just(Party::Anyone),
+        1 => Just(Party::Guests),
+        4 => sessions::arbitrary::jid().prop_map(|jid| Party::User(jid.bare)),
+        2 => groups::arbitrary::name().prop_map(|name| Party::Group(name.into())),
+        1 => Just(Party::Domain(crate::testing::domain())),
+    ]
+}
+
+fn rule() -> impl Strategy<Value = Arc<Rule>> {
+    let action = prop_oneof![Just(Action::Allow), Just(Action::Deny)];
+    (action, party(), party(), "[xy]?").prop_map(|(action, from, to, description)| {
+        Arc::new(Rule {
+            action,
+            from,
+            to,
+            is_enabled: true,
+            description,
+        })
+    })
+}
+
+pub fn command() -> BoxedStrategy<Command> {
+    let index = || option::of(0..3_usize);
+    let changes = (option::of(party()), any::<Option<bool>>(), index());
+    let changes = changes.prop_map(|(to, is_enabled, index)| {
+        Box::new(Changes {
+            to,
+            is_enabled,
+            index,
+            ..Changes::default()
+        })
+    });
+    prop_oneof![
+        3 => (rule(), index()).prop_map(Command::Add),
+        1 => (1..9_u64, changes).prop_map(Command::Update),
+        1 => (1..9_u64).prop_map(Command::Delete),
+        1 => vec(rule(), 0..3).prop_map(Command::Replace),
+    ]
+    .boxed()
+}

@@ -1,0 +1,276 @@
+//! Communication rules: an ordered list that allows or denies contact between users, groups and domains.
+//!
+//! A rule follows the accounts and groups that it names, so a later holder of the name does not inherit it.
+
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary;
+mod matching;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Domain};
+use serde::{Deserialize, Serialize};
+
+pub use self::matching::Target;
+use crate::encoding::{self, DecodeError};
+use crate::{
+    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
+};
+
+pub const MAX_RULES: usize = 1_000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Action {
+    Allow,
+    Deny,
+}
+
+/// The senders or the recipients that a rule is about.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Party {
+    Anyone,
+    Guests,
+    /// One address: an account, a room, or one at another domain.
+    User(BareJid),
+    Group(Arc<str>),
+    /// A group that no longer exists. It matches nobody, and keeps the rule for an administrator to correct.
+    MissingGroup(Arc<str>),
+    /// A domain and its subdomains.
+    Domain(Domain),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rule {
+    pub action: Action,
+    pub from: Party,
+    pub to: Party,
+    pub is_enabled: bool,
+    pub description: String,
+}
+
+impl Rule {
+    pub fn parties(&self) -> [&Party; 2] {
+        [&self.from, &self.to]
+    }
+}
+
+/// The parts of a rule to change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Changes {
+    pub action: Option<Action>,
+    pub from: Option<Party>,
+    pub to: Option<Party>,
+    pub is_enabled: Option<bool>,
+    pub description: Option<String>,
+    /// How many rules precede it afterwards. A larger number moves it to the end.
+    pub index: Option<usize>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Inserts a rule at this index, or else at the end. Replies with its id.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Add((Arc<Rule>, Option<usize>)),
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Update((u64, Box<Changes>)),
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Delete(u64),
+    /// Replaces the whole list. The rules get new ids, unless the list is the same.
+    #[serde(serialize_with = "Since::<4>::variant")]
+    Replace(Vec<Arc<Rule>>),
+}
+
+impl Command {
+    fn parties(&self) -> Vec<&Party> {
+        match self {
+            Self::Add((rule, _)) => rule.parties().into(),
+            Self::Update((_, changes)) => changes.from.iter().chain(&changes.to).collect(),
+            Self::Delete(_) => Vec::new(),
+            Self::Replace(rules) => rules
+                .iter()
+                .take(MAX_RULES)
+                .flat_map(|rule| rule.parties())
+                .collect(),
+        }
+    }
+}
+
+impl Party {
+    fn lookup(&self, cx: &Context) -> Option<Lookup> {
+        match self {
+            Self::User(jid) => jid.local_user(&cx.domain).map(Lookup::User),
+            Self::Group(name) => Some(Lookup::Group(name.to_string())),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct CommunicationRules {
+    /// Ids are never reused.
+    last_id: u64,
+    list: Arc<Vec<(u64, Arc<Rule>)>>,
+}
+
+impl CommunicationRules {
+    /// The rules with their ids, in the order in which they are tried.
+    pub fn list(&self) -> &[(u64, Arc<Rule>)] {
+        &self.list
+    }
+
+    /// # Errors
+    /// No rule has this id.
+    pub fn index_of(&self, id: u64) -> Result<usize, Refusal> {
+        let index = self.list.iter().position(|(own, _)| *own == id);
+        index.ok_or(Refusal::CommunicationRuleNotFound(id))
+    }
+
+    fn insert(&mut self, id: u64, rule: Arc<Rule>, index: Option<usize>) {
+        let index = index.unwrap_or(usize::MAX).min(self.list.len());
+        Arc::make_mut(&mut self.list).insert(index, (id, rule));
+    }
+
+    fn add(&mut self, rule: Arc<Rule>, index: Option<usize>) {
+        self.last_id += 1;
+        self.insert(self.last_id, rule, index);
+    }
+
+    fn remove(&mut self, id: u64) -> Result<(usize, Rule), Refusal> {
+        let index = self.index_of(id)?;
+        let (_, rule) = Arc::make_mut(&mut self.list).remove(index);
+        Ok((index, Arc::unwrap_or_clone(rule)))
+    }
+
+    fn update(&mut self, id: u64, changes: Changes) -> Result<(), Refusal> {
+        let (index, old) = self.remove(id)?;
+        let rule = Rule {
+            action: changes.action.unwrap_or(old.action),
+            from: changes.from.unwrap_or(old.from),
+            to: changes.to.unwrap_or(old.to),
+            is_enabled: changes.is_enabled.unwrap_or(old.is_enabled),
+            description: changes.description.unwrap_or(old.description),
+        };
+        self.insert(id, Arc::new(rule), changes.index.or(Some(index)));
+        Ok(())
+    }
+
+    /// Replaces a party in all rules, or deletes the rules that name it.
+    fn replace_party(&mut self, old: &Party, new: Option<&Party>) -> Output {
+        let named = self
+            .list
+            .iter()
+            .filter(|(_, rule)| rule.parties().contains(&old));
+        let ids: Vec<String> = named.map(|(id, _)| id.to_string()).collect();
+        if ids.is_empty() {
+            return Output::default();
+        }
+        let follow = |party: &Party| {
+            if party == old {
+                new.cloned()
+            } else {
+                Some(party.clone())
+            }
+        };
+        let rules = self.list.iter().filter_map(|(id, rule)| {
+            let (from, to) = (follow(&rule.from)?, follow(&rule.to)?);
+            Some((
+                *id,
+                Arc::new(Rule {
+                    from,
+                    to,
+                    ..Rule::clone(rule)
+                }),
+            ))
+        });
+        self.list = Arc::new(rules.collect());
+        let verb = new.map_or("deleted", |_| "changed");
+        Output {
+            note: Some(format!(
+                "also {verb} communication rules: {}",
+                ids.join(", ")
+            )),
+            ..Output::default()
+        }
+    }
+}
+
+impl Collection for CommunicationRules {
+    type Command = Command;
+
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
+        command
+            .parties()
+            .iter()
+            .filter_map(|party| party.lookup(cx))
+            .collect()
+    }
+
+    fn lookup(&self, lookup: &Lookup) -> LookupResult {
+        match lookup {
+            Lookup::CommunicationRules => {
+                LookupResult::CommunicationRules((!self.list.is_empty()).then(|| self.clone()))
+            }
+            _ => LookupResult::Unknown,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        reads.require_existing(Self::lookups(cx, &command))?;
+        let too_many =
+            || Refusal::TooMany(format!("communication rules: the limit is {MAX_RULES}"));
+        let mut output = Output::default();
+        match command {
+            Command::Add(_) if self.list.len() >= MAX_RULES => return Err(too_many()),
+            Command::Add((rule, index)) => {
+                self.add(rule, index);
+                output.reply = Some(Reply::Number(self.last_id));
+                output.note = Some(format!("id = {}", self.last_id));
+            }
+            Command::Update((id, changes)) => self.update(id, *changes)?,
+            Command::Delete(id) => drop(self.remove(id)?),
+            Command::Replace(rules) if rules.len() > MAX_RULES => return Err(too_many()),
+            Command::Replace(rules) if self.list.iter().map(|(_, rule)| rule).eq(&rules) => {}
+            Command::Replace(rules) => {
+                self.list = Arc::default();
+                rules.into_iter().for_each(|rule| self.add(rule, None));
+            }
+        }
+        Ok(output)
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let user = |name| Party::User(BareJid::new(Some(&name), &cx.domain));
+        let (old, new) = match effect {
+            Effect::UserDeleted(name) => (user(name), None),
+            Effect::UserRenamed { from, to } => (user(from), Some(user(to))),
+            Effect::GroupDeleted(name) => (
+                Party::Group(name.as_str().into()),
+                Some(Party::MissingGroup(name.into())),
+            ),
+            Effect::GroupRenamed { from, to, .. } => (Party::Group(from), Some(Party::Group(to))),
+            _ => return Output::default(),
+        };
+        self.replace_party(&old, new.as_ref())
+    }
+
+    fn records(&self) -> Records<'_> {
+        Box::new(
+            (self.last_id > 0)
+                .then(|| encoding::record(self))
+                .into_iter(),
+        )
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        *self = encoding::decode(record)?;
+        Ok(())
+    }
+}

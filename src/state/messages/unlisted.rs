@@ -1,0 +1,118 @@
+//! Unlisted messages: those that are in the archive's table only to be delivered, and that no archive query returns.
+//!
+//! A message is unlisted if it was sent while chats were not archived, or if it is older than the retention period and
+//! has not been purged. It keeps its index keys, so that the message feed, a retraction and an erasure still find it.
+
+use std::collections::BTreeSet;
+use std::iter;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Erased, MAX_ERASURES_PER_COMMAND, Messages};
+use crate::{Output, Refusal, State};
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Header {
+    /// Whether new one-to-one messages are unlisted.
+    pub includes_chats: bool,
+    /// All messages before this number are unlisted.
+    pub before: u64,
+    /// The newest message that was discarded, or 0.
+    pub discarded: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Unlisted {
+    pub header: Header,
+    /// The unlisted one-to-one messages that have not been discarded.
+    pub chats: Erased,
+}
+
+impl Messages {
+    pub fn archives_chats(&self) -> bool {
+        !self.unlisted.header.includes_chats
+    }
+
+    /// The part of [`Messages::archived`] that is within the retention period.
+    pub fn retained(&self) -> Range<u64> {
+        let all = self.archived();
+        all.start.max(self.unlisted.header.before)..all.end
+    }
+
+    /// Whether archive queries may return this message.
+    pub fn is_listed(&self, message: u64) -> bool {
+        self.retained().contains(&message)
+            && !self.unlisted.chats.contains(message)
+            && !self.erased.contains(message)
+    }
+
+    pub fn unlisted_chats(&self) -> &Erased {
+        &self.unlisted.chats
+    }
+
+    /// The unlisted messages from this number on that are still stored, oldest first.
+    pub fn unlisted_from(&self, first: u64) -> impl Iterator<Item = u64> {
+        let (first, border) = (first.max(self.archived().start), self.retained().start);
+        let kept = iter::successors(Some(self.erased.next_kept(first)), |one| {
+            Some(self.erased.next_kept(one + 1))
+        });
+        kept.take_while(move |one| *one < border)
+            .chain(self.unlisted.chats.iter_from(first.max(border)))
+    }
+
+    /// The newest message that retention has removed, or 0. The message feed is complete only after it.
+    pub fn last_expired(&self) -> u64 {
+        (self.retained().start - 1).max(self.unlisted.header.discarded)
+    }
+
+    /// Applies the archiving policy to the newest message, which is a one-to-one message.
+    pub(super) fn apply_archiving_policy(&mut self) {
+        if !self.archives_chats() {
+            self.unlisted.chats.insert(self.last);
+        }
+    }
+
+    pub(super) fn unlist_before(&mut self, number: u64) -> Output {
+        let before = &mut self.unlisted.header.before;
+        *before = number.min(self.last + 1).max(*before);
+        Output::default()
+    }
+
+    pub(super) fn discard(&mut self, messages: &[u64]) -> Result<Output, Refusal> {
+        if messages.len() > MAX_ERASURES_PER_COMMAND {
+            return Err(Refusal::TooMany("messages in one command".into()));
+        }
+        for &message in messages {
+            if self.archived().contains(&message) && !self.is_listed(message) {
+                self.erased.insert(message);
+                self.unlisted.chats.remove(message);
+                self.unlisted.header.discarded = self.unlisted.header.discarded.max(message);
+            }
+        }
+        Ok(Output::default())
+    }
+}
+
+impl State {
+    /// The messages in this range that wait for a user, a session, a component or another server. A message that does
+    /// not wait now never will.
+    pub fn undelivered(&self, range: Range<u64>) -> BTreeSet<u64> {
+        let offline = self.messages.offline.values().flatten().copied();
+        let sessions = self
+            .sessions
+            .with_hidden()
+            .flat_map(|one| one.deliveries.unconfirmed());
+        let components = self
+            .components
+            .iter()
+            .flat_map(|(_, one)| one.queue.iter().map(|queued| queued.message));
+        let links = self
+            .federation
+            .queues
+            .iter()
+            .flat_map(|(_, queue)| queue.iter().filter_map(|queued| queued.item.message()));
+        let all = offline.chain(sessions).chain(components).chain(links);
+        all.filter(|message| range.contains(message)).collect()
+    }
+}
