@@ -7,7 +7,7 @@ use std::sync::Arc;
 use hearth_base::ids;
 use hearth_base::jid::BareJid;
 use hearth_state::properties::{
-    Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, canonical_key,
+    ARCHIVING_POLICY, Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, canonical_key,
 };
 use hearth_state::{Command, Refusal, State};
 
@@ -131,6 +131,11 @@ impl PropertyManager {
         // An older format does not guard these properties, so the upgrade drops them.
         if key.split('.').next() == Some(OIDC) {
             oidc::check_format(&self.backend.local())?;
+        }
+        if ARCHIVING_POLICY.contains(&key) && !self.backend.local().rules().has_archiving_policy() {
+            let reason =
+                format!("{key} requires store format 4; finish the cluster's upgrade first");
+            return Err(ServiceError::Temporary(reason));
         }
         validation::validate(key, &value, self.backend.domain())?;
         if key == API_SECRET.key && value.trim().is_empty() {

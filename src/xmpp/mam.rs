@@ -54,14 +54,17 @@ impl IqRequest<'_> {
     /// Archiving preferences (XEP-0441): everything is archived, and that cannot be changed.
     pub(crate) fn archive_preferences(&self) -> IqResult {
         self.require_own_archive()?;
-        let excluded = self.payload.child("never", ns::MAM);
-        let excludes_somebody = excluded.is_some_and(|never| never.children().next().is_some());
-        let wants_all = self.payload.attr("default") == Some("always") && !excludes_somebody;
-        if self.is_set && !wants_all {
+        let (policy, opposite) = match self.session.service().local().messages.archives_chats() {
+            true => ("always", "never"),
+            false => ("never", "always"),
+        };
+        let exceptions = self.payload.child(opposite, ns::MAM);
+        let has_exceptions = exceptions.is_some_and(|list| list.children().next().is_some());
+        if self.is_set && (self.payload.attr("default") != Some(policy) || has_exceptions) {
             return Err(StanzaCondition::NotAllowed.into());
         }
         let lists = ["always", "never"].map(|name| Element::new(name, ns::MAM));
-        let preferences = Element::new("prefs", ns::MAM).with_attr("default", "always");
+        let preferences = Element::new("prefs", ns::MAM).with_attr("default", policy);
         Ok(Some(preferences.with_children(lists)))
     }
 

@@ -6,7 +6,7 @@ use hearth_state::messages::{
 };
 use hearth_state::testing::arbitrary::{config, create};
 use hearth_state::testing::{World, name};
-use hearth_state::{Collection, Context, Effect};
+use hearth_state::{Collection, Context, Effect, Table};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -83,6 +83,7 @@ impl Server {
     fn read(&self, user: usize, mut query: Query) -> Vec<i64> {
         let messages = &self.world.state.messages;
         let reader = Reader {
+            unlisted: Default::default(),
             index: Arc::new(self.book.clone()),
             table: Arc::new(self.book.clone()),
             archived: messages.archived(),

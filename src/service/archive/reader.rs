@@ -38,6 +38,7 @@ pub(crate) struct Reader {
     /// The id range of all archived messages, across all users.
     pub archived: Range<u64>,
     pub erased: Erased,
+    pub unlisted: Erased,
     pub times: ArchiveClock,
     pub backfill: Backfill,
     pub archives: Archives,
@@ -46,9 +47,10 @@ pub(crate) struct Reader {
 
 impl Reader {
     pub(crate) fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
-        // An erased message is still a valid paging cursor.
+        // An erased or unlisted message is still a valid paging cursor.
         let cursors = query.after.iter().chain(&query.before);
-        let cursors = cursors.filter(|id| !self.erased.contains(**id));
+        let cursors =
+            cursors.filter(|id| !self.erased.contains(**id) && !self.unlisted.contains(**id));
         for id in cursors.chain(&query.ids) {
             self.check(*id)?;
         }

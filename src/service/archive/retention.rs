@@ -1,7 +1,8 @@
-//! Archive retention: purges messages that exceed the configured age or count.
+//! Archive retention: purges messages that exceed the configured age or count, and discards unlisted ones.
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_state::messages::{Command as Messages, Erasure, MAX_ERASURES_PER_COMMAND, Segment};
@@ -12,41 +13,119 @@ use super::ArchiveManager;
 use super::timeline::Timeline;
 use crate::ServiceError;
 use crate::backend::Request;
+use crate::properties::ARCHIVE_MAX_AGE;
+
+/// For how long an unlisted message stays in the message feed.
+const UNLISTED_RETENTION: Duration = DAY;
+
+/// Messages from before the returned time are older than `days`. 0 is unlimited.
+fn days_before(now: Timestamp, days: u32) -> Timestamp {
+    match days {
+        0 => Timestamp(i64::MIN),
+        days => now.earlier(DAY * days),
+    }
+}
 
 impl ArchiveManager {
-    /// Messages from before the returned time have expired at `now`.
-    pub(crate) fn cutoff(&self, now: Timestamp) -> Timestamp {
-        match self.backend.config().xmpp.archive_days {
-            0 => Timestamp(i64::MIN),
-            days => now.earlier(DAY * days),
-        }
+    /// For how many days archives keep a message. 0 is forever.
+    pub fn retention_days(&self) -> u32 {
+        self.retention_days_in(&self.backend.local())
     }
 
-    /// Purges the messages that exceed the age or count limit.
+    /// [`Self::retention_days`] with the properties of this state.
+    pub fn retention_days_in(&self, state: &State) -> u32 {
+        let days = ARCHIVE_MAX_AGE
+            .get(state)
+            .filter(|_| state.rules().has_archiving_policy());
+        days.unwrap_or(self.backend.config().xmpp.archive_days)
+    }
+
+    /// Messages from before the returned time have expired at `now`.
+    pub(crate) fn cutoff(&self, now: Timestamp) -> Timestamp {
+        days_before(now, self.retention_days())
+    }
+
+    /// Removes the messages that exceed the age or count limit, and the unlisted ones that are no longer needed.
     ///
     /// # Errors
     /// The disk failed, or the cluster is unavailable.
-    pub(crate) async fn purge(&self, time: Timestamp) -> Result<(), ServiceError> {
-        let cutoff = self.cutoff(time);
+    pub(crate) async fn purge(&self, now: Timestamp) -> Result<(), ServiceError> {
+        self.purge_expired(now).await?;
+        self.discard_unlisted(now).await
+    }
+
+    /// Runs a search on a blocking thread.
+    async fn find<T: Send + 'static>(
+        &self,
+        state: &Arc<State>,
+        find: impl FnOnce(&dyn TableReader, &State) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        let (table, state) = (Arc::clone(&self.backend.tables), Arc::clone(state));
+        let found = tokio::task::spawn_blocking(move || find(&*table, &state)).await;
+        found
+            .map_err(ServiceError::internal)?
+            .map_err(ServiceError::internal)
+    }
+
+    async fn propose(&self, command: Messages) -> Result<(), ServiceError> {
+        self.backend
+            .execute(Request::as_node(Command::Messages(command)))
+            .await
+    }
+
+    async fn discard_unlisted(&self, now: Timestamp) -> Result<(), ServiceError> {
         let state = self.backend.local();
+        let Some(mut next) = state.messages.unlisted_from(0).next() else {
+            return Ok(());
+        };
+        let (end, undelivered) = self
+            .find(&state, move |table, state| {
+                let (end, _) = find_expired(table, state, now.earlier(UNLISTED_RETENTION))?;
+                Ok((end, state.undelivered(next..end)))
+            })
+            .await?;
+        loop {
+            let old = state
+                .messages
+                .unlisted_from(next)
+                .take_while(|id| *id < end);
+            let batch: Vec<u64> = old
+                .filter(|id| !undelivered.contains(id))
+                .take(MAX_ERASURES_PER_COMMAND)
+                .collect();
+            let Some(last) = batch.last() else {
+                return Ok(());
+            };
+            next = last + 1;
+            self.propose(Messages::Discard(batch)).await?;
+        }
+    }
+
+    /// The property does not shorten the time for which a message waits for its recipient. A purge removes only the lowest
+    /// ids, so it stops at such a message, and the expired ones from there on are unlisted.
+    async fn purge_expired(&self, now: Timestamp) -> Result<(), ServiceError> {
+        let (state, config) = (self.backend.local(), &self.backend.config().xmpp);
+        let cutoff = self.cutoff(now);
+        let delivery_cutoff = cutoff.min(days_before(now, config.archive_days));
         let archived = state.messages.archived();
-        let over_limit_end = match self.backend.config().xmpp.archive_messages {
+        let over_limit_end = match config.archive_messages {
             0 => archived.start,
             max => archived.end.saturating_sub(max),
         };
-        let (table, searched) = (Arc::clone(&self.backend.tables), Arc::clone(&state));
-        let find = move || find_expired(&*table, &searched, cutoff);
-        let found = tokio::task::spawn_blocking(find).await;
-        let found = found.map_err(ServiceError::internal)?;
-        let (before, backfilled) = found.map_err(ServiceError::internal)?;
-        let before = before.max(over_limit_end);
+        let (expired_end, backfilled, undelivered) = self
+            .find(&state, move |table, state| {
+                let (end, backfilled) = find_expired(table, state, cutoff)?;
+                let (start, _) = find_expired(table, state, delivery_cutoff)?;
+                Ok((end, backfilled, state.undelivered(start..end).pop_first()))
+            })
+            .await?;
+        let before = undelivered.unwrap_or(expired_end).max(over_limit_end);
         if before > archived.start {
-            self.backend
-                .execute(Request::as_node(Command::Messages(Messages::Purge {
-                    before,
-                })))
-                .await?;
+            self.propose(Messages::Purge { before }).await?;
             tracing::info!(before, "old messages are purged from the archive");
+        }
+        if expired_end > before.max(state.messages.retained().start) {
+            self.propose(Messages::UnlistBefore(expired_end)).await?;
         }
         for mut segment in backfilled {
             segment.ids.start = segment.ids.start.max(before);
@@ -72,11 +151,7 @@ impl ArchiveManager {
             if erasures.is_empty() {
                 tokio::task::yield_now().await;
             } else {
-                self.backend
-                    .execute(Request::as_node(Command::Messages(Messages::Erase(
-                        erasures,
-                    ))))
-                    .await?;
+                self.propose(Messages::Erase(erasures)).await?;
             }
         }
         Ok(())

@@ -28,7 +28,9 @@ impl Account<'_> {
                 let Archived { at, message, .. } = &found.archived;
                 let mut extra =
                     format!("<delay xmlns='urn:xmpp:delay' stamp='{}'/>", at.to_stamp());
-                if message.handling.is_transient && !message.stanza.contains(NO_PERMANENT_STORE) {
+                let is_transient =
+                    message.handling.is_transient || !self.state().messages.is_listed(id);
+                if is_transient && !message.stanza.contains(NO_PERMANENT_STORE) {
                     extra += &format!("<{NO_PERMANENT_STORE} xmlns='urn:xmpp:hints'/>");
                 }
                 self.message(xml, message, &extra)?;
@@ -38,7 +40,8 @@ impl Account<'_> {
     }
 
     pub(super) fn archive(&self, xml: &mut XmlWriter) -> io::Result<()> {
-        let mut all = self.source.archive.of(self.username).peekable();
+        let archive = self.source.archive.listed();
+        let mut all = archive.of(self.username).peekable();
         if all.peek().is_none() {
             return Ok(());
         }

@@ -57,7 +57,7 @@ impl Feed {
         let now = self.message_position(archived.end - 1);
         let after = after.unwrap_or(now);
         if after.epoch != now.epoch || after.index > now.index {
-            let oldest = self.message_position(archived.start - 1);
+            let oldest = self.message_position(state.messages.last_expired());
             return Err(FollowError::PositionExpired(PositionExpired {
                 oldest,
                 now,
@@ -80,7 +80,11 @@ impl MessageReader {
 
     /// A reader that has fallen behind the retention period continues with the oldest message.
     fn check_retained(&self, state: &State) -> Result<(), FollowError> {
-        let purged = state.messages.archived().start - 1;
+        let is_only_for_rooms = self.filter.users.is_empty() && !self.filter.rooms.is_empty();
+        let purged = match is_only_for_rooms {
+            true => state.messages.retained().start - 1,
+            false => state.messages.last_expired(),
+        };
         if self.last >= purged {
             return Ok(());
         }

@@ -175,7 +175,7 @@ impl MessageManager {
         };
         let state = self.backend.read().await?;
         self.archive
-            .present(caller, state, move |presenter| Ok(find(presenter)))
+            .present_with_unlisted(caller, state, move |presenter| Ok(find(presenter)))
             .await?
     }
 
@@ -346,7 +346,7 @@ impl MessageManager {
             let left = numbers.clone();
             let found = self
                 .archive
-                .present(caller, self.backend.local(), move |presenter| {
+                .present_with_unlisted(caller, self.backend.local(), move |presenter| {
                     let found = presenter.resolver.archive.index.find(
                         key,
                         left,

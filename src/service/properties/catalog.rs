@@ -11,7 +11,7 @@ use hearth_state::quotas::Quota;
 use super::checks;
 use super::ldap;
 use super::property::{AnyProperty, Property};
-use super::types::{Choice, Flag, Integer, List, OptionalFlag, Text};
+use super::types::{Choice, Flag, Integer, List, OptionalFlag, OptionalInteger, Text};
 
 /// Each entry is a doc comment, which the console shows, and `NAME: Type = key, type;`. Options of
 /// [`Property`] can follow the type.
@@ -93,6 +93,10 @@ properties! {
     API_CREATE_SERVICES: Flag = "plugin.restapi.muc.create-missing-services.enabled", Flag::new(true).or_default();
     /// Whether the User Service is enabled; if unset, the configuration file decides.
     USER_SERVICE_ENABLED: OptionalFlag = "plugin.userservice.enabled", OptionalFlag;
+    /// Whether one-to-one chats are archived. If not, a message is kept for a day, or until it is delivered.
+    ARCHIVE_CHATS: Flag = stored::ARCHIVE_CHATS, Flag::new(true);
+    /// Days to keep the archived messages of chats and rooms; 0 keeps them forever. If unset, archive_days in the configuration file applies.
+    ARCHIVE_MAX_AGE: OptionalInteger = stored::ARCHIVE_MAX_AGE, OptionalInteger(days(0)), trimmed;
     /// Days to keep audit log entries; 0 keeps them forever.
     AUDIT_DAYS: Integer<u32> = "securityAudit.daystolive", days(0);
     /// Days to keep entries of the change feed; -1 is unlimited.
@@ -306,10 +310,12 @@ properties! {
     LDAP_HOST: Text = stored::DIRECTORY, Text::OPTIONAL, trimmed;
     /// The port of the LDAP servers; if unset, 636 for TLS and 389 otherwise.
     LDAP_PORT: Text = "ldap.port", Text::OPTIONAL.checked(ldap::port).fail_closed(), trimmed;
-    /// Whether to use TLS from the first byte; this is the default unless ldap.startTlsEnabled is true.
+    /// Whether to use TLS from the first byte; this is the default unless ldap.startTlsEnabled or ldap.allowPlaintext is true.
     LDAP_TLS: OptionalFlag = "ldap.sslEnabled", OptionalFlag, trimmed;
     /// Whether to use StartTLS.
     LDAP_START_TLS: Flag = "ldap.startTlsEnabled", Flag::new(false), trimmed;
+    /// Whether LDAP servers on other hosts may be used without TLS. Passwords then cross the network unencrypted.
+    LDAP_ALLOW_PLAINTEXT: Flag = "ldap.allowPlaintext", Flag::new(false), trimmed;
     /// Milliseconds to wait for a connection to an LDAP server; -1 or 0 means the default.
     LDAP_CONNECT_TIMEOUT: Integer<i64> = "ldap.connectionTimeout", Integer::new(4000, -1..=60_000), trimmed;
     /// Milliseconds to wait for a response of an LDAP server; -1 or 0 means the default.

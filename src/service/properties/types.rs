@@ -95,6 +95,31 @@ impl Type for OptionalFlag {
     }
 }
 
+/// An [`Integer`] whose default comes from elsewhere.
+pub struct OptionalInteger(pub(super) Integer<u32>);
+
+impl Type for OptionalInteger {
+    type Value<'s> = Option<u32>;
+
+    const KIND: Kind = Kind::Number;
+
+    fn control(&self) -> Control {
+        self.0.control()
+    }
+
+    fn parse<'s>(&self, text: &'s str) -> Result<Self::Value<'s>, String> {
+        self.0.parse(text).map(Some)
+    }
+
+    fn default<'s>(&self) -> Self::Value<'s> {
+        None
+    }
+
+    fn format(&self, value: Self::Value<'_>) -> Option<String> {
+        value.map(|value| value.to_string())
+    }
+}
+
 /// A decimal integer within a range.
 pub struct Integer<N> {
     default: N,

@@ -121,7 +121,7 @@ mod tests {
             ("mpp.client.idle", "did you mean xmpp.client.idle?"),
             ("hazelcast.startup.delay.seconds", "an Openfire property"),
             ("LDAP.basedn", "did you mean ldap.baseDN?"),
-            ("conversation.messageArchiving", "an Openfire property"),
+            ("conversation.roomArchiving", "an Openfire property"),
             ("xmpp.jmx.port", "an Openfire property"),
             ("xmpp.something.else", "not a property that Hearth knows"),
         ] {

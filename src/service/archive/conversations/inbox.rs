@@ -72,7 +72,7 @@ impl Inbox {
         let new = Basis {
             log_index: state.index,
             archive: state.messages.archives.index_key(user, None),
-            archived: state.messages.archived(),
+            archived: state.messages.retained(),
             removed: [&state.messages.erased, &state.messages.retracted].map(Erased::clone),
             rooms: rooms_of(state, &BareJid::new(Some(user), summariser.resolver.domain)),
             synced_markers: summariser.synced_markers().cloned(),
