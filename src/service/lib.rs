@@ -20,7 +20,7 @@
 //! messages, archive            sending and retracting messages; the archive (MAM)
 //! domains, components          who owns a domain; external components (XEP-0114)
 //! federation, push             other XMPP servers; push registrations (XEP-0357)
-//! rooms                        multi-user chat (MUC)
+//! rooms, shared_bookmarks      multi-user chat (MUC); the bookmarks that put groups into rooms
 //! pubsub, profiles             PubSub and PEP; vCards, avatars and bookmarks
 //! files, stun_turn             HTTP file upload; STUN/TURN servers
 //! search                       user and room search
@@ -31,7 +31,7 @@
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties
 //! property_manager             changes to system properties
-//! reach                        who may address whom
+//! reach, communication_rules   who may address whom; the rules that administrators set for it
 //! quotas, audit, retention     per-account quotas; the audit log; the schedule for expiring old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
@@ -49,6 +49,7 @@ mod blocking;
 mod caller;
 pub mod certificates;
 pub mod cluster;
+pub mod communication_rules;
 pub mod components;
 pub mod csv_import;
 mod date_time;
@@ -77,13 +78,14 @@ mod property_manager;
 pub mod pubsub;
 pub mod push;
 pub mod quotas;
-mod reach;
+pub mod reach;
 mod retention;
 pub mod rooms;
 pub mod rosters;
 pub mod search;
 mod service;
 pub mod sessions;
+pub mod shared_bookmarks;
 pub mod stun_turn;
 pub mod users;
 pub mod webhooks;

@@ -5,14 +5,36 @@
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
+use hearth_state::communication_rules::{Action, Target};
 
 use crate::domains::{DomainOwner, owner};
 
-/// Whether `from` may send stanzas to `to`, on the server for `own`.
-pub(crate) fn may_reach(state: &State, own: &Domain, from: &BareJid, to: &BareJid) -> bool {
-    use DomainOwner::{Accounts, Component, PubSub, Remote, Rooms, Upload};
-    let recipient = owner(state, own, to.domain());
-    match owner(state, own, from.domain()) {
+/// Whether one address may contact another, and why.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    /// No communication rule applies.
+    Allowed,
+    /// The communication rule with this id decides.
+    ByRule(u64, Action),
+    /// This kind of sender can never address this kind of recipient.
+    Unsupported,
+}
+
+impl Reach {
+    pub fn is_allowed(self) -> bool {
+        matches!(self, Self::Allowed | Self::ByRule(_, Action::Allow))
+    }
+
+    pub fn is_denied_by_rule(self) -> bool {
+        matches!(self, Self::ByRule(_, Action::Deny))
+    }
+}
+
+/// Whether `from` may contact `to`, on the server for `own`.
+pub fn reach(state: &State, own: &Domain, from: &BareJid, to: &BareJid) -> Reach {
+    use DomainOwner::{Accounts, Component, PubSub, Remote, Rooms, Search, Upload};
+    let [sender, recipient] = [from, to].map(|jid| owner(state, own, jid.domain()));
+    let is_supported = match sender {
         Accounts if from.is_guest() => matches!(recipient, Accounts | Rooms),
         Component if recipient == Upload => state
             .components
@@ -23,12 +45,24 @@ pub(crate) fn may_reach(state: &State, own: &Domain, from: &BareJid, to: &BareJi
         Remote if recipient == Accounts => !to.is_guest(),
         Remote => matches!(recipient, Rooms | PubSub | Remote),
         _ => true,
-    }
+    };
+    let target = match (sender, recipient) {
+        _ if !is_supported => return Reach::Unsupported,
+        (Rooms | PubSub | Upload | Search, _) | (_, PubSub | Upload | Search) => {
+            return Reach::Allowed;
+        }
+        (_, Rooms) => Target::Room(to),
+        _ => Target::Peer(to),
+    };
+    let rule = state
+        .communication_rules
+        .first_match(&state.groups, own, from, target);
+    rule.map_or(Reach::Allowed, |(id, rule)| Reach::ByRule(*id, rule.action))
 }
 
 impl crate::Service {
-    /// See [`may_reach`].
-    pub fn may_reach(&self, from: &BareJid, to: &BareJid) -> bool {
-        may_reach(&self.local(), self.domain(), from, to)
+    /// See [`reach`].
+    pub fn reach(&self, from: &BareJid, to: &BareJid) -> Reach {
+        reach(&self.local(), self.domain(), from, to)
     }
 }

@@ -19,6 +19,7 @@ use crate::auth::AuthManager;
 use crate::backup::BackupManager;
 use crate::certificates::{CertificateManager, start_upkeep};
 use crate::cluster::ClusterManager;
+use crate::communication_rules::CommunicationRuleManager;
 use crate::components::ComponentManager;
 use crate::csv_import::CsvImporter;
 use crate::devices::DeviceManager;
@@ -45,6 +46,7 @@ use crate::rooms::RoomManager;
 use crate::rosters::RosterManager;
 use crate::search::SearchRunner;
 use crate::sessions::SessionManager;
+use crate::shared_bookmarks::SharedBookmarkManager;
 use crate::users::UserManager;
 use crate::webhooks::WebhookManager;
 use crate::{
@@ -65,6 +67,7 @@ pub struct Service {
     pub backup: Arc<BackupManager>,
     pub certificates: Arc<CertificateManager>,
     pub cluster: Arc<ClusterManager>,
+    pub communication_rules: Arc<CommunicationRuleManager>,
     pub components: Arc<ComponentManager>,
     pub csv_import: Arc<CsvImporter>,
     pub devices: Arc<DeviceManager>,
@@ -91,6 +94,7 @@ pub struct Service {
     pub rosters: Arc<RosterManager>,
     pub search: Arc<SearchRunner>,
     pub sessions: Arc<SessionManager>,
+    pub shared_bookmarks: Arc<SharedBookmarkManager>,
     pub users: Arc<UserManager>,
     pub webhooks: Arc<WebhookManager>,
 }
@@ -105,6 +109,7 @@ impl Service {
         let login_throttle = LoginThrottle::new(&backend);
         let api_keys = ApiKeyManager::new(&backend);
         let certificates = CertificateManager::new(&backend, certificates);
+        let communication_rules = CommunicationRuleManager::new(&backend);
         let components = ComponentManager::new(&backend);
         let federation = FederationManager::new(&backend);
         let push = PushManager::new(&backend);
@@ -121,6 +126,7 @@ impl Service {
         let sessions = SessionManager::new(&backend, &properties);
         let messages = MessageManager::new(&backend, &archive);
         let rooms = RoomManager::new(&backend);
+        let shared_bookmarks = SharedBookmarkManager::new(&backend);
         let pubsub = PubSubManager::new(&backend);
         let profiles = ProfileManager::new(&backend, &quotas, &pubsub);
         let files = FileManager::new(&backend);
@@ -155,6 +161,7 @@ impl Service {
             backup,
             certificates,
             cluster,
+            communication_rules,
             components,
             csv_import,
             devices,
@@ -181,6 +188,7 @@ impl Service {
             rosters,
             search,
             sessions,
+            shared_bookmarks,
             users,
             webhooks,
         })

@@ -85,6 +85,9 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
                 .presence
                 .notify_former_watchers(before, state, session);
         }
+        if let Event::SharedBookmarksChanged(change) = event {
+            server.pubsub.notify_shared_bookmarks(before, state, change);
+        }
         components::notify_components(&server.router, before, state, event);
         server
             .federation

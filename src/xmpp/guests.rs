@@ -4,6 +4,7 @@
 
 use hearth_base::jid::Jid;
 use hearth_service::domains::DomainOwner;
+use hearth_service::reach::Reach;
 use hearth_xml::{Element, ns};
 
 use crate::disco_info::{identity, info};
@@ -65,8 +66,10 @@ impl Session {
             (DomainOwner::Accounts, "presence", _) => matches!(kind, "" | "unavailable" | "error"),
             _ => true,
         };
-        let is_allowed =
-            is_allowed && to.is_none_or(|to| self.service().may_reach(&self.jid.bare, &to.bare));
+        let is_allowed = is_allowed
+            && to.is_none_or(|to| {
+                self.service().reach(&self.jid.bare, &to.bare) != Reach::Unsupported
+            });
         let error =
             || StanzaError::new(StanzaCondition::NotAllowed).with_text("this needs an account");
         is_allowed.then_some(()).ok_or_else(error)

@@ -42,6 +42,7 @@
 //! ```text
 //! server, session     the parts that all connections of a node share; the state of one session
 //! sender              the sender of a stanza, who may be at another domain
+//! reach               which stanzas the communication rules apply to
 //! sm, csi             stream management (XEP-0198); client state indication (XEP-0352)
 //! routing             takes stanzas to sessions, components and other servers, without the log
 //! delivery            the queues into the Raft log and out to clients
@@ -97,6 +98,7 @@ mod privacy;
 mod private_storage;
 mod pubsub;
 mod push;
+mod reach;
 mod register;
 mod relay;
 mod retraction;

@@ -119,3 +119,14 @@ def test_an_erasure_removes_a_message_that_waits_for_a_peer(hearth, start_peer):
     eventually(lambda: b"ZQXJKVWPHB" in call(hearth.node, "GET", "/backup").content, "the queued message")
     assert call(hearth.node, "POST", f"/users/{ann.name}/erasure?messages=true").ok
     assert b"ZQXJKVWPHB" not in call(hearth.node, "GET", "/backup").content
+
+
+def test_communication_rules_apply_in_both_directions(hearth, start_peer):
+    peer, ann = start_peer(), hearth.online()
+    bob, parties = befriend(ann, peer), (f"user:{ann.name}", f"domain:{peer.domain}")
+    for sender, recipient in (parties, parties[::-1]):
+        assert call(hearth.node, "POST", "/communication-rules", json={"action": "deny", "from": sender, "to": recipient}).ok
+    assert ann.say(bob, "out").take("message", type="error").error == "not-allowed"
+    for name, kind, content in (("message", "chat", "<body>in</body>"), ("presence", "subscribe", "")):
+        peer.send(f"<{name} from='{peer.jid('eve')}' to='{ann.jid}' type='{kind}' id='in'>{content}</{name}>")
+        assert peer.take(name, type="error", id="in").error == "not-allowed"

@@ -19,7 +19,7 @@ use crate::archive::{
 };
 use crate::backend::Request;
 use crate::domains::{self, DomainOwner};
-use crate::reach::may_reach;
+use crate::reach::{Reach, reach};
 use crate::rooms::{HISTORY_LENGTH, occupant_id_element};
 use crate::{Caller, Invalid, ServiceError};
 
@@ -261,7 +261,7 @@ impl MessageManager {
             return Err(Refusal::RecipientBlocked);
         }
         let accepts = room.with_nick(nick).all(|one| {
-            may_reach(state, domain, from, &one.session.bare)
+            reach(state, domain, from, &one.session.bare) != Reach::Unsupported
                 && state.privacy_allows(domain, &one.session, &known_as, StanzaKind::Message)
         });
         accepts.then_some(()).ok_or(Refusal::Blocked)
@@ -303,7 +303,7 @@ impl MessageManager {
         };
         let id = id.to_owned();
         self.archive
-            .present(caller, Arc::clone(&state), move |presenter| {
+            .present_with_unlisted(caller, Arc::clone(&state), move |presenter| {
                 let found = presenter.message(&owner, &id).map_err(ArchiveError::from)?;
                 let is_in_chat = |one: &Stored| {
                     chat.is_none_or(|chat| {

@@ -9,8 +9,8 @@ use hearth_state::pubsub::config::BOOKMARKS;
 use hearth_state::pubsub::{Address, Change, Item, Revision, Split};
 use hearth_state::{Command, Refusal, State};
 
-use super::ProfileManager;
 use super::bookmark_list as list;
+use super::{ProfileManager, is_shared_copy};
 use crate::ServiceError;
 use crate::backend::Request;
 use crate::pubsub::{Published, item_change};
@@ -44,7 +44,9 @@ impl ProfileManager {
         state: &State,
         user: &Localpart,
     ) -> Result<String, ServiceError> {
-        let rooms = self.items_of(state, user, BOOKMARKS).await?;
+        let view = self.bookmarks(state, user);
+        let items = view.node().map(|node| node.items().to_vec());
+        let rooms = view.read(items.unwrap_or_default()).await?;
         let room = |(item, payload): &Published| list::to_legacy(&item.id, payload);
         let rest = state.private.get(user, BOOKMARK_LIST);
         let rest = rest.map(AsRef::as_ref);
@@ -77,20 +79,33 @@ impl ProfileManager {
         let address = Address::of_account(user, BOOKMARKS);
         let node = state.pubsub.get(&address);
         let stored = self.items_of(&state, user, BOOKMARKS).await?;
-        let new = list::split_list(text);
+        let (view, mut new) = (self.bookmarks(&state, user), list::split_list(text));
+        new.rooms
+            .retain(|(room, bookmark)| !view.is_obsolete(room, bookmark));
         let limits = self.pubsub.limits(&address.host);
-        if new.rooms.len() > usize::try_from(limits.items).unwrap_or(usize::MAX) {
+        let own = new
+            .rooms
+            .iter()
+            .filter(|(room, _)| !view.is_only_shared(room))
+            .count();
+        if own > usize::try_from(limits.items).unwrap_or(usize::MAX) {
             return Err(Refusal::TooMany("bookmarks".into()).into());
         }
         let listed: BTreeSet<&str> = new.rooms.iter().map(|(room, _)| room.as_str()).collect();
-        let is_gone = |(item, _): &&Published| !listed.contains(&*item.id) && reader.has_seen(item);
+        // Spark leaves out the shared bookmarks when it stores its list.
+        let is_gone = |(item, payload): &&Published| match is_shared_copy(payload) {
+            true => view.is_obsolete(&item.id, payload) && !listed.contains(&*item.id),
+            false => !listed.contains(&*item.id) && reader.has_seen(item),
+        };
         let gone = stored.iter().filter(is_gone);
         let mut changes: Vec<Change> = gone
             .map(|(item, _)| item_change(node, BOOKMARKS, &item.id, None))
             .collect();
         for (room, bookmark) in new.rooms {
-            let old = stored.iter().find(|(item, _)| *item.id == *room);
-            let bookmark = match old {
+            let old = stored
+                .iter()
+                .find(|(item, old)| *item.id == *room && !view.is_obsolete(&room, old));
+            let bookmark = match &old.cloned().or_else(|| view.shared(&room)) {
                 None => bookmark,
                 Some((item, old)) => {
                     let merged = list::merge(bookmark, old);
@@ -99,7 +114,7 @@ impl ProfileManager {
                     if is_stale || form(&merged) == form(old) {
                         continue;
                     }
-                    merged
+                    view.to_store(&room, &merged).await?
                 }
             };
             changes.push(item_change(node, BOOKMARKS, &room, Some(bookmark)));

@@ -20,7 +20,7 @@ use super::RoomManager;
 use super::permissions;
 use crate::ServiceError;
 use crate::backend::Request;
-use crate::reach::may_reach;
+use crate::reach::reach;
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
 const ABANDONED_ROOM_TIMEOUT_MS: i64 = 10 * 60 * 1000;
@@ -180,7 +180,8 @@ impl RoomManager {
         let room = state.rooms.get(&address.service, &address.room);
         let is_unreachable = |change: &Change| match &change.action {
             ModerationAction::Affiliation(user, Some(affiliation)) => {
-                *affiliation != Affiliation::Outcast && !may_reach(&state, own, &by.bare, user)
+                *affiliation != Affiliation::Outcast
+                    && !reach(&state, own, &by.bare, user).is_allowed()
             }
             _ => false,
         };

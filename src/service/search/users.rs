@@ -11,6 +11,7 @@ use hearth_state::users::User;
 
 use crate::properties::search_field::Field;
 use crate::properties::{SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN};
+use crate::reach::reach;
 use crate::users::lookup::SearchTerms;
 
 /// The JID of the user search service, or `None` if it is not offered.
@@ -49,18 +50,20 @@ pub struct UserSearch {
 }
 
 impl UserSearch {
-    /// The matching users, ordered by username. Locked-out users are excluded.
+    /// The matching users, ordered by username. Those who are locked out, or whom the searching user may not contact,
+    /// are excluded.
     pub fn run<'s>(
         &'s self,
         state: &'s State,
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> {
         let (allowed, domain) = (fields(state), self.by.to_domain());
         let groups = SEARCH_GROUP_ONLY.get(state).then(|| self.groups(state));
-        let shares_group = move |name: &Localpart| {
-            groups.as_ref().is_none_or(|groups| {
-                let jid = BareJid::new(Some(name), &domain);
-                groups.iter().any(|group| group.role(&jid).is_some())
-            })
+        let is_visible = move |name: &Localpart| {
+            let jid = BareJid::new(Some(name), &domain);
+            let shares_group = groups
+                .as_ref()
+                .is_none_or(|groups| groups.iter().any(|group| group.role(&jid).is_some()));
+            shares_group && reach(state, &domain, &self.by, &jid).is_allowed()
         };
         let matches = move |name: &Localpart, user: &User| {
             let mut conditions = self.conditions.iter();
@@ -68,7 +71,7 @@ impl UserSearch {
         };
         let users = state.users.after(None);
         users.filter(move |(name, user)| {
-            matches(name, user) && shares_group(name) && !state.lockouts.contains(name)
+            matches(name, user) && is_visible(name) && !state.lockouts.contains(name)
         })
     }
 

@@ -7,6 +7,7 @@
 use hearth_base::jid::Jid;
 use hearth_service::ServiceError;
 use hearth_service::domains::DomainOwner;
+use hearth_service::reach::reach;
 use hearth_state::Refusal;
 use hearth_state::blocks::StanzaKind;
 use hearth_xml::Element;
@@ -65,6 +66,9 @@ impl Session {
     /// neither may be rejected or dropped on the basis of stale state.
     fn is_plain_message(&self, stanza: &Element, to: &Jid) -> bool {
         let state = self.service().local();
+        if reach(&state, self.service().domain(), &self.jid.bare, &to.bare).is_denied_by_rule() {
+            return false;
+        }
         match self.service().owner_of(&state, to.domain()) {
             DomainOwner::Accounts => {}
             DomainOwner::Rooms if stanza.attr("type") == Some("groupchat") => {

@@ -111,6 +111,11 @@ impl Session {
         {
             return Ok(MessageOutcome::Done(error.reply_to(&stanza)));
         }
+        if let Some(to) = &to
+            && let Err(reply) = self.check_rules(&stanza, to, owner)
+        {
+            return Ok(MessageOutcome::Done(reply));
+        }
         let to = match to {
             Some(to) if owner == DomainOwner::Rooms => {
                 return muc::handle_stanza(self, to, stanza, number).await;

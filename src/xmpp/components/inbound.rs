@@ -2,6 +2,7 @@
 
 use hearth_base::jid::{BareJid, Jid};
 use hearth_service::domains::DomainOwner;
+use hearth_service::reach::Reach;
 use hearth_xml::{Element, StreamCondition, StreamError, ns};
 
 use super::stream::ComponentStream;
@@ -53,7 +54,7 @@ impl ComponentStream<'_> {
         let to = Jid::parse(stanza.attr("to").unwrap_or(service.domain()));
         let to = to.map_err(|_| StanzaCondition::JidMalformed)?;
         match service.owner_of(&service.local(), to.domain()) {
-            owner if service.may_reach(&from.bare, &to.bare) => Ok((to, owner)),
+            owner if service.reach(&from.bare, &to.bare) != Reach::Unsupported => Ok((to, owner)),
             DomainOwner::Remote => Err(StanzaCondition::RemoteServerNotFound.into()),
             _ => Err(StanzaCondition::ServiceUnavailable.into()),
         }

@@ -94,6 +94,12 @@ impl Inbox {
         }
         self.count += 1;
         let sender = Sender::foreign(server, from);
+        // The state may be stale for a batched message, so its log entry decides.
+        if !Self::can_batch(owner, &stanza)
+            && let Err(reply) = sender.check_rules(&stanza, &to, owner)
+        {
+            return Response::Reply(reply);
+        }
         let is_request =
             stanza.name() == "iq" && matches!(stanza.attr("type"), Some("get" | "set"));
         let is_for_service = to.resource.is_none() && owner != DomainOwner::Component;

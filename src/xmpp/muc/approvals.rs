@@ -14,6 +14,7 @@ use hearth_xml::forms::{Submitted, field_with_options, parse_bool};
 use hearth_xml::ns;
 
 use super::{address, nickname};
+use crate::reach::Contact;
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -73,7 +74,11 @@ fn request_voice(sender: &Sender, at: &Address, form: Submitted) -> Result<(), S
         return Err(StanzaCondition::NotAllowed.into());
     }
     let moderators = room.iter().filter(|one| one.role == Role::Moderator);
-    let moderators = moderators.filter(|one| sender.check_reach(&one.session.bare).is_ok());
+    let moderators = moderators.filter(|one| {
+        sender
+            .check_reach(&one.session.bare, Contact::Request)
+            .is_ok()
+    });
     let moderators: Vec<_> = moderators.cloned().collect();
     if moderators.is_empty() {
         let error = StanzaError::new(StanzaCondition::ServiceUnavailable);

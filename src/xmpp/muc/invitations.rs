@@ -9,6 +9,7 @@ use hearth_xml::ns;
 
 use super::address;
 use crate::delivery::outbox::Outgoing;
+use crate::reach::Contact;
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -35,7 +36,7 @@ pub(crate) async fn send(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
     let mut names = Vec::new();
     for invite in invites {
         let invitee = jid(invite)?;
-        sender.check_reach(&invitee.bare)?;
+        sender.check_reach(&invitee.bare, Contact::Request)?;
         let service = sender.service();
         check_can_queue(
             &service.local(),
@@ -64,7 +65,7 @@ async fn decline_invitation(
     to: &Jid,
     reason: Option<String>,
 ) -> Result<(), StanzaError> {
-    sender.check_reach(&to.bare)?;
+    sender.check_reach(&to.bare, Contact::Response)?;
     let (service, invitee) = (sender.service(), sender.jid.bare.clone());
     service
         .rooms

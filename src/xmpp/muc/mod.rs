@@ -23,7 +23,7 @@ mod vcard;
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_base::jid::{Jid, Resource};
 use hearth_service::rooms::affiliation;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::blocks::StanzaKind;
@@ -36,6 +36,7 @@ pub(crate) use presence::{leave_all, not_an_occupant};
 use super::blocking::check_recipient;
 use crate::delivery::submission::MessageOutcome;
 use crate::message::remove_forged;
+use crate::reach::Contact;
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -115,14 +116,6 @@ impl Sender {
         Some(Jid::new(address.jid(), Some(occupant.nick.clone())))
     }
 
-    /// A room passes a stanza on only to those whom its sender may reach.
-    fn check_reach(&self, recipient: &BareJid) -> Result<(), StanzaError> {
-        let may_reach = self.service().may_reach(&self.jid.bare, recipient);
-        may_reach
-            .then_some(())
-            .ok_or(StanzaCondition::NotAllowed.into())
-    }
-
     /// The sessions of the occupant `to`, for a stanza from this client's occupant JID `own`.
     /// Neither side may block the other's occupant JID (XEP-0191), and the privacy lists of all
     /// those sessions must allow this kind of stanza.
@@ -140,7 +133,7 @@ impl Sender {
             return Err(StanzaCondition::ItemNotFound.into());
         }
         for occupant in &recipient_occupants {
-            self.check_reach(&occupant.session.bare)?;
+            self.check_reach(&occupant.session.bare, Contact::Request)?;
         }
         check_recipient(self, to)?;
         let allows = |one: &Arc<Occupant>| {

@@ -22,6 +22,7 @@ use super::{
 use crate::disco_info::{identity, info};
 use crate::iq::{IqResult, result_response};
 use crate::mam::ArchiveRequest;
+use crate::reach::Contact;
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 use crate::vcard::vcard_of;
@@ -177,7 +178,7 @@ async fn to_occupant(sender: &Sender, to: &Jid, stanza: &Element, is_request: bo
         false => find_requester(&state, room, to, id),
     };
     let occupant = occupant.ok_or(StanzaCondition::ItemNotFound)?;
-    sender.check_reach(&occupant.session.bare)?;
+    sender.check_reach(&occupant.session.bare, Contact::Response)?;
     let mut recipient = occupant.session.clone();
     if is_request && payload.is_some_and(|one| one.is("vCard", ns::VCARD)) {
         if !occupant.is_remote() {

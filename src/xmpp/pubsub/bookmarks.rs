@@ -100,8 +100,14 @@ impl Session {
         &self,
         of: Notification,
     ) -> Result<Option<Outgoing>, StreamError> {
-        if let Notification::Item(notification) = of {
-            return notification.load(self.service(), &self.jid).await;
+        match of {
+            Notification::Item(notification) => {
+                return notification.load(self.service(), &self.jid).await;
+            }
+            Notification::SharedBookmark(room) => {
+                return self.shared_bookmark_notification(&room).await;
+            }
+            Notification::BookmarkList => {}
         }
         let list = self.bookmark_list(&self.service().local()).await;
         let items = items(ns::PUBSUB_EVENT, list.map_err(read_failed)?);

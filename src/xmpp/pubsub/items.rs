@@ -2,7 +2,11 @@
 
 use std::sync::Arc;
 
-use hearth_state::pubsub::{Command, Item, NewItem, Node, Publication, Retraction, Setting};
+use hearth_service::profiles::BookmarkView;
+use hearth_state::pubsub::config::BOOKMARKS;
+use hearth_state::pubsub::{
+    Command, Fault, Host, Item, NewItem, Node, Publication, Retraction, Setting,
+};
 use hearth_xml::Element;
 use hearth_xml::forms::Submitted;
 use hearth_xml::ns;
@@ -21,9 +25,26 @@ const BYTES_MAX: u32 = 1 << 20;
 const RETRACTED_MAX: usize = 100;
 
 impl NodeRequest<'_> {
+    /// The bookmarks of the sender, if the request is about them.
+    fn own_bookmarks(&self) -> Option<BookmarkView<'_>> {
+        let (Host::Account(user), Some(BOOKMARKS)) = (&self.host, self.operation.attr("node"))
+        else {
+            return None;
+        };
+        Some(
+            self.session_of(user)?
+                .service()
+                .profiles
+                .bookmarks(&self.state, user),
+        )
+    }
+
     pub(crate) async fn publish(&self) -> IqResult {
         let address = self.address()?;
-        let (item, options) = (self.new_item()?, self.publish_options()?);
+        let (mut item, options) = (self.new_item()?, self.publish_options()?);
+        if let (Some(item), Some(bookmarks)) = (&mut item, self.own_bookmarks()) {
+            item.payload = bookmarks.to_store(&item.id, &item.payload).await?.into();
+        }
         let id = item.as_ref().map(|item| item.id.to_string());
         if self.state.pubsub.get(&address).is_some() {
             self.check_visible(&address)?;
@@ -68,6 +89,18 @@ impl NodeRequest<'_> {
 
     pub(crate) async fn retract(&self) -> IqResult {
         let address = self.address()?;
+        if let Some(bookmarks) = self.own_bookmarks()
+            && self
+                .operation
+                .children()
+                .filter_map(|item| item.attr("id"))
+                .any(|room| bookmarks.is_only_shared(room))
+        {
+            let error = StanzaError::new(StanzaCondition::NotAllowed);
+            return Err(error.with_text(
+                "an administrator has shared this bookmark; turn off autojoin instead",
+            ));
+        }
         self.check_visible(&address)?;
         let items = self
             .operation
@@ -90,7 +123,10 @@ impl NodeRequest<'_> {
 
     pub(crate) async fn items(&self) -> IqResult {
         let (service, address) = (self.sender.service(), self.address()?);
-        let node = &readable_node(self.sender, &self.state, &address)?;
+        let node = &match self.own_bookmarks() {
+            Some(bookmarks) => bookmarks.node().ok_or(Fault::NoNode)?,
+            None => readable_node(self.sender, &self.state, &address)?,
+        };
         let (items, set) = self.page(node)?;
         let read = service
             .profiles

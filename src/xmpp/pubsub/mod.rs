@@ -18,6 +18,7 @@ pub(crate) mod notifications;
 pub(crate) mod notifier;
 mod profile_changes;
 mod remote;
+mod shared_bookmarks;
 mod subscribers;
 mod vcard4;
 

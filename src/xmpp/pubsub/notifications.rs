@@ -25,6 +25,8 @@ pub(crate) enum Notification {
     Item(Arc<ItemNotification>),
     /// The user's bookmarks, as the legacy list.
     BookmarkList,
+    /// The shared bookmark for this room, or its removal.
+    SharedBookmark(BareJid),
 }
 
 /// The notification for one item.
@@ -133,7 +135,11 @@ pub(crate) fn own_catch_up_notifications(
     let own = BareJid::new(Some(user), domain);
     let mut due = of_account(state, domain, (user, &own), gained, gained.was_notified);
     let bookmarks = state.pubsub.get(&Address::of_account(user, BOOKMARKS));
-    let has_some = bookmarks.is_some_and(|node| !node.items().is_empty());
+    let has_some = bookmarks.is_some_and(|node| !node.items().is_empty())
+        || state
+            .shared_bookmarks
+            .iter()
+            .any(|(_, one)| one.is_for(&own, domain, &state.groups));
     let wants_list = gained.names.iter().any(|name| **name == *ns::BOOKMARK_LIST);
     due.extend((has_some && wants_list).then_some(Notification::BookmarkList));
     due

@@ -11,6 +11,7 @@ use hearth_base::jid::{Domain, Jid};
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_service::ServiceError;
 use hearth_service::domains::{DomainOwner, Unroutable};
+use hearth_service::reach::Reach;
 use hearth_state::federation::LinkId;
 use hearth_xml::{Element, Received, StreamCondition, ns};
 use tokio::time::{Instant, sleep, timeout};
@@ -249,7 +250,7 @@ impl Incoming<'_> {
                     Err(StanzaError::new(StanzaCondition::NotAllowed).with_text(why.to_string()))
                 }
                 Err(why) => return Err(error(StreamCondition::PolicyViolation, why.to_string())),
-                Ok(()) if !self.server.service.may_reach(&from.bare, &to.bare) => {
+                Ok(()) if self.server.service.reach(&from.bare, &to.bare) == Reach::Unsupported => {
                     Err(StanzaCondition::ServiceUnavailable.into())
                 }
                 Ok(()) => {

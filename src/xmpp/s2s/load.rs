@@ -148,7 +148,10 @@ impl LinkTask<'_> {
                 Vec::from_iter(notification.load(&self.federation.service, to).await?)
             }
             // Only local clients get these.
-            Item::Offline(_) | Item::Notification(Notification::BookmarkList) => Vec::new(),
+            Item::Offline(_)
+            | Item::Notification(Notification::BookmarkList | Notification::SharedBookmark(_)) => {
+                Vec::new()
+            }
         })
     }
 }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
+use hearth_state::pubsub::config::BOOKMARKS;
 use hearth_state::pubsub::{AccessModel, Address, Config, Host, Item, Node, Setting};
 use hearth_xml::{Element, ns};
 pub(crate) use legacy_formats::start_migration;
@@ -168,6 +169,9 @@ impl ProfileManager {
         address: &Address,
         mut items: Vec<Arc<Item>>,
     ) -> Result<Vec<Published>, ServiceError> {
+        if let (Host::Account(user), BOOKMARKS) = (&address.host, &*address.node) {
+            return self.bookmarks(state, user).read(items).await;
+        }
         let Some(user) = owner(state, address) else {
             return self.pubsub.read_payloads(items).await;
         };

@@ -1,0 +1,255 @@
+//! Administration of the communication rules. [`crate::reach`] applies them.
+
+mod notation;
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Domain};
+use hearth_state::communication_rules::{Changes, Command as RuleCommand, Party, Rule};
+use hearth_state::federation::LinkId;
+use hearth_state::{Command, Refusal, Reply, State};
+
+use self::notation::parse_address;
+pub use self::notation::{action_name, describe, parse_action, parse_party, party_name};
+use crate::backend::Request;
+use crate::domains::{DomainOwner, check_link, owner};
+use crate::reach::{Reach, reach};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
+
+pub const MAX_DESCRIPTION_CHARS: usize = 255;
+
+/// The answer to "may A reach B, and by which rule?".
+pub struct Explanation {
+    pub from: BareJid,
+    pub to: BareJid,
+    pub is_allowed: bool,
+    /// The id of the rule that decides, if one does.
+    pub rule: Option<u64>,
+    /// A sentence for an administrator.
+    pub reason: String,
+}
+
+/// Explains whether one user or JID may contact another. Blocklists and the settings of rooms are not considered.
+///
+/// # Errors
+/// An address is invalid, or is that of an account which does not exist.
+pub fn explain(
+    state: &State,
+    own: &Domain,
+    from: &str,
+    to: &str,
+) -> Result<Explanation, ServiceError> {
+    let address = |text: &str| -> Result<BareJid, ServiceError> {
+        let jid = parse_address(text, own)?;
+        match jid.local_user(own) {
+            Some(name) if !jid.is_guest() && !state.users.contains(&name) => {
+                Err(Refusal::UserNotFound(name.to_string()).into())
+            }
+            _ => Ok(jid),
+        }
+    };
+    let (from, to) = (address(from)?, address(to)?);
+    let verdict = reach(state, own, &from, &to);
+    let remote = [&from, &to]
+        .into_iter()
+        .filter(|jid| owner(state, own, jid.domain()) == DomainOwner::Remote);
+    let unroutable = remote
+        .map(|jid| LinkId::between(&BareJid::new(None, own).into(), &jid.clone().into()))
+        .find_map(|link| check_link(state, own, &link, false).err());
+    let (rule, reason) = match (verdict, &unroutable) {
+        (_, Some(why)) if verdict.is_allowed() => (None, format!("No rule denies it, but {why}.")),
+        (Reach::Allowed, _) => (None, "No rule applies, so it is allowed.".to_owned()),
+        (Reach::Unsupported, _) => (
+            None,
+            "Such a sender can never address this recipient, whatever the rules say.".to_owned(),
+        ),
+        (Reach::ByRule(id, _), _) => {
+            let rules = &state.communication_rules;
+            let index = rules.index_of(id)?;
+            let rule = describe(&rules.list()[index].1, own);
+            (
+                Some(id),
+                format!(
+                    "The rule at position {} is the first that applies: {rule}.",
+                    index + 1
+                ),
+            )
+        }
+    };
+    let is_allowed = verdict.is_allowed() && unroutable.is_none();
+    Ok(Explanation {
+        from,
+        to,
+        is_allowed,
+        rule,
+        reason,
+    })
+}
+
+/// The health warning for the enabled rules that have lost their group.
+pub(crate) fn warning(state: &State) -> Option<String> {
+    let enabled = state
+        .communication_rules
+        .list()
+        .iter()
+        .filter(|(_, rule)| rule.is_enabled);
+    enabled.flat_map(|(_, rule)| rule.parties()).find_map(|party| match party {
+        Party::MissingGroup(name) => Some(format!(
+            "a communication rule has no effect, because its group {name} is missing; choose a group for the rule, or delete it"
+        )),
+        _ => None,
+    })
+}
+
+/// Rejects a party that no rule could be enforced for.
+fn check_party(
+    state: &State,
+    own: &Domain,
+    party: &Party,
+    is_recipient: bool,
+) -> Result<(), Invalid> {
+    let domain = match party {
+        Party::User(jid) => jid.domain(),
+        Party::Domain(domain) => domain,
+        _ => return Ok(()),
+    };
+    match owner(state, own, domain) {
+        DomainOwner::Accounts | DomainOwner::Component | DomainOwner::Remote => Ok(()),
+        DomainOwner::Rooms if is_recipient => Ok(()),
+        DomainOwner::Rooms => Err(Invalid::Request(format!(
+            "the rooms at {domain} can only be the recipient of a rule"
+        ))),
+        _ => Err(Invalid::Request(format!(
+            "{domain} is a service of this server, to which rules do not apply"
+        ))),
+    }
+}
+
+fn check_description(text: &str) -> Result<(), Invalid> {
+    Invalid::check_length(text, MAX_DESCRIPTION_CHARS, "The description", "")?;
+    Invalid::check_xml_chars(text, "The description")
+}
+
+/// Validates a rule, except for the existence of its accounts and groups.
+pub(crate) fn check_rule(state: &State, own: &Domain, rule: &Rule) -> Result<(), Invalid> {
+    check_party(state, own, &rule.from, false)?;
+    check_party(state, own, &rule.to, true)?;
+    check_description(&rule.description)
+}
+
+/// Changes the communication rules. Only administrators may.
+pub struct CommunicationRuleManager {
+    backend: Arc<Backend>,
+}
+
+impl CommunicationRuleManager {
+    pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
+        Arc::new(Self {
+            backend: Arc::clone(backend),
+        })
+    }
+
+    /// Inserts a rule after `index` others, or else at the end. Returns its id.
+    ///
+    /// # Errors
+    /// The rule is invalid, its account or group does not exist, there are too many rules, or the cluster is unavailable.
+    pub async fn add(
+        &self,
+        caller: &Caller,
+        rule: Rule,
+        index: Option<usize>,
+    ) -> Result<u64, ServiceError> {
+        let own = self.backend.domain();
+        check_rule(&self.backend.local(), own, &rule)?;
+        let details = Vec::from_iter(
+            [describe(&rule, own)]
+                .into_iter()
+                .chain(index.map(position)),
+        );
+        let text = AuditText::with_details("added a communication rule", details);
+        match self
+            .execute(caller, text, RuleCommand::Add((Arc::new(rule), index)))
+            .await?
+        {
+            Reply::Number(id) => Ok(id),
+            _ => Err(ServiceError::internal("the new rule has no id")),
+        }
+    }
+
+    /// # Errors
+    /// As [`Self::add`], or no rule has this id.
+    pub async fn update(
+        &self,
+        caller: &Caller,
+        id: u64,
+        changes: Changes,
+    ) -> Result<(), ServiceError> {
+        let own = self.backend.domain();
+        let mut details = Vec::from_iter(
+            changes
+                .action
+                .map(|action| format!("action = {}", action_name(action))),
+        );
+        for (field, party, is_recipient) in
+            [("from", &changes.from, false), ("to", &changes.to, true)]
+        {
+            if let Some(party) = party {
+                check_party(&self.backend.local(), own, party, is_recipient)?;
+                details.push(format!("{field} = {}", party_name(party, own)));
+            }
+        }
+        changes
+            .description
+            .as_deref()
+            .map(check_description)
+            .transpose()?;
+        details.extend(
+            changes
+                .is_enabled
+                .map(|is_enabled| format!("enabled = {is_enabled}")),
+        );
+        details.extend(changes.index.map(position));
+        let text = AuditText::with_details(format!("changed communication rule {id}"), details);
+        self.execute(caller, text, RuleCommand::Update((id, Box::new(changes))))
+            .await
+            .map(drop)
+    }
+
+    /// # Errors
+    /// No rule has this id, or the cluster is unavailable.
+    pub async fn delete(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("deleted communication rule {id}"));
+        self.execute(caller, text, RuleCommand::Delete(id))
+            .await
+            .map(drop)
+    }
+
+    /// Replaces all rules at once.
+    ///
+    /// # Errors
+    /// As [`Self::add`].
+    pub async fn replace(&self, caller: &Caller, rules: Vec<Rule>) -> Result<(), ServiceError> {
+        let own = self.backend.domain();
+        rules
+            .iter()
+            .try_for_each(|rule| check_rule(&self.backend.local(), own, rule))?;
+        let details = Vec::from_iter(rules.iter().map(|rule| describe(rule, own)));
+        let text = AuditText::with_details("replaced the communication rules", details);
+        let command = RuleCommand::Replace(rules.into_iter().map(Arc::new).collect());
+        self.execute(caller, text, command).await.map(drop)
+    }
+
+    async fn execute(
+        &self,
+        caller: &Caller,
+        text: AuditText,
+        command: RuleCommand,
+    ) -> Result<Reply, ServiceError> {
+        let request = Request::audited(caller, text, Command::CommunicationRules(command));
+        self.backend.execute_with_reply(request).await
+    }
+}
+
+fn position(index: usize) -> String {
+    format!("position = {}", index.saturating_add(1))
+}

@@ -1,0 +1,167 @@
+//! The bookmarks that a user's clients see: the user's own, and the shared ones for other rooms.
+//!
+//! Clients write a bookmark back as soon as they join its room. What they store for a shared bookmark is therefore marked
+//! as a copy. It keeps the user's nickname and other choices, and is shown only while the room is shared with them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_state::State;
+use hearth_state::pubsub::config::BOOKMARKS;
+use hearth_state::pubsub::{Address, Config, Item, Node};
+use hearth_state::shared_bookmarks::Bookmark;
+use hearth_xml::Element;
+
+use super::ProfileManager;
+use crate::ServiceError;
+use crate::pubsub::Published;
+
+/// COMPAT(openfire): the mark of its Bookmarks plugin. Spark does not let users edit a bookmark that has it.
+const MARK: &str = "shared_bookmark";
+const MARK_NS: &str = "http://jivesoftware.com/jeps/bookmarks";
+
+/// Whether a payload is that of a shared bookmark, or a client's copy of one.
+pub fn is_shared_copy(payload: &str) -> bool {
+    let has_mark = |root: Element| {
+        root.child("extensions", BOOKMARKS)
+            .is_some_and(|all| all.child(MARK, MARK_NS).is_some())
+    };
+    payload.contains(MARK_NS) && Element::stored(payload).is_ok_and(has_mark)
+}
+
+fn with_mark(mut bookmark: Element) -> String {
+    let extensions = bookmark.child("extensions", BOOKMARKS).cloned();
+    let extensions = extensions.unwrap_or_else(|| Element::new("extensions", BOOKMARKS));
+    bookmark.retain_children(|child| !child.is("extensions", BOOKMARKS));
+    bookmark
+        .with_child(extensions.with_child(Element::new(MARK, MARK_NS)))
+        .to_string()
+}
+
+/// A shared bookmark as an item that is not stored. Its number is 0.
+fn to_item(room: &str, bookmark: &Bookmark) -> Published {
+    let conference = Element::new("conference", BOOKMARKS)
+        .with_attr("autojoin", bookmark.autojoin.to_string())
+        .with_optional_attr("name", bookmark.name.clone());
+    let payload: Arc<str> = with_mark(conference).into();
+    let item = Item {
+        id: room.into(),
+        number: 0,
+        size: u32::try_from(payload.len()).unwrap_or(u32::MAX),
+        at: Timestamp(0),
+        publisher: None,
+        session: 0,
+        payload: Some(Arc::clone(&payload)),
+    };
+    (Arc::new(item), payload)
+}
+
+/// The bookmarks of one user.
+pub struct BookmarkView<'s> {
+    profiles: &'s ProfileManager,
+    state: &'s State,
+    domain: &'s Domain,
+    user: BareJid,
+    address: Address,
+}
+
+impl ProfileManager {
+    pub fn bookmarks<'s>(&'s self, state: &'s State, user: &Localpart) -> BookmarkView<'s> {
+        BookmarkView {
+            profiles: self,
+            state,
+            domain: self.backend.domain(),
+            user: self.backend.jid(user),
+            address: Address::of_account(user, BOOKMARKS),
+        }
+    }
+}
+
+impl BookmarkView<'_> {
+    fn stored_node(&self) -> Option<&Arc<Node>> {
+        self.state.pubsub.get(&self.address)
+    }
+
+    pub(super) fn shared(&self, room: &str) -> Option<Published> {
+        let bookmark = self.state.shared_bookmarks.get(room)?;
+        bookmark
+            .is_for(&self.user, self.domain, &self.state.groups)
+            .then(|| to_item(room, bookmark))
+    }
+
+    /// Whether the user has a room's bookmark only because it is shared.
+    pub fn is_only_shared(&self, room: &str) -> bool {
+        self.shared(room).is_some()
+            && self
+                .stored_node()
+                .is_none_or(|node| node.item(room).is_none())
+    }
+
+    /// Whether it is the copy of a bookmark that is no longer shared with the user.
+    pub(super) fn is_obsolete(&self, room: &str, payload: &str) -> bool {
+        is_shared_copy(payload) && self.shared(room).is_none()
+    }
+
+    /// Reads items, without the obsolete copies.
+    pub(super) async fn read(&self, items: Vec<Arc<Item>>) -> Result<Vec<Published>, ServiceError> {
+        let mut read = self.profiles.pubsub.read_payloads(items).await?;
+        read.retain(|(item, payload)| !self.is_obsolete(&item.id, payload));
+        Ok(read)
+    }
+
+    /// The bookmark that the user has for a room.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails.
+    pub async fn get(&self, room: &str) -> Result<Option<Published>, ServiceError> {
+        let stored = self.stored_node().and_then(|node| node.item(room)).cloned();
+        Ok(self
+            .read(Vec::from_iter(stored))
+            .await?
+            .pop()
+            .or_else(|| self.shared(room)))
+    }
+
+    /// The user's PEP node, with the shared bookmarks before the stored ones. `None` if there is neither.
+    pub fn node(&self) -> Option<Arc<Node>> {
+        let stored = self
+            .stored_node()
+            .map(|node| node.items())
+            .unwrap_or_default();
+        let ids: BTreeSet<&str> = stored.iter().map(|item| &*item.id).collect();
+        let rooms = self
+            .state
+            .shared_bookmarks
+            .iter()
+            .filter(|(room, _)| !ids.contains(room.as_str()));
+        let mut shared = rooms
+            .filter_map(|(room, _)| self.shared(room))
+            .map(|(item, _)| item)
+            .peekable();
+        if shared.peek().is_none() {
+            return self.stored_node().cloned();
+        }
+        let empty = Node::new(Config::default_for(&self.address), Timestamp(0));
+        let items = shared
+            .chain(stored.iter().cloned())
+            .map(Arc::unwrap_or_clone);
+        Some(Arc::new(items.fold(empty, Node::with_item)))
+    }
+
+    /// What to store when a client publishes the bookmark of a room.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn to_store(&self, room: &str, payload: &str) -> Result<String, ServiceError> {
+        let needs_mark = self.shared(room).is_some()
+            && !is_shared_copy(payload)
+            && self
+                .get(room)
+                .await?
+                .is_some_and(|(_, old)| is_shared_copy(&old));
+        let parsed = needs_mark.then(|| Element::stored(payload).ok()).flatten();
+        Ok(parsed.map_or_else(|| payload.to_owned(), with_mark))
+    }
+}
