@@ -10,6 +10,7 @@ import pytest
 from directory import identity
 from directory.groups import group, groups, log_in, sync
 from directory.identity import USERS, dn, salted, user
+from harness import health
 from harness.directory import PHOTO, VCARD, change, company, gets_in, renew, use, worker
 from harness.node import Node
 from harness.servers.slapd import ACTIVE, OPEN, entry
@@ -172,3 +173,15 @@ def test_the_check_explains_an_unusable_certificate(slapd, extensions, advice):
         assert (last["step"], last["good"]) == ("certificate", False) and advice in last["says"], last
     finally:
         node.kill()
+
+
+def test_plain_ldap_needs_its_setting_and_raises_a_standing_warning(slapd, node):
+    # The resolver takes this name for 127.0.0.1, and the node for that of another host.
+    use(node, {"ldap.host": "127.1", "ldap.port": str(slapd.port), "ldap.sslEnabled": "false", "ldap.startTlsEnabled": "false"})
+    assert "ldap.allowPlaintext" in str(check(node)) and not gets_in(node, "ann")
+    assert node.api("DELETE", "/system/properties/ldap.sslEnabled").ok
+    use(node, {"ldap.allowPlaintext": "true"})
+    assert gets_in(node, "ann")
+    health.expect(node, "ldap_tls", "warning", "127.1 without TLS")
+    use(node, {"ldap.host": "127.0.0.1"})
+    health.expect(node, "ldap_tls", None)

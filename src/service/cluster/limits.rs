@@ -1,4 +1,4 @@
-//! The health checks for limits that an installation reaches with age.
+//! The health checks for limits that an installation reaches with age, and for risky settings.
 
 use hearth_base::memory;
 use hearth_base::telemetry::health::Check;
@@ -8,8 +8,8 @@ use hearth_cluster::raft_group::RaftClient;
 use hearth_state::State;
 
 use super::ClusterManager;
-use crate::Backend;
 use crate::properties::UPLOAD_MAX_TOTAL;
+use crate::{Backend, communication_rules, ldap};
 
 /// A limit is reported from this percentage on.
 const WARNING_PERCENT: u64 = 80;
@@ -80,6 +80,14 @@ impl Task for LimitChecks {
         // The leader's configuration applies to the archive, and one report is enough.
         let state = (group.leader() == Some(group.me())).then(|| self.backend.local());
         findings.set_warning(Check::Memory, memory);
+        findings.set_warning(
+            Check::LdapTls,
+            state.as_deref().and_then(ldap::plaintext_warning),
+        );
+        findings.set_warning(
+            Check::CommunicationRules,
+            state.as_deref().and_then(communication_rules::warning),
+        );
         findings.set_warning(Check::UploadSpace, state.as_deref().and_then(upload_space));
         findings.set_warning(
             Check::ArchiveSize,

@@ -165,7 +165,7 @@ impl LdapManager {
                 }
             };
             let how = match server.security {
-                Security::Plain => "without TLS (loopback address)",
+                Security::Plain => "without TLS",
                 Security::Tls | Security::StartTls => "over TLS, with a valid certificate",
             };
             check.good("connection", format!("connected to {name} {how}"));

@@ -15,7 +15,8 @@ use super::settings::{Settings, configured_servers};
 use super::{Check, DirectoryError, LdapManager, Summary, no_servers, not_configured};
 use crate::backend::Request;
 use crate::properties::{
-    LDAP_ADMIN_DN, LDAP_ADMIN_PASSWORD, LDAP_HOST, LDAP_PORT, LDAP_START_TLS, LDAP_TLS, Values,
+    LDAP_ADMIN_DN, LDAP_ADMIN_PASSWORD, LDAP_ALLOW_PLAINTEXT, LDAP_HOST, LDAP_PORT, LDAP_START_TLS,
+    LDAP_TLS, Values,
 };
 use crate::property_manager::PropertyManager;
 use crate::{AuditText, Caller, ServiceError};
@@ -164,7 +165,12 @@ impl LdapManager {
         }
         let keeps_password = values.iter().all(|(key, _)| *key != password);
         // The check below holds only while these properties keep their values.
-        let transport = [LDAP_PORT.key, LDAP_TLS.key, LDAP_START_TLS.key];
+        let transport = [
+            LDAP_PORT.key,
+            LDAP_TLS.key,
+            LDAP_START_TLS.key,
+            LDAP_ALLOW_PLAINTEXT.key,
+        ];
         for key in [LDAP_HOST.key, password].into_iter().chain(transport) {
             if values.iter().all(|(other, _)| *other != key) {
                 values.push((key, seen.properties.value(key).map(str::to_owned)));

@@ -47,6 +47,7 @@ use hearth_ldap::{Connection, LdapError, Server};
 pub use presets::{PRESETS, Preset};
 use rustls::ClientConfig;
 use settings::Settings;
+pub(crate) use settings::plaintext_warning;
 pub use settings::security;
 pub use summary::Summary;
 pub use sync_worker::SYNC_WORKER;

@@ -252,6 +252,7 @@ pub fn security(state: &State) -> Security {
     ) {
         (Some(true), _) => Security::Tls,
         (_, true) => Security::StartTls,
+        (None, _) if properties::LDAP_ALLOW_PLAINTEXT.get(state) => Security::Plain,
         (None, _) => Security::Tls,
         (Some(false), _) => Security::Plain,
     }
@@ -261,6 +262,18 @@ pub fn security(state: &State) -> Security {
 pub(super) fn configured_servers(state: &State) -> Vec<Server> {
     let hosts = properties::LDAP_HOST.get(state).unwrap_or_default();
     servers(state, hosts).unwrap_or_default()
+}
+
+/// The health warning for as long as passwords leave this host unencrypted.
+pub(crate) fn plaintext_warning(state: &State) -> Option<String> {
+    let servers = configured_servers(state).into_iter();
+    let exposed =
+        servers.filter(|one| one.security == Security::Plain && !is_loopback_host(&one.host));
+    let hosts: Vec<String> = exposed.map(|one| one.host).collect();
+    (!hosts.is_empty()).then(|| format!(
+        "passwords are sent to {} without TLS; give the LDAP server a certificate, enable TLS, and delete ldap.allowPlaintext",
+        hosts.join(", ")
+    ))
 }
 
 fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
@@ -284,9 +297,12 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
     let hosts = hosts.split([',', ' ', '\t', '\n', '\r']);
     let server = |host: &str| {
         let (host, port) = address(host, port);
-        if security == Security::Plain && !is_loopback_host(&host) {
+        if security == Security::Plain
+            && !is_loopback_host(&host)
+            && !properties::LDAP_ALLOW_PLAINTEXT.get(state)
+        {
             return Err(invalid_setting(format!(
-                "passwords would go to {host} without protection: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636"
+                "passwords would go to {host} without protection: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636; to accept the risk instead, set ldap.allowPlaintext to true"
             )));
         }
         Ok(Server {
