@@ -178,8 +178,17 @@ def prepare_mira(node, home):
     create_user(node, "mira")
 
 
+def prepare_school(node, home):
+    for user, group in (("ann", "Pupils"), ("bob", "Pupils"), ("tom", "Teachers")):
+        create_user(node, user)
+        assert node.api("POST", f"/users/{user}/groups/{group}").ok
+    assert node.api("POST", "/chatrooms", json={"roomName": "staff", "persistent": True}).ok
+
+
 # What a page assumes to exist.
 SETUP = {
+    "docs/operating/bookmarks.md": [prepare_school],
+    "docs/operating/communication-rules.md": [prepare_school],
     "docs/operating/files.md": [prepare_backup],
     "docs/operating/migration.md": [prepare_dump],
     "docs/operating/push.md": [prepare_mira],
