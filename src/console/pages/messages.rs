@@ -11,6 +11,7 @@ use maud::{Markup, html};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
+use crate::pages::compliance;
 use crate::ui::content::PageContent;
 use crate::ui::format::time;
 use crate::ui::names::{self, shown};
@@ -42,6 +43,10 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         }
         _ => None,
     };
+    let criterion = match owner {
+        Owner::User(_) => "participants",
+        Owner::Room(..) => "rooms",
+    };
     let cursor = Some(after).filter(|after| !after.is_empty());
     let page = archive.read_messages(&caller, owner, query, cursor).await?;
     let filters = [(field, name), ("with", with), ("text", text)];
@@ -56,6 +61,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
                 input type="text" name="text" value=(text) aria-label="Text" placeholder="Text" autocomplete="off";
                 button { "Search" }
             }
+            a.end href=(link(compliance::PAGE, &[(criterion, name)])) { "Search by period, or download" }
         }
         @match conversations {
             Some(Ok(all)) if !all.is_empty() => (conversation_links(name, &all)),

@@ -2,10 +2,12 @@
 //!
 //! ```text
 //! reader, text, timeline   find the records of one archive by contact, time, text and id
+//! listed                   hides the messages that are stored only to be delivered
 //! stored, content, extras  what a record and its stanza say
 //! resolver                 follows corrections, reactions, replies and retractions
 //! presenter, viewer        the API's form of a message, and who may read it
 //! access, conversations    the API's reads
+//! compliance               the search across all archives
 //! retention, verify        purge and check the archive
 //! ```
 
@@ -13,11 +15,13 @@ mod access;
 #[cfg(test)]
 mod backfill_tests;
 mod by_user;
+pub mod compliance;
 mod content;
 mod conversations;
 mod extras;
 mod ids;
 mod legacy_formats;
+mod listed;
 mod presenter;
 mod reader;
 mod record;
@@ -37,8 +41,8 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_state::State;
 use hearth_state::messages::Archived;
-use hearth_state::{State, Table};
 use tokio::sync::Semaphore;
 
 pub use self::access::MessagePage;
@@ -211,8 +215,24 @@ impl ArchiveManager {
         Viewer::of(caller, self.backend.domain())
     }
 
-    /// Runs `work` on a blocking thread, with the archive as of this state.
+    /// Runs `work` on a blocking thread, with the listed messages as of this state.
     pub(crate) async fn present<T: Send + 'static>(
+        &self,
+        caller: &Caller,
+        state: Arc<State>,
+        work: impl FnOnce(&Presenter) -> Result<T, ServiceError> + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        self.present_with_unlisted(caller, state, |all| {
+            work(&Presenter {
+                resolver: Resolver::new(&all.resolver.archive.listed(), all.resolver.domain),
+                viewer: all.viewer,
+            })
+        })
+        .await
+    }
+
+    /// Like [`Self::present`], for work that refers to a message without returning it.
+    pub(crate) async fn present_with_unlisted<T: Send + 'static>(
         &self,
         caller: &Caller,
         state: Arc<State>,
@@ -224,7 +244,7 @@ impl ArchiveManager {
         self.present_within(&QUERIES, caller, state, work).await?
     }
 
-    /// Like [`Self::present`], with one of these permits.
+    /// Like [`Self::present_with_unlisted`], with one of these permits.
     pub(crate) async fn present_within<T: Send + 'static>(
         &self,
         permits: &'static Semaphore,
@@ -251,15 +271,16 @@ impl ArchiveManager {
         read: impl FnOnce(Reader) -> Result<T, ArchiveError> + Send + 'static,
     ) -> Result<Result<T, ArchiveError>, ServiceError> {
         let Archive { index, state } = match self.open(self.backend.read().await?).await {
-            Ok(archive) => archive,
+            Ok(archive) => archive.listed(),
             Err(error) => return Ok(Err(error)),
         };
         let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let reader = Reader {
             table: Arc::clone(&self.backend.tables),
             index,
-            archived: state.table_keys(Table::Archive),
+            archived: state.messages.retained(),
             erased: state.messages.erased.clone(),
+            unlisted: state.messages.unlisted_chats().clone(),
             times: state.messages.times.clone(),
             backfill: state.messages.backfill.clone(),
             archives: state.messages.archives.clone(),

@@ -29,16 +29,24 @@ impl TextFilter {
         Ok((!words.is_empty()).then_some(Self { words }))
     }
 
-    /// Most messages are ruled out by their XML text, without parsing it.
     pub(super) fn matches(&self, archived: &Archived) -> bool {
+        self.may_match(archived)
+            && Content::of(archived)
+                .bodies()
+                .any(|body| self.matches_text(&body.text()))
+    }
+
+    /// Rules out most messages by their XML text, without parsing it.
+    pub(super) fn may_match(&self, archived: &Archived) -> bool {
         let xml = fold(&archived.message.stanza);
         let words = self.words.iter();
         let mut parts = words.flat_map(|word| word.split(['&', '<', '>', '\'', '"']));
         parts.all(|part| xml.contains(part))
-            && Content::of(archived).bodies().any(|body| {
-                let text = fold(&body.text());
-                self.words.iter().all(|word| text.contains(word))
-            })
+    }
+
+    pub(super) fn matches_text(&self, text: &str) -> bool {
+        let text = fold(text);
+        self.words.iter().all(|word| text.contains(word))
     }
 }
 

@@ -1,0 +1,142 @@
+//! `hearth message search`: the compliance search across all users and rooms.
+//!
+//! It requests each step itself instead of a download, so that it can show progress and fail over to another node.
+
+use std::io::{self, IsTerminal, Write};
+use std::path::Path;
+
+use clap::{Arg, ArgAction, ArgMatches};
+use hearth_service::archive::compliance::{ReportWriter, STEP_MAX, SearchCriteria, SearchStep};
+use serde_json::json;
+
+use crate::cli::commands::backup::target::OutputFile;
+use crate::cli::progress::Ticker;
+use crate::cli::request::{build_request, path, text, texts};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{Target, Verb, post, verb};
+use crate::cli::{Failure, Status, refusal};
+
+const STEP: Target = post("/archive/search").own();
+
+pub(crate) const SEARCH: Verb = verb(
+    "search",
+    "Search the messages of all users and rooms, for compliance",
+    STEP,
+)
+.also(&[post("/archive/export").own()])
+.more(arguments)
+.run(search);
+
+fn arguments() -> Vec<Arg> {
+    let one = |name: &'static str, value: &'static str, help: &'static str| {
+        Arg::new(name).long(name).value_name(value).help(help)
+    };
+    let many = |name, value, help| one(name, value, help).action(ArgAction::Append);
+    vec![
+        one(
+            "start",
+            "TIME",
+            "The first day in UTC (2026-03-01), or an RFC 3339 time",
+        ),
+        one("end", "TIME", "The last day, or an RFC 3339 time"),
+        many(
+            "participant",
+            "USER|JID",
+            "Only messages from or to this user; repeat for any of several",
+        ),
+        many(
+            "with",
+            "USER|JID",
+            "Only messages between a participant and this user; repeatable",
+        )
+        .requires("participant"),
+        many("room", "ROOM", "Only messages in this room; repeatable"),
+        one("text", "WORDS", "Only messages with all of these words"),
+        one(
+            "format",
+            "FORMAT",
+            "The format of the results [default: transcript]",
+        )
+        .value_parser(["csv", "transcript"]),
+        one(
+            "file",
+            "FILE",
+            "Write the results to this file, which appears only when it is complete",
+        ),
+    ]
+}
+
+fn search(shell: &CommandContext, _: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let criteria = SearchCriteria {
+        start: text(matches, "start"),
+        end: text(matches, "end"),
+        participants: texts(matches, "participant"),
+        with: texts(matches, "with"),
+        rooms: texts(matches, "room"),
+        text: text(matches, "text"),
+    };
+    let (format, file) = (
+        text(matches, "format"),
+        text(matches, "file").filter(|file| file != "-"),
+    );
+    if !shell.output.is_human_readable() {
+        if format.is_some() || file.is_some() {
+            return Err(refusal(
+                Status::Usage,
+                "--json and --quiet cannot be combined with --format or --file",
+            ));
+        }
+        return for_each_step(shell, &criteria, io::stdout().is_terminal(), |step| {
+            step.messages
+                .iter()
+                .try_for_each(|message| shell.output.line(&json!(message), &[("ID", "id")]))
+        });
+    }
+    let mut writer = ReportWriter::new(format.as_deref().unwrap_or("transcript").parse()?);
+    let mut write_to = |out: &mut dyn Write, is_terminal: bool| {
+        for_each_step(shell, &criteria, is_terminal, |step| {
+            Ok(out.write_all(writer.write(&criteria, step).as_bytes())?)
+        })
+    };
+    let Some(name) = file else {
+        return write_to(&mut io::stdout(), io::stdout().is_terminal());
+    };
+    if Path::new(&name).is_dir() {
+        return Err(refusal(
+            Status::Usage,
+            format!("{name} is a directory; give --file a file name"),
+        ));
+    }
+    let mut file = OutputFile::open(Path::new(&name))?;
+    write_to(&mut file, false)?;
+    file.finish()?;
+    Ok(())
+}
+
+/// `is_terminal` says whether `write` shares the terminal with the progress line.
+fn for_each_step(
+    shell: &CommandContext,
+    criteria: &SearchCriteria,
+    is_terminal: bool,
+    mut write: impl FnMut(&SearchStep) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let request = build_request(STEP, &path(STEP, |_| None)?)?;
+    let (mut after, mut found, mut ticker) = (None::<String>, 0, Ticker::new());
+    loop {
+        let body = json!({ "criteria": criteria, "after": after, "limit": STEP_MAX });
+        let step: SearchStep = shell.client.execute(&request.clone().json(&body))?.json()?;
+        for warning in step.warnings.iter().filter(|_| after.is_none()) {
+            eprintln!("hearth: warning: {warning}");
+        }
+        if is_terminal && (after.is_none() || step.next.is_none() || !step.messages.is_empty()) {
+            ticker = Ticker::new(); // dropping the old one clears its line
+        }
+        write(&step)?;
+        found += step.messages.len();
+        ticker.show(|| format!("searching: {} %, {found} found", step.progress))?;
+        after = step.next;
+        if after.is_none() {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! A message as a search returns it.
+//!
+//! The names and doc comments of the public types appear in the OpenAPI document.
+
+use hearth_xml::ns;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::parties::Parties;
+use crate::archive::{Attachment, Extras, Resolver, Stored};
+
+/// One version of a message, as it was sent.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FoundMessage {
+    /// The archive id.
+    pub id: String,
+    /// When the server accepted the message, in UTC.
+    #[schemars(extend("format" = "date-time"))]
+    pub time: String,
+    #[serde(rename = "type")]
+    pub kind: FoundType,
+    /// The sender's bare JID at that time, or the occupant JID if the archive lacks the real one.
+    pub from: String,
+    /// The recipient in the same form, or the room.
+    pub to: String,
+    /// The room, also for a private message in it.
+    pub room: Option<String>,
+    /// The sender's nickname in the room.
+    pub nick: Option<String>,
+    /// The subject of the message, or the new subject of the room.
+    pub subject: Option<String>,
+    /// The whole text, in all its languages. An encrypted message has at most a fallback text.
+    pub body: Option<String>,
+    /// The files that the message links to.
+    pub attachments: Vec<Attachment>,
+    /// Whether the message is end-to-end encrypted.
+    pub encrypted: bool,
+    /// Whether the author or a moderator has removed its content.
+    pub retracted: bool,
+    /// Whether it replaces the text of an earlier message.
+    pub correction: bool,
+    /// The archive id of that message, if the archive has it.
+    pub corrects: Option<String>,
+    /// Who sent it through the API; null for an XMPP client.
+    pub sent_by: Option<String>,
+}
+
+/// `chat` between two parties, `groupchat` to a room, or `private` between two occupants of a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum FoundType {
+    Chat,
+    Groupchat,
+    Private,
+}
+
+impl FoundMessage {
+    /// `None` if the record has nothing that a person reads. No element that a sender adds can hide a text.
+    pub(super) fn of(one: &Stored, parties: Parties, resolver: &Resolver) -> Option<Self> {
+        let (archived, content) = (&one.found.archived, one.content());
+        let is_removed = resolver.archive.state.messages.retracted.contains(one.id());
+        let text_of = |name: &str| {
+            let elements = content
+                .0
+                .children()
+                .filter(|child| !is_removed && child.is(name, ns::CLIENT));
+            let texts: Vec<_> = elements.map(|element| element.text()).collect();
+            (!texts.is_empty()).then(|| texts.join("\n"))
+        };
+        let (subject, body) = (text_of("subject"), text_of("body"));
+        let attachments = match is_removed {
+            true => Vec::new(),
+            false => Extras::of(&content.0).attachments,
+        };
+        let has_content = subject.is_some()
+            || body.is_some()
+            || !attachments.is_empty()
+            || content.is_encrypted();
+        let retracted = is_removed || content.is_tombstone() && !has_content;
+        let caller = archived.feed.as_ref().and_then(|feed| feed.caller.as_ref());
+        (has_content || retracted).then(|| Self {
+            id: resolver.ids.of(one.id()),
+            time: archived.at.to_stamp(),
+            kind: match (one.is_groupchat(), &parties.room) {
+                (true, _) => FoundType::Groupchat,
+                (false, Some(_)) => FoundType::Private,
+                (false, None) => FoundType::Chat,
+            },
+            from: parties.from.jid.to_string(),
+            to: parties.to.jid.to_string(),
+            room: parties.room.as_ref().map(ToString::to_string),
+            nick: parties.nick.as_ref().map(ToString::to_string),
+            subject,
+            body,
+            attachments,
+            encrypted: content.is_encrypted(),
+            retracted,
+            correction: content.corrects().is_some(),
+            corrects: None,
+            sent_by: caller.map(ToString::to_string),
+        })
+    }
+
+    /// The URL and the description of each attachment.
+    pub fn attachment_lines(&self) -> Vec<String> {
+        let line = |one: &Attachment| match &one.description {
+            Some(description) => format!("{} ({description})", one.url),
+            None => one.url.clone(),
+        };
+        self.attachments.iter().map(line).collect()
+    }
+
+    /// Those of `correction`, `encrypted` and `retracted` that apply.
+    pub fn flags(&self) -> Vec<&'static str> {
+        let all = [
+            ("correction", self.correction),
+            ("encrypted", self.encrypted),
+            ("retracted", self.retracted),
+        ];
+        all.into_iter()
+            .filter_map(|(name, is_set)| is_set.then_some(name))
+            .collect()
+    }
+
+    pub(super) fn searchable_text(&self) -> String {
+        let mut parts = self.attachment_lines();
+        parts.extend(self.subject.iter().chain(&self.body).cloned());
+        parts.join("\n")
+    }
+}
