@@ -127,6 +127,8 @@ def main() -> Tour:
         start = own("GET /changes").body["next"]
         for part in (users, groups, rooms, clients, chat, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
+        communication_rules(own)
+        shared_bookmarks(own)
         components(own)
         federation(own)
         push(own)
@@ -285,6 +287,11 @@ def chat(api, own):
     assert own("GET /users/{username}/messages", "ann", params={**page, "with": "bob", "text": "hello"}).body["messages"]
     assert own("GET /rooms/{roomName}/messages", "lobby", params=page).body["messages"]
     assert own("GET /users/{username}/conversations", "ann").body["conversations"]
+    criteria = {"start": "2020-01-01", "end": FUTURE, "participants": ["ann"], "with": ["bob"], "rooms": [], "text": "hello"}
+    step = own("POST /archive/search", json={"criteria": criteria, "limit": 1}).body
+    own("POST /archive/search", json={"criteria": criteria, "after": step["next"]})
+    assert own("POST /archive/search", json={"criteria": {}}).body["messages"]
+    own("POST /archive/export", json={"criteria": criteria, "format": "csv"})
     assert own("GET /messages", params={"after": start, "to": "ann", "offline": "true"}).body["events"]
     assert own("GET /messages", params={"after": start, "updates": "true"}).body["events"]
     own("GET /messages", params={"room": "lobby"}, headers={"Accept": EVENTS, "Last-Event-ID": start}, until="messages.created")
@@ -417,6 +424,24 @@ def changes(own, start):
     other_cluster = ("b" if start[0] == "a" else "a") + start[1:]
     own("GET /changes", params={"after": other_cluster}, status=[410])
     own("GET /changes", headers={"Accept": EVENTS, "Last-Event-ID": other_cluster}, until="changes.lost")
+
+
+def communication_rules(own):
+    deny = {"action": "deny", "from": "user:ann", "to": "group:Crew", "position": 1, "enabled": False, "description": "Quiet"}
+    rule = own("POST /communication-rules", json=deny).body["id"]
+    assert own("GET /communication-rules/check", params={"from": "ann", "to": "bob"}).body["allowed"]
+    own("PATCH /communication-rules/{rule}", rule, json={"action": "allow", "to": "anyone", "enabled": True})
+    own("PUT /communication-rules", json=own("GET /communication-rules").body)
+    assert own("GET /communication-rules/check", params={"from": "ann", "to": "bob"}).body["rule"] == rule
+    own("DELETE /communication-rules/{rule}", rule)
+    own("DELETE /communication-rules/{rule}", rule, status=[404])
+
+
+def shared_bookmarks(own):
+    own("PUT /bookmarks/{room}", "tea", json={"name": "Tea", "autojoin": False, "everyone": False, "groups": ["Crew"], "users": ["ann"]})
+    assert own("GET /bookmarks").body["bookmarks"] == [own("GET /bookmarks/{room}", "tea").body]
+    own("DELETE /bookmarks/{room}", "tea")
+    own("GET /bookmarks/{room}", "tea", status=[404])
 
 
 def components(own):

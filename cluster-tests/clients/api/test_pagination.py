@@ -36,6 +36,8 @@ def filled():
         post("/keys", {"name": name, "scopes": ["users:read"], "expires": None}, own=True)
         post("/components", {"name": name, "secret": "secret"}, own=True)
         assert node.api("PUT", f"/federation/domains/{name}.example", json={"policy": "deny"}, own=True).ok
+        post("/communication-rules", {"action": "deny", "from": "guests", "to": f"group:{name}", "position": 1}, own=True)
+        assert node.api("PUT", f"/bookmarks/{name}", json={"groups": [name]}, own=True).ok
         post("/webhooks", {"url": f"https://127.0.0.1/{name}", "types": ["vcards"]}, own=True)
         job = submit(node, [{"method": "DELETE", "path": "users/nobody"}] * 3)
         failures(node, job)
@@ -77,6 +79,7 @@ def test_every_list_ends_at_limit_1_with_the_items_of_the_whole_list(filled):
     room = "/chatrooms/{roomName}"
     for template in ("/clustering/nodes", "/federation/domains", f"{room}/occupants", f"{room}/participants", f"{room}/chathistory"):
         assert counts[template] == 3, template
+    assert counts["/communication-rules"] == counts["/bookmarks"] == 3
     assert len(counts) >= 25
 
 

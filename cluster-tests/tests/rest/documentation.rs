@@ -263,6 +263,8 @@ fn the_examples_of_the_openapi_documents_work() {
         "delete /pubsub/{owner}/{node}",
         "get /pubsub/{owner}/{node}/{item}",
         "delete /pubsub/{owner}/{node}/{item}",
+        // It needs parameters.
+        "get /communication-rules/check",
         // It needs the ETag of the key.
         "put /keys/{name}",
         // This client has no API key.
@@ -289,6 +291,10 @@ fn the_examples_of_the_openapi_documents_work() {
     let group = r#"{"name":"Night Shift"}"#;
     node.client()
         .body("POST", "/groups", group)
+        .assert_status(201);
+    let room = r#"{"roomName":"tea","persistent":true}"#;
+    node.client()
+        .body("POST", "/chatrooms", room)
         .assert_status(201);
     check_examples(&node, "/hearth/v1/openapi.json", &excluded);
 }

@@ -110,7 +110,9 @@ impl Verb {
             .filter(|field| !positional.contains(&field.key.as_str()));
         command = command.args(options.map(|field| option(field, self.form)));
         if let Some((_, endpoint)) = self.target.route() {
-            command = command.args(parameters(endpoint).map(parameter));
+            let options = parameters(endpoint).map(parameter);
+            command =
+                command.args(options.filter(|arg| !positional.contains(&arg.get_id().as_str())));
         }
         if self
             .target
@@ -197,6 +199,10 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
         "{username}" => "Username",
         "{groupName}" | "{groupname}" => "Group name",
         "{roomName}" => "Room name",
+        "{room}" => "JID of the room, or its name if it is in the default chat service",
+        "{rule}" => "Rule id, as shown by `hearth rule list`",
+        "?from" => "Username or JID of the sender",
+        "?to" => "Username or JID of the recipient",
         "{affiliation}" => "Affiliation list",
         "{rosterJid}" => "JID of the contact",
         "{propertyKey}" => "Property name",
@@ -227,7 +233,7 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
 
 /// An argument's value name in the help.
 fn placeholder(id: &'static str) -> String {
-    let name = match id.trim_matches(['{', '}']) {
+    let name = match id.trim_matches(['{', '}', '?']) {
         "username" => "user",
         "groupName" | "groupname" | "groupnames" => "group",
         "roomName" => "room",
@@ -254,13 +260,7 @@ fn option(field: &Field, form: BodySource) -> Arg {
             .value_name("N")
             .value_parser(value_parser!(i64))
             .help(about),
-        FieldKind::Boolean => arg
-            .value_name("true|false")
-            .num_args(0..=1)
-            .require_equals(true)
-            .default_missing_value("true")
-            .value_parser(value_parser!(bool))
-            .help(about),
+        FieldKind::Boolean => boolean(arg).help(about),
         FieldKind::Password => arg
             .long("password-file")
             .value_name("FILE")
@@ -292,6 +292,15 @@ fn option(field: &Field, form: BodySource) -> Arg {
             .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS))
             .help("Presence subscription state"),
     }
+}
+
+/// Makes an option take `=true` or `=false`. Without a value it is true.
+pub(crate) fn boolean(arg: Arg) -> Arg {
+    arg.value_name("true|false")
+        .num_args(0..=1)
+        .require_equals(true)
+        .default_missing_value("true")
+        .value_parser(value_parser!(bool))
 }
 
 /// The query parameters that get an option. The remaining pagination parameters are for API

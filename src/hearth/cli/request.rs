@@ -247,7 +247,7 @@ pub(crate) fn path(
 
 /// Escapes a username, or the localpart of a bare JID, that is valid only when escaped (XEP-0106):
 /// `o'hara` becomes `o\27hara`. Text with a `/` may be a full JID, and is left as it is.
-fn stored_username(typed: String) -> String {
+pub(crate) fn stored_username(typed: String) -> String {
     let (name, domain) = typed.split_at(typed.find('@').unwrap_or(typed.len()));
     if Localpart::parse(name).is_ok() || name != name.trim() || typed.contains('/') {
         return typed;

@@ -82,8 +82,8 @@ pub(crate) struct Verb {
     pub target: Target,
     /// Other endpoints that this command covers.
     pub also: &'static [Target],
-    /// Body fields and path parameters that are positional arguments, in order. Path parameters
-    /// come first unless they are listed here.
+    /// Body fields, `{path}` and `?query` parameters that are positional arguments, in order. Path
+    /// parameters come first unless they are listed here.
     pub named: &'static [&'static str],
     /// The only fields of the body that are options; empty for all.
     pub only: &'static [&'static str],

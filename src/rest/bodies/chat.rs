@@ -75,7 +75,7 @@ pub(crate) struct SentMessage {
 /// A member of a group who did not get a message.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Rejection {
-    /// Why, such as a blocklist or a full offline queue.
+    /// Why, such as a blocklist, a communication rule or a full offline queue.
     pub reason: String,
     /// The member.
     pub username: String,

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::cluster::{ClusterMember, ClusterMembers};
+use super::communication_rules::{CommunicationRule, CommunicationRules};
 use super::components::{Component, Components};
 use super::devices::{Device, Devices};
 use super::federation::{FederationLink, FederationLinks, FederationRule, FederationRules};
@@ -13,6 +14,7 @@ use super::login_tokens::{LoginToken, LoginTokens};
 use super::oidc::{OidcBinding, OidcBindings};
 use super::permissions::{PermissionsList, UserPermissions};
 use super::push::{PushRegistration, PushRegistrations};
+use super::shared_bookmarks::{SharedBookmark, SharedBookmarks};
 use super::webhooks::{Webhook, Webhooks};
 
 pub(crate) trait JsonList {
@@ -37,6 +39,7 @@ macro_rules! json_list {
 }
 
 json_list!(ApiKeys, keys, ApiKey);
+json_list!(CommunicationRules, rules, CommunicationRule);
 json_list!(Components, components, Component);
 json_list!(Devices, devices, Device);
 json_list!(FederationLinks, links, FederationLink);
@@ -47,6 +50,7 @@ json_list!(LoginTokens, logins, LoginToken);
 json_list!(OidcBindings, bindings, OidcBinding);
 json_list!(PermissionsList, rights, UserPermissions);
 json_list!(PushRegistrations, registrations, PushRegistration);
+json_list!(SharedBookmarks, bookmarks, SharedBookmark);
 json_list!(Webhooks, webhooks, Webhook);
 
 impl JsonList for ClusterMembers {

@@ -4,11 +4,13 @@
 //! comments appear in the document, so renaming a type renames it in generated clients. Bodies that
 //! also have an XML form are in [`entities`](super::entities).
 
+pub(crate) mod archive_search;
 pub(crate) mod audit;
 pub(crate) mod certificate;
 pub(crate) mod changes;
 pub(crate) mod chat;
 pub(crate) mod cluster;
+pub(crate) mod communication_rules;
 pub(crate) mod components;
 pub(crate) mod devices;
 pub(crate) mod diagnostics;
@@ -24,6 +26,7 @@ pub(crate) mod oidc;
 pub(crate) mod permissions;
 pub(crate) mod privacy;
 pub(crate) mod push;
+pub(crate) mod shared_bookmarks;
 pub(crate) mod webhooks;
 
 pub(crate) use hearth_service::DateTime;

@@ -2,12 +2,14 @@
 
 pub(crate) mod affiliations;
 pub(crate) mod api_keys;
+pub(crate) mod archive_search;
 pub(crate) mod archives;
 pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod certificate;
 pub(crate) mod chat;
 pub(crate) mod cluster;
+pub(crate) mod communication_rules;
 pub(crate) mod components;
 pub(crate) mod csv_import;
 pub(crate) mod devices;
@@ -38,6 +40,7 @@ pub(crate) mod rooms;
 pub(crate) mod rosters;
 pub(crate) mod services;
 pub(crate) mod sessions;
+pub(crate) mod shared_bookmarks;
 pub(crate) mod shared_groups;
 pub(crate) mod user_search;
 pub(crate) mod users;

@@ -126,7 +126,7 @@ pub(crate) fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value
     // The feed's own 410 is a regular response of its handler.
     let is_handled = is_read || is_feed && status == 410;
     let applicable = [
-        ("Content-Disposition", is_read && is_download),
+        ("Content-Disposition", is_download && status < 400),
         ("ETag", is_handled && !is_download && status != 204),
         ("Hearth-Position", is_read && !is_download && !is_feed),
         ("Link", is_read && endpoint.key.is_some()),

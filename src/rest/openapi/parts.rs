@@ -6,12 +6,18 @@ use serde_json::{Value, json};
 use crate::routes::Parameter;
 
 /// The description and an example of each path parameter.
-const PATH_PARAMETERS: [(&str, &str, &str); 21] = [
+const PATH_PARAMETERS: &[(&str, &str, &str)] = &[
     ("username", "A user, by name or by JID", "mira"),
     ("groupName", "A group; letter case matters", "Night Shift"),
     ("groupname", "A group; letter case matters", "Night Shift"),
     ("rosterJid", "The JID of the contact", "tobias@example.org"),
     ("roomName", "A chat room", "tea"),
+    (
+        "room",
+        "A room, by JID, or by name if it is in the default chat service",
+        "tea",
+    ),
+    ("rule", "The `id` of a communication rule", "1"),
     (
         "jid",
         "A JID; for a room also a user or a group by name",

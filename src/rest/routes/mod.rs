@@ -4,11 +4,13 @@
 //! area of the API has its own table.
 
 mod api_keys;
+mod archive_search;
 mod audit;
 mod backup;
 mod certificate;
 mod chat;
 mod cluster;
+mod communication_rules;
 mod components;
 mod diagnostics;
 mod directory;
@@ -23,6 +25,7 @@ mod pubsub;
 mod quotas;
 mod rooms;
 mod sessions;
+mod shared_bookmarks;
 mod system;
 mod users;
 
@@ -75,6 +78,9 @@ impl Base {
             Self::Hearth => vec![
                 users::OWN_ROUTES,
                 chat::OWN_ROUTES,
+                archive_search::OWN_ROUTES,
+                communication_rules::OWN_ROUTES,
+                shared_bookmarks::OWN_ROUTES,
                 pubsub::OWN_ROUTES,
                 quotas::OWN_ROUTES,
                 documents::ROUTES,

@@ -80,7 +80,7 @@ impl Metrics {
     pub(super) fn serve_diagnostics(&self) {
         let (service, connections) = (Arc::downgrade(&self.service), self.connections.clone());
         let render = move || Some(Self::new(service.upgrade()?, connections.clone()).render());
-        self.service.cluster.serve_diagnostics(render);
+        self.service.serve_diagnostics(render);
     }
 
     fn render(&self) -> String {

@@ -95,6 +95,7 @@ static VERBS: &[Verb] = &[
         "Count the offline messages of a user, given by JID",
         get("/archive/messages/unread/{jid}"),
     ),
+    super::archive_search::SEARCH,
 ];
 
 const ARCHIVE_COLUMNS: &[Column] = &[

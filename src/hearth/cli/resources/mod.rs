@@ -1,9 +1,11 @@
 //! The commands that call the API, with one module for each kind of resource.
 
 mod affiliations;
+mod archive_search;
 mod audit;
 mod certificate;
 mod cluster;
+mod communication_rules;
 mod components;
 mod csv_import;
 mod directory;
@@ -28,6 +30,7 @@ mod rooms;
 mod rosters;
 mod services;
 mod sessions;
+mod shared_bookmarks;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -41,10 +44,12 @@ pub(crate) use resource::Resource;
 pub(crate) static RESOURCES: &[&Resource] = &[
     &users::USERS,
     &groups::GROUPS,
+    &communication_rules::COMMUNICATION_RULES,
     &rosters::ROSTERS,
     &vcards::VCARDS,
     &pubsub::PUBSUB,
     &rooms::CHAT_ROOMS,
+    &shared_bookmarks::SHARED_BOOKMARKS,
     &services::CHAT_SERVICES,
     &sessions::SESSIONS,
     &messages::MESSAGES,

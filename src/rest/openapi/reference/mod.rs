@@ -37,6 +37,9 @@ pub(crate) fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
         Base::Hearth => &[
             include_str!("hearth.md"),
             include_str!("chat.md"),
+            include_str!("archive_search.md"),
+            include_str!("communication_rules.md"),
+            include_str!("shared_bookmarks.md"),
             include_str!("quotas.md"),
             include_str!("diagnostics.md"),
             include_str!("certificate.md"),
