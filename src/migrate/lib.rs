@@ -13,6 +13,7 @@
 //! merge                   emits messages in chronological order, without duplicates
 //! spool, scratch          external merge sort and temporary files
 //! parts, api_access       the parts of an import that can be selected or skipped
+//! archiving               reports what becomes of the archiving policy
 //! report, problem         the migration report; errors in reading a dump
 //! encoding_check          detects text that was decoded with the wrong character encoding
 //! submission              sends import lines to a cluster in batches
@@ -24,6 +25,7 @@
 
 mod account_data;
 mod api_access;
+mod archiving;
 pub mod csv_users;
 mod encoding_check;
 mod hsqldb;
@@ -120,7 +122,7 @@ impl Dump {
                 .saturating_sub(oldest.since_epoch());
             let age = age.as_secs().div_ceil(DAY.as_secs());
             let reason = format!(
-                "are kept only if archive_days in hearth.toml ({days} by default) covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
+                "are kept only if the property conversation.maxAge, or else archive_days in hearth.toml ({days} by default), covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
             );
             report.record_loss(format!("messages older than {days} days"), reason);
         }

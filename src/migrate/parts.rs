@@ -11,13 +11,13 @@ pub enum Part {
     Users,
     Contacts,
     Groups,
-    /// Chat rooms, chat services, and the nodes of the PubSub service.
+    /// Chat rooms, chat services, shared bookmarks, and the nodes of the PubSub service.
     Rooms,
     /// Offline messages.
     Messages,
     /// Archived messages.
     History,
-    /// System properties, external components and federation rules.
+    /// System properties, external components, federation rules and communication rules.
     Settings,
 }
 
@@ -79,10 +79,17 @@ impl Parts {
             | Line::Node(_) => Part::Users,
             Line::Roster(_) => Part::Contacts,
             Line::Group(_) | Line::GroupSharing(_) => Part::Groups,
-            Line::Service(_) | Line::Room(_) | Line::Retired(_) | Line::RoomVcard(_) => Part::Rooms,
+            Line::Service(_)
+            | Line::Room(_)
+            | Line::Retired(_)
+            | Line::RoomVcard(_)
+            | Line::SharedBookmark(_) => Part::Rooms,
             Line::Message(message) if message.waits => Part::Messages,
             Line::Message(_) => Part::History,
-            Line::Property(_) | Line::Component(_) | Line::RemoteDomain(_) => Part::Settings,
+            Line::Property(_)
+            | Line::Component(_)
+            | Line::RemoteDomain(_)
+            | Line::CommunicationRules(_) => Part::Settings,
         };
         self.has(part)
     }

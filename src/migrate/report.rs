@@ -149,7 +149,9 @@ impl Report {
     /// Counts a line of a kind that has no other count, so that the report lists every kind that the
     /// result of the import will.
     pub(crate) fn count_line(&mut self, line: &Line) {
-        if matches!(
+        if let Line::CommunicationRules(list) = line {
+            self.count(line.kind(), list.rules.len() as u64);
+        } else if matches!(
             line,
             Line::Service(_)
                 | Line::Roster(_)
@@ -157,6 +159,7 @@ impl Report {
                 | Line::Retired(_)
                 | Line::Component(_)
                 | Line::RemoteDomain(_)
+                | Line::SharedBookmark(_)
         ) {
             self.count(kind_label(line.kind()), 1);
         }

@@ -4,12 +4,14 @@
 //! second pass converts the large tables, using what the first has found.
 
 mod accounts;
+mod bookmarks;
 mod components;
 mod documents;
 mod federation;
 mod groups;
 mod messages;
 mod nodes;
+mod packet_filter;
 mod providers;
 mod rooms;
 mod rosters;
@@ -41,7 +43,7 @@ use super::sql::{self, DumpInfo, Sink};
 use super::{Options, Part, ReaderWrapper, hsqldb, input::Input};
 
 /// The tables that are kept in memory.
-const SMALL_TABLES: [&str; 20] = [
+const SMALL_TABLES: [&str; 23] = [
     "ofversion",
     "ofproperty",
     "ofuser",
@@ -58,6 +60,9 @@ const SMALL_TABLES: [&str; 20] = [
     "ofmucmember",
     "ofmucroomretiree",
     "ofbookmark",
+    "ofbookmarkperm",
+    "ofbookmarkprop",
+    "ofpfrules",
     "ofprivacylist",
     "ofextcomponentconf",
     "ofremoteserverconf",
@@ -343,6 +348,7 @@ impl Openfire {
         self.begin_part(Part::Rooms);
         self.convert_rooms(&domain);
         self.report_room_vcards();
+        self.convert_bookmarks(&domain);
         self.report.set_recording(true);
         self.report_messages();
         self.convert_settings(&domain);

@@ -30,6 +30,11 @@ impl Services {
 }
 
 impl Openfire {
+    /// Whether the domain will be a chat service after the import. Every cluster has the default one.
+    pub(super) fn is_chat_service(&self, domain: &str, own: &Domain) -> bool {
+        self.messages.services.contains(domain) || domain == format!("{DEFAULT_SERVICE}.{own}")
+    }
+
     pub(super) fn convert_services(&mut self, domain: &Domain) -> Services {
         let rows = self.take("ofmucservice");
         let first = rows.first().map(|row| row.name("serviceid").to_owned());

@@ -3,16 +3,20 @@
 use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::user_reference;
 use hearth_service::import::line::{Directory, Line, Property};
-use hearth_service::properties::{LDAP_ADMIN_PASSWORD, LDAP_GROUP_NAME, LDAP_VCARD};
-use hearth_state::properties::{ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS};
+use hearth_service::properties::{
+    LDAP_ADMIN_PASSWORD, LDAP_ALLOW_PLAINTEXT, LDAP_GROUP_NAME, LDAP_VCARD,
+};
+use hearth_state::properties::{
+    ADMIN_GROUP, ADMINS, MAX_KEY_CHARS, MAX_VALUE_CHARS, canonical_key,
+};
 
 use super::unsupported::WEB_LISTENERS;
 use super::{Openfire, components};
-use crate::Part;
 use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::passwords::SecretDecryptor;
 use crate::report::Remedy;
 use crate::row::Row;
+use crate::{Part, archiving};
 
 /// Prefixes of properties that only concern Openfire's internals.
 const INTERNAL_PREFIXES: [&str; 27] = [
@@ -47,7 +51,17 @@ const INTERNAL_PREFIXES: [&str; 27] = [
 /// The prefix of the LDAP properties.
 const DIRECTORY: &str = "ldap.";
 /// Client features that Hearth lacks or configures differently: the property prefix, the feature, and the consequence.
-const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 5] = [
+const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 7] = [
+    (
+        "pf.",
+        "rejection texts of the Packet Filter plugin",
+        "have no effect: the sender gets Hearth's own error",
+    ),
+    (
+        "packetfilter.autocreate.",
+        "automatic rules of the Packet Filter plugin",
+        "Hearth creates no communication rules for new shared groups",
+    ),
     (
         "xmpp.httpbind.",
         "xmpp.httpbind.*",
@@ -88,9 +102,11 @@ impl Openfire {
         self.report_unsupported();
         self.apply_registration_defaults();
         self.report_guests();
+        self.report_monitoring();
         let opener = SecretDecryptor::for_properties(self.options.security.as_ref());
         self.convert_components(domain, &opener);
         self.convert_federation();
+        self.convert_packet_filter(domain);
         let (mut has_secret, mut count) = (false, 0);
         let mut directory = Directory::default();
         let is_in_directory = self.is_in_directory();
@@ -106,6 +122,11 @@ impl Openfire {
             if key.starts_with(DIRECTORY) && !self.used_directory_setting(&key) {
                 continue;
             }
+            if canonical_key(&key) == LDAP_ALLOW_PLAINTEXT.key {
+                let reason = "had no effect in Openfire, and is not imported: set it yourself if you accept LDAP without TLS";
+                self.report.record_loss(key, reason);
+                continue;
+            }
             let Some(value) = value(row, &opener) else {
                 self.report
                     .record_loss(key, "is an encrypted property that cannot be read");
@@ -116,8 +137,10 @@ impl Openfire {
                     .record_loss(key, "is a property that is too long");
                 continue;
             }
-            self.report_invalid(&key, &value);
-            count += 1;
+            if archiving::report_property(&mut self.report, &key, &value) {
+                self.report_invalid(&key, &value);
+                count += 1;
+            }
             let replaces = is_access;
             let property = Property {
                 key,
@@ -239,10 +262,6 @@ impl Openfire {
     /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
     fn report_missing_features(&mut self, domain: &Domain) {
         self.report_unsupported_providers(domain);
-        for row in self.take("ofbookmark") {
-            let reason = "a server-provided bookmark of an Openfire plugin; in Hearth users only have their own";
-            self.report.record_loss(row.name("bookmarkname"), reason);
-        }
         if let Some(entries) = self.report.counts.remove("entries of the audit log") {
             let reason = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
             self.report

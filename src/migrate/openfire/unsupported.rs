@@ -5,7 +5,8 @@ use std::net::IpAddr;
 
 use hearth_service::import::line::{Line, Property};
 use hearth_service::properties::{
-    ALL, CORS_ORIGINS, GUESTS_ENABLED, PASSWORD_CHANGE, REGISTRATION, is_origin,
+    ALL, ARCHIVE_CHATS, CORS_ORIGINS, GUESTS_ENABLED, LDAP_ALLOW_PLAINTEXT, LDAP_START_TLS,
+    PASSWORD_CHANGE, REGISTRATION, is_origin,
 };
 
 use super::{Openfire, components, federation};
@@ -29,6 +30,7 @@ const ADDRESSES: &str = "Hearth does not restrict logins by IP address: use a fi
 const LISTENERS: &str = "Hearth's listeners are configured in the [xmpp] section of hearth.toml";
 pub(super) const WEB_LISTENERS: &str = "Hearth opens ports for BOSH, such as 7070 and 7443, only if [web] listen or tls_listen is set in hearth.toml; of the httpbind properties, only httpbind.enabled and httpbind.CORS.* take effect";
 const OFFLINE: &str = "Hearth always stores messages for offline users";
+const ROOM_ARCHIVES: &str = "Hearth archives the messages of every room whose logEnabled is set: turn it off for the rooms that must not be archived";
 const FILTERS: &str = "Hearth does not filter messages";
 
 /// A property (with those below it), the values that matter, and what is different in Hearth.
@@ -116,10 +118,12 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
         ON,
         "Hearth does not write stanzas to audit files",
     ),
+    ("conversation.roomArchiving", OFF, ROOM_ARCHIVES),
+    ("conversation.roomsArchived", Set, ROOM_ARCHIVES),
     (
-        "conversation.messageArchiving",
-        OFF,
-        "Hearth always archives messages, and keeps them for archive_days in hearth.toml",
+        "conversation.maxRetrievable",
+        IsNot("0"),
+        "users can retrieve all their archived messages in Hearth, until conversation.maxAge, or else archive_days in hearth.toml, deletes them",
     ),
     (
         "clients.allowed",
@@ -206,6 +210,23 @@ impl Openfire {
         }
     }
 
+    /// The Monitoring plugin could record more than Hearth does with the same settings.
+    pub(super) fn report_monitoring(&mut self) {
+        let (metadata, rooms) = (
+            "conversation.metadataArchiving",
+            "conversation.roomArchiving",
+        );
+        if self.has_setting(ARCHIVE_CHATS.key, OFF) && !self.has_setting(metadata, OFF) {
+            let reason =
+                "Hearth keeps no record of who talked to whom in chats that are not archived";
+            self.report.record_loss(metadata, reason);
+        }
+        if self.has_setting(rooms, ON) {
+            let reason = "has no effect: Hearth archives only the rooms whose logEnabled is set";
+            self.report.record_loss(rooms, reason);
+        }
+    }
+
     /// Anonymous login is imported, but guests can do less than in Openfire.
     pub(super) fn report_guests(&mut self) {
         if self.has_setting(GUESTS_ENABLED.key, ON) {
@@ -258,13 +279,15 @@ impl Openfire {
             let reason = "Hearth verifies the LDAP server's certificate: if a private CA issued it, ca in the [directory] section of hearth.toml must name that CA";
             self.report.record_loss("TLS to the directory", reason);
         } else if !hosts.all(is_loopback) {
-            let reason = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import (--check does not see it there)";
-            let remedy = Remedy {
-                key: "ldap.startTlsEnabled",
-                accepts: |value| value.eq_ignore_ascii_case("true"),
-            };
-            self.report
-                .require_decision_unless(remedy, "ldap.sslEnabled", reason);
+            let reason = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import, or ldap.allowPlaintext to accept that passwords cross the network unencrypted (--check does not see them there)";
+            for key in [LDAP_START_TLS.key, LDAP_ALLOW_PLAINTEXT.key] {
+                let remedy = Remedy {
+                    key,
+                    accepts: |value| value.eq_ignore_ascii_case("true"),
+                };
+                self.report
+                    .require_decision_unless(remedy, "ldap.sslEnabled", reason);
+            }
         }
     }
 }

@@ -5,16 +5,16 @@ use hearth_service::import::check;
 use hearth_service::import::line::Line;
 use hearth_xml::Element;
 
-use crate::Options;
 use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::merge::MessageDigest;
 use crate::report::Report;
+use crate::{Options, archiving};
 
 /// The records that are small enough to keep in memory.
 #[derive(Default)]
 pub(crate) struct ServerExtensions {
     pub services: Vec<Line>,
-    /// Groups, rooms and federation rules: they come after the accounts, and before the properties.
+    /// Groups, rooms, bookmarks and rules: they come after the accounts, and before the properties.
     pub groups_and_rooms: Vec<Line>,
     pub properties: Vec<Line>,
 }
@@ -64,7 +64,7 @@ impl ServerExtensions {
             }
             Line::RoomVcard(_) => report.count("vCards of rooms", 1),
             Line::Retired(_) => self.groups_and_rooms.push(line),
-            Line::RemoteDomain(_) => {
+            Line::RemoteDomain(_) | Line::CommunicationRules(_) | Line::SharedBookmark(_) => {
                 report.count_line(&line);
                 self.groups_and_rooms.push(line);
             }
@@ -74,7 +74,9 @@ impl ServerExtensions {
                     return;
                 }
                 property.replaces = is_access;
-                report.count("properties", 1);
+                if archiving::report_property(report, &property.key, &property.value) {
+                    report.count("properties", 1);
+                }
                 self.properties.push(line);
             }
             Line::Node(node) => {

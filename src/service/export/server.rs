@@ -1,5 +1,5 @@
 //! Exports server-wide data that XEP-0227 does not cover: groups, rooms with their messages, PubSub
-//! nodes, federation rules and system properties.
+//! nodes, shared bookmarks, federation and communication rules, and system properties.
 //!
 //! Each is a JSON object (XEP-0335) in the format that `POST /hearth/v1/import` accepts.
 
@@ -19,8 +19,8 @@ use hearth_xml::XmlWriter;
 use super::ExportSource;
 use crate::federation::policy_name;
 use crate::import::line::{
-    Affiliated, ChatService, Group, Item, Line, Message, Node, Property, RemoteDomain, Room,
-    RoomName, RoomVcard, Subject,
+    Affiliated, ChatService, Group, ImportedBookmark, ImportedRule, ImportedRules, Item, Line,
+    Message, Node, Property, RemoteDomain, Room, RoomName, RoomVcard, Subject,
 };
 use crate::pubsub::read;
 
@@ -79,6 +79,15 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
     }
     for (address, room) in rooms() {
         messages(source, xml, &address, room)?;
+    }
+    for (room, bookmark) in state.shared_bookmarks.iter() {
+        let bookmark = ImportedBookmark::of(room, bookmark);
+        line(xml, &Line::SharedBookmark(bookmark))?;
+    }
+    let rules = state.communication_rules.list().iter();
+    let rules = Vec::from_iter(rules.map(|(_, rule)| ImportedRule::of(rule, domain)));
+    if !rules.is_empty() {
+        line(xml, &Line::CommunicationRules(ImportedRules { rules }))?;
     }
     for (domain, rule) in state.federation.rules() {
         let remote = RemoteDomain {
@@ -205,7 +214,7 @@ fn messages(
     address: &Address,
     room: &StoredRoom,
 ) -> io::Result<()> {
-    for found in source.archive.of_room(&address.jid(), room.since) {
+    for found in source.archive.listed().of_room(&address.jid(), room.since) {
         let Archived {
             at,
             message,

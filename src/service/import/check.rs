@@ -10,26 +10,31 @@ use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use hearth_base::userref::user_reference;
 use hearth_base::xml::is_allowed;
+use hearth_state::communication_rules::Rule as CommunicationRule;
 use hearth_state::components::Credentials;
 use hearth_state::federation::Rule;
 use hearth_state::groups::Definition as GroupDefinition;
 use hearth_state::messages::{Handling, ImportedMessage, Message as Sent};
+use hearth_state::properties::{ARCHIVE_MAX_AGE, canonical_key};
 use hearth_state::pubsub::{self, Host, Limits, NodeImport, Setting};
 use hearth_state::rooms;
 use hearth_state::rooms::{Address, AffiliationEntry, Definition, ImportedRoomState, UserOrGroup};
 use hearth_state::rosters::{Contact, ImportedRoster, REQUEST_SIZE_MAX};
 use hearth_state::services::{MucService, domain_of};
+use hearth_state::shared_bookmarks::Bookmark;
 use hearth_state::users::User;
 use hearth_xml::{Element, StanzaText, ns};
 
 use super::line::{
-    Account, ChatService, Document, ExternalComponent, Group, Message, Node, RemoteDomain, Room,
-    RoomName, RoomVcard, Roster,
+    Account, ChatService, Document, ExternalComponent, Group, ImportedBookmark, ImportedRule,
+    Message, Node, RemoteDomain, Room, RoomName, RoomVcard, Roster,
 };
+use crate::communication_rules::{parse_action, parse_party};
 use crate::federation::{POLICIES, parse_domain};
 use crate::profiles::VCARD_MAX;
 use crate::rooms::services;
 use crate::rosters::{GROUPS_MAX, JID_MAX, NICKNAME_MAX};
+use crate::shared_bookmarks::parse_room;
 use crate::users::{KEY_MAX, NAME_MAX, USERNAME_MAX};
 use crate::{Invalid, groups};
 
@@ -126,6 +131,47 @@ pub fn remote_domain(remote: &RemoteDomain) -> Checked<(Domain, Rule)> {
     let (_, policy) = known.ok_or_else(|| invalid("the policy must be allow, deny or push"))?;
     let dialback = remote.dialback;
     Ok((parse_domain(&remote.domain)?, Rule { policy, dialback }))
+}
+
+pub(super) fn communication_rule(
+    rule: &ImportedRule,
+    server: &Domain,
+) -> Checked<CommunicationRule> {
+    Ok(CommunicationRule {
+        action: parse_action(&rule.action)?,
+        from: parse_party(&rule.from, server)?,
+        to: parse_party(&rule.to, server)?,
+        is_enabled: rule.enabled,
+        description: rule.description.clone(),
+    })
+}
+
+pub(super) fn shared_bookmark(
+    line: &ImportedBookmark,
+    server: &Domain,
+) -> Checked<(Address, Bookmark)> {
+    let users = line.users.iter().map(|name| username(name));
+    let bookmark = Bookmark {
+        name: line.name.clone().filter(|name| !name.trim().is_empty()),
+        autojoin: line.autojoin,
+        is_for_everyone: line.everyone,
+        groups: line
+            .groups
+            .iter()
+            .map(|name| name.as_str().into())
+            .collect(),
+        users: users.collect::<Checked<_>>()?,
+    };
+    Ok((parse_room(&line.room, server)?, bookmark))
+}
+
+/// Why no import sets this property, if that is so.
+pub fn withheld_property(key: &str, value: &str) -> Option<String> {
+    (canonical_key(key) == ARCHIVE_MAX_AGE).then(|| {
+        let days = value.trim().parse::<u32>();
+        let days = days.map_or_else(|_| "DAYS".to_owned(), |days| days.to_string());
+        format!("is not applied, so that an import deletes no messages: to apply it, run hearth property set {ARCHIVE_MAX_AGE} {days}")
+    })
 }
 
 /// Parses one XML element of at most `max_bytes` bytes.

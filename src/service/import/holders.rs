@@ -21,7 +21,7 @@ pub(crate) fn skipped(what: String, reason: &str) -> (String, ImportOutcome) {
 
 impl ImportRun<'_> {
     /// A dry run before the first import has not created the accounts and groups that the rest needs.
-    fn assumes_holders(&self) -> bool {
+    pub(super) fn assumes_holders(&self) -> bool {
         self.caller.is_dry_run() && !self.history.has_import()
     }
 
@@ -35,7 +35,7 @@ impl ImportRun<'_> {
         name.is_some_and(|name| self.is_reassigned(&name))
     }
 
-    fn user_skip_reason(&self, name: &str) -> Option<&'static str> {
+    pub(super) fn user_skip_reason(&self, name: &str) -> Option<&'static str> {
         match self.state.users.contains(name) {
             true => self.is_reassigned(name).then_some(REASSIGNED),
             false => (!self.assumes_holders()).then_some(NO_SUCH_ACCOUNT),

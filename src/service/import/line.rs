@@ -3,19 +3,24 @@
 //! Names and JIDs are plain strings here, and must be validated by the receiver.
 
 use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain};
 use hearth_base::secrets::Credential;
 use hearth_state::affiliations::Affiliation;
+use hearth_state::communication_rules::Rule;
 use hearth_state::components::SharedSecret;
 use hearth_state::groups::Sharing;
 use hearth_state::pubsub::{self, Setting};
 use hearth_state::rooms::Settings;
 use hearth_state::rosters::Subscription;
+use hearth_state::shared_bookmarks::Bookmark;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::communication_rules::{action_name, party_name};
+
 /// One object to import. Dependencies come first: the directory, services, accounts, nodes, other
-/// account data, groups, rooms, components, federation rules, messages in chronological order,
-/// properties.
+/// account data, groups, rooms, shared bookmarks, components, federation and communication rules,
+/// messages in chronological order, properties.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Line {
@@ -47,6 +52,65 @@ pub enum Line {
     GroupSharing(GroupSharing),
     Component(ExternalComponent),
     RemoteDomain(RemoteDomain),
+    CommunicationRules(ImportedRules),
+    SharedBookmark(ImportedBookmark),
+}
+
+/// All communication rules, in the order in which they are tried.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ImportedRules {
+    pub rules: Vec<ImportedRule>,
+}
+
+/// A communication rule, in the notation of the API.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ImportedRule {
+    /// `allow` or `deny`.
+    pub action: String,
+    pub from: String,
+    pub to: String,
+    pub enabled: bool,
+    pub description: String,
+}
+
+impl ImportedRule {
+    pub fn of(rule: &Rule, own: &Domain) -> Self {
+        Self {
+            action: action_name(rule.action).to_owned(),
+            from: party_name(&rule.from, own),
+            to: party_name(&rule.to, own),
+            enabled: rule.is_enabled,
+            description: rule.description.clone(),
+        }
+    }
+}
+
+/// The shared bookmark of a room.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ImportedBookmark {
+    /// The JID of the room.
+    pub room: String,
+    pub name: Option<String>,
+    pub autojoin: bool,
+    pub everyone: bool,
+    pub groups: Vec<String>,
+    pub users: Vec<String>,
+}
+
+impl ImportedBookmark {
+    pub fn of(room: &BareJid, bookmark: &Bookmark) -> Self {
+        Self {
+            room: room.to_string(),
+            name: bookmark.name.clone(),
+            autojoin: bookmark.autojoin,
+            everyone: bookmark.is_for_everyone,
+            groups: bookmark.groups.iter().map(ToString::to_string).collect(),
+            users: bookmark.users.iter().map(ToString::to_string).collect(),
+        }
+    }
 }
 
 /// The federation rule for a domain and its subdomains.

@@ -7,6 +7,7 @@
 
 mod accounts;
 pub mod check;
+mod communication_rules;
 mod components;
 mod directory;
 mod federation;
@@ -20,6 +21,7 @@ mod privacy;
 mod properties;
 pub mod report;
 mod room_affiliations;
+mod shared_bookmarks;
 mod tally;
 
 use std::sync::Arc;
@@ -215,6 +217,14 @@ impl Importer {
             Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing), done).await?,
             Line::Component(_) => run.components(only!(lines, Component)).await?,
             Line::RemoteDomain(_) => run.remote_domains(only!(lines, RemoteDomain)).await?,
+            Line::CommunicationRules(_) => {
+                run.communication_rules(only!(lines, CommunicationRules), done)
+                    .await?
+            }
+            Line::SharedBookmark(_) => {
+                run.shared_bookmarks(only!(lines, SharedBookmark), done)
+                    .await?
+            }
             Line::Begin(_) | Line::End(_) => Vec::new(),
         };
         done.add(kind, outcomes);
@@ -254,7 +264,7 @@ impl Importer {
         };
         Ok(ImportResult {
             messages: resume_at,
-            archive_days: self.backend.config().xmpp.archive_days,
+            archive_days: self.archive.retention_days(),
             ..ImportResult::default()
         })
     }

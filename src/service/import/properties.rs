@@ -9,7 +9,7 @@ use hearth_state::properties::{ADMIN_GROUP, ADMINS, Command as Properties, JID_L
 
 use super::holders::{REASSIGNED, skipped};
 use super::line::Property;
-use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError};
+use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 use crate::Invalid;
 use crate::properties::{CORS_ORIGINS, is_origin};
 
@@ -45,6 +45,13 @@ impl ImportRun<'_> {
             value,
             replaces,
         } = property;
+        if let Some(reason) = check::withheld_property(&key, &value) {
+            let outcome = match self.state.properties.value(&key) == Some(value.trim()) {
+                true => ImportOutcome::Same,
+                false => ImportOutcome::Skipped(Some(reason)),
+            };
+            return Ok((key, outcome, Vec::new()));
+        }
         // Refusing the whole list would leave the default, which allows every origin.
         let value = match key == CORS_ORIGINS.key && !entries(&value).all(is_origin) {
             true => Vec::from_iter(entries(&value).filter(|one| is_origin(one))).join(","),

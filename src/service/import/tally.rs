@@ -6,8 +6,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Outcomes;
 use super::line::Line;
+use super::{Outcomes, communication_rules, shared_bookmarks};
 
 /// The maximum number of names in each list of a response. Further objects are only counted.
 const REPORTED_NAMES_MAX: usize = 100;
@@ -206,6 +206,8 @@ impl Line {
             Self::GroupSharing(_) => "external groups",
             Self::Component(_) => "components",
             Self::RemoteDomain(_) => "federation rules",
+            Self::CommunicationRules(_) => communication_rules::KIND,
+            Self::SharedBookmark(_) => shared_bookmarks::KIND,
         }
     }
 
@@ -222,6 +224,8 @@ impl Line {
                 Self::Roster(roster) => roster.contacts.len() * 2 * ELEMENT_BYTES,
                 Self::Group(group) => (group.admins.len() + group.members.len()) * ELEMENT_BYTES,
                 Self::Room(room) => room.affiliations.len() * ELEMENT_BYTES,
+                Self::CommunicationRules(list) => list.rules.len() * BASE_BYTES,
+                Self::SharedBookmark(one) => (one.groups.len() + one.users.len()) * ELEMENT_BYTES,
                 Self::Blocks(blocks) => {
                     blocks.jids.len() * ELEMENT_BYTES + blocks.lists.as_ref().map_or(0, String::len)
                 }

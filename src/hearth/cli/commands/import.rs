@@ -178,7 +178,7 @@ impl Import {
 fn warn_about_retention(oldest: Timestamp, days: u32) {
     if days > 0 && oldest < Timestamp::now().earlier(DAY * days) {
         eprintln!(
-            "hearth: the archive keeps messages for {days} days, and some are older: to keep them, interrupt the import, set archive_days for all nodes, and import again"
+            "hearth: the archive keeps messages for {days} days, and some are older: to keep them, interrupt the import, raise the property conversation.maxAge (while it is unset, archive_days of each node applies), and import again"
         );
     }
 }

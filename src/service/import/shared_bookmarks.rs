@@ -1,0 +1,97 @@
+//! Imports shared bookmarks, for those of their groups and users that exist here.
+
+use std::sync::Arc;
+
+use hearth_base::jid::BareJid;
+use hearth_state::Command;
+use hearth_state::shared_bookmarks::{Bookmark, Command as Bookmarks};
+
+use super::holders::skipped;
+use super::line::ImportedBookmark;
+use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
+use crate::archive::room_of;
+use crate::shared_bookmarks::check_bookmark;
+
+pub(super) const KIND: &str = "shared bookmarks";
+const GROUPS_KIND: &str = "groups of bookmarks";
+const USERS_KIND: &str = "users of bookmarks";
+const NO_SUCH_ROOM: &str = "there is no such room here: add it and import again";
+const FOR_NOBODY: &str = "none of its groups and users exists here";
+
+impl ImportRun<'_> {
+    pub(super) async fn shared_bookmarks(
+        &self,
+        all: impl Iterator<Item = ImportedBookmark>,
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
+        let mut plans = Vec::new();
+        for line in all {
+            let plan = self.plan_bookmark(&line, done);
+            plans.push(plan.unwrap_or_else(|outcome| (line.room, outcome, Vec::new())));
+        }
+        self.execute(plans).await
+    }
+
+    /// The error is the outcome for a bookmark that needs no command.
+    fn plan_bookmark(
+        &self,
+        line: &ImportedBookmark,
+        done: &mut ImportResult,
+    ) -> Result<Plan, ImportOutcome> {
+        let own = self.importer.backend.domain();
+        let (address, mut bookmark) = check::shared_bookmark(line, own)
+            .map_err(|reason| ImportOutcome::Refused(reason.to_string()))?;
+        let room = address.jid();
+        let is_local = self.state.services.get(&address.service).is_some();
+        if is_local && room_of(&self.state, &room).is_none() && !self.assumes_holders() {
+            return Err(ImportOutcome::Skipped(Some(NO_SUCH_ROOM.into())));
+        }
+        self.skip_audience(&room, &mut bookmark, done);
+        if !bookmark.is_for_everyone && bookmark.groups.is_empty() && bookmark.users.is_empty() {
+            return Err(ImportOutcome::Skipped(Some(FOR_NOBODY.into())));
+        }
+        check_bookmark(&self.state, own, &address, &bookmark)
+            .map_err(|reason| ImportOutcome::Refused(reason.to_string()))?;
+        let old = self.state.shared_bookmarks.get(&room);
+        let outcome = match self.planned_outcome(old.map(|old| **old == bookmark)) {
+            ImportOutcome::Different
+                if old.is_some_and(|old| self.lacks_only_skipped(old, &bookmark)) =>
+            {
+                ImportOutcome::New
+            }
+            outcome @ (ImportOutcome::New | ImportOutcome::Replaced) => outcome,
+            outcome => return Err(outcome),
+        };
+        let set = Command::SharedBookmarks(Bookmarks::Set((address, Arc::new(bookmark))));
+        Ok((room.to_string(), outcome, vec![set]))
+    }
+
+    /// Removes and reports the groups and users without a holder.
+    fn skip_audience(&self, room: &BareJid, bookmark: &mut Bookmark, done: &mut ImportResult) {
+        let mut keeps = |kind: &str, name: &str, reason: Option<&str>| {
+            let outcome = reason.map(|reason| skipped(format!("{name} in {room}"), reason));
+            done.add(kind, Vec::from_iter(outcome));
+            reason.is_none()
+        };
+        bookmark
+            .groups
+            .retain(|name| keeps(GROUPS_KIND, name, self.group_skip_reason(name)));
+        bookmark
+            .users
+            .retain(|name| keeps(USERS_KIND, name, self.user_skip_reason(name)));
+    }
+
+    /// Whether `old` is `new` without what the last import had to skip. Groups have no creation time, so for them it
+    /// is enough that it skipped any.
+    fn lacks_only_skipped(&self, old: &Bookmark, new: &Bookmark) -> bool {
+        let (own, mut earlier) = (self.importer.backend.domain(), new.clone());
+        earlier
+            .users
+            .retain(|name| !self.is_newer_than_import(&BareJid::new(Some(name), own), KIND));
+        let skipped_at = self.history.last_report(GROUPS_KIND);
+        if skipped_at.is_some() && skipped_at == self.history.last_report(KIND) {
+            earlier.groups.retain(|name| old.groups.contains(name));
+        }
+        *old == earlier
+    }
+}
