@@ -269,10 +269,18 @@ def test_advice_names_the_encryption_field(slapd, admin):
         assert "set “Encryption” to StartTLS" in text(admin.post(FORM, filled(admin, slapd) | step | wrong))
 
 
+def test_no_tls_needs_explicit_consent_which_alone_keeps_tls(slapd, nodes, admin):
+    consent = {"ldap.allowPlaintext": "true"}
+    remote = filled(admin, slapd) | SAVE | {"security": "none", "ldap.host": "ldap.invalid"}
+    assert "select “Allow LDAP without TLS”" in text(admin.post(FORM, remote))
+    admin.post(FORM, filled(admin, slapd) | consent | {"security": "ldaps", "step": "save-anyway"})
+    assert (stored(nodes[0], "ldap.allowPlaintext"), admin.form(FORM)["security"]) == ("true", "ldaps")
+
+
 def test_numbers_are_explained(admin):
-    assert "Currently 50 MB" in text(admin.get("topic?name=files"))
+    assert admin.form("topic?name=files")["xmpp.upload.file.max"] == "50 MB"
     sessions = text(admin.get("topic?name=sessions"))
-    assert "360000 (6 min)" in sessions and "Refuse the new session" in sessions
+    assert "Default: 6 minutes" in sessions and "Refuse the new session" in sessions
 
 
 def test_secrets_are_masked_and_properties_without_effect_are_marked(nodes, admin):
@@ -311,6 +319,7 @@ def test_in_a_browser_the_password_is_typed_once(browser, slapd, nodes, admin):
         browser.type(f'[name="{name}"]', value)
     browser.click("option[value=starttls]")
     for preset, member in (("posix", "memberUid"), ("openldap", "member")):  # what was typed stays
+        browser.run("scrollTo(0, 0)")  # WebDriver does not scroll a link out from under the header
         browser.click(f'a[href$="preset={preset}"]')
         assert browser.run("return document.getElementById('ldap.groupMemberField').value") == member
     browser.click("button[value=test]")
@@ -325,7 +334,7 @@ def test_in_a_browser_the_password_is_typed_once(browser, slapd, nodes, admin):
     browser.run(set_base_dn, f"ou=missing,{OPEN}")
     browser.click("button[value=save]")
     browser.wait("return document.getElementById('result').innerText.includes('Nothing was saved')")
-    assert browser.run("return document.querySelector('#save-anyway') && !document.querySelector('details[open], #retype-hint')")
+    assert browser.run("return document.querySelector('#save-anyway') && !document.querySelector('form details[open], #retype-hint')")
     browser.run(set_base_dn, OPEN)
     browser.click("button[value=save]")
     browser.wait("return document.body.innerText.includes('settings were saved')")

@@ -29,7 +29,7 @@ class DirectoryConsole(forms.Console):
 
     def actions(self, path):
         """The forms of a page, and its link to the deletion."""
-        return set(re.findall('(?:name="do" value="|do=)([a-z-]+)', self.page(path)))
+        return set(re.findall('(?:name="do" value="|&amp;do=)([a-z-]+)', self.page(path)))
 
     def value(self, path, element_id):
         """The text of a table cell, from this element on."""
@@ -82,6 +82,7 @@ def test_a_mapped_vcard_and_rights_from_a_group_cannot_be_removed(slapd, node, c
     sync(slapd, node, change(dn("ann"), jpegPhoto=PHOTO), group("Chiefs", "ann"))
     for tab, action in (("", "remove-avatar"), ("vcard", "delete-vcard"), ("published", "unpublish"), ("rights", "dismiss")):
         assert action not in console.actions(f"user?name=ann&tab={tab}")
+    assert "edit-vcard" not in console.actions("user?name=ann&tab=vcard") and "<dt>Full name" in console.page("user?name=ann&tab=vcard")
     assert "urn:xmpp:avatar:data" in console.page("user?name=ann&tab=published")
     assert "remove ann from the group Chiefs" in text(console.page("user?name=ann&tab=rights"))
     assert "Chiefs directory" in text(console.page("user?name=ann&tab=groups"))

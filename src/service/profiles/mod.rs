@@ -2,16 +2,20 @@
 //!
 //! ```text
 //! user_vcards, room_vcards   vCards of users and of rooms (XEP-0054)
+//! fields                     the common fields of a user's vCard, for forms
 //! avatars, photo             the photo of a vCard as an avatar (XEP-0084, XEP-0398)
 //! vcard4                     vCard4 (XEP-0292)
 //! mapped_vcards              vCards that are mapped from an LDAP entry
 //! bookmarks, bookmark_list   bookmarks in PEP (XEP-0402) and in private storage (XEP-0048)
+//! bookmark_view              a user's own bookmarks together with the shared ones
 //! legacy_formats             moves photos and bookmarks of format 1 to PEP
 //! ```
 
 mod avatars;
 pub mod bookmark_list;
+mod bookmark_view;
 mod bookmarks;
+pub mod fields;
 mod legacy_formats;
 mod mapped_vcards;
 mod photo;
@@ -21,6 +25,7 @@ pub mod vcard4;
 
 use std::sync::Arc;
 
+pub use bookmark_view::{BookmarkView, is_shared_copy};
 pub use bookmarks::{BOOKMARK_LIST, BookmarkReader};
 pub(crate) use legacy_formats::start_migration;
 pub use photo::Photo;

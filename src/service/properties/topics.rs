@@ -4,6 +4,7 @@
 use self::TakesEffect::{
     Immediately, NewLogins, NewPasswords, NextCleanup, NextPublish, NextSync, ReadOnly,
 };
+use self::Unit::{Bytes, Days, Hours, Milliseconds, Minutes, Seconds};
 use super::catalog::*;
 use super::property::AnyProperty;
 
@@ -34,11 +35,15 @@ impl TakesEffect {
     }
 }
 
-/// The unit of a number that is hard to read as it is stored.
+/// The unit in which a size or a duration is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
     Bytes,
     Milliseconds,
+    Seconds,
+    Minutes,
+    Hours,
+    Days,
 }
 
 /// A property that Hearth acts on, as it is presented.
@@ -73,13 +78,8 @@ impl Setting {
         self
     }
 
-    const fn bytes(mut self) -> Self {
-        self.unit = Some(Unit::Bytes);
-        self
-    }
-
-    const fn millis(mut self) -> Self {
-        self.unit = Some(Unit::Milliseconds);
+    const fn stored_in(mut self, unit: Unit) -> Self {
+        self.unit = Some(unit);
         self
     }
 
@@ -137,8 +137,8 @@ pub static TOPICS: &[Topic] = &[
             setting(&DOMAIN, "XMPP domain", ReadOnly),
             setting(&ADMINS, "Administrators", Immediately),
             setting(&ADMIN_GROUP, "Administrator group", Immediately),
-            setting(&AUDIT_DAYS, "Audit log retention", NextCleanup),
-            setting(&FEED_DAYS, "Change feed retention", NextCleanup),
+            setting(&AUDIT_DAYS, "Audit log retention", NextCleanup).stored_in(Days),
+            setting(&FEED_DAYS, "Change feed retention", NextCleanup).stored_in(Days),
             setting(&FEED_ENTRIES, "Change feed size", NextCleanup),
         ],
     },
@@ -166,7 +166,7 @@ pub static TOPICS: &[Topic] = &[
         settings: &[
             setting(&SCRAM_SHA_256_ALWAYS, "Offer SCRAM-SHA-256", NewLogins),
             setting(&CHANNEL_BINDING, "Offer channel binding", NewLogins),
-            setting(&TOKEN_DAYS, "Login token lifetime", NewLogins),
+            setting(&TOKEN_DAYS, "Login token lifetime", NewLogins).stored_in(Days),
             setting(&MOTD_ENABLED, "Send a message of the day", NewLogins),
             setting(
                 &MOTD_SUBJECT,
@@ -202,19 +202,20 @@ pub static TOPICS: &[Topic] = &[
         title: "Client sessions",
         summary: "Idle clients, resource conflicts, stream resumption and inactive mobile clients.",
         settings: &[
-            setting(&CLIENT_IDLE, "Idle timeout", Immediately).millis(),
+            setting(&CLIENT_IDLE, "Idle timeout", Immediately).stored_in(Milliseconds),
             setting(&CONFLICT_LIMIT, "Resource conflicts", NewLogins).choice(&[
                 ("0", "Replace the old session"),
                 ("-1", "Refuse the new session"),
             ]),
-            setting(&DETACH_TIMEOUT, "Resumption timeout", NewLogins).millis(),
+            setting(&DETACH_TIMEOUT, "Resumption timeout", NewLogins).stored_in(Milliseconds),
             setting(&CSI_ENABLED, "Offer client state indication", NewLogins),
             setting(
                 &CSI_CAPACITY,
                 "Stanzas held for an inactive client",
                 NewLogins,
             ),
-            setting(&CSI_MAX_DELAY, "Delay for an inactive client", NewLogins).millis(),
+            setting(&CSI_MAX_DELAY, "Delay for an inactive client", NewLogins)
+                .stored_in(Milliseconds),
         ],
     },
     Topic {
@@ -227,7 +228,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&CORS_ORIGINS, "Allowed origins", Immediately),
             setting(&CORS_HEADERS, "Allowed request headers", Immediately),
             setting(&CORS_METHODS, "Allowed methods", Immediately),
-            setting(&CORS_MAX_AGE, "Preflight cache time", Immediately),
+            setting(&CORS_MAX_AGE, "Preflight cache time", Immediately).stored_in(Seconds),
             setting(&GUESTS_ENABLED, "Allow guests", NewLogins),
             setting(&GUESTS_MAX, "Guests in total", NewLogins),
             setting(&GUESTS_PER_ADDRESS, "Guests per address", NewLogins),
@@ -235,7 +236,8 @@ pub static TOPICS: &[Topic] = &[
                 &COMPONENT_QUEUE_SECONDS,
                 "Component queue timeout",
                 Immediately,
-            ),
+            )
+            .stored_in(Seconds),
         ],
     },
     Topic {
@@ -244,12 +246,13 @@ pub static TOPICS: &[Topic] = &[
         summary: "Which other servers are allowed, how long messages wait for them, and what push notifications reveal.",
         settings: &[
             setting(&FEDERATION_IS_OPEN, "Allowed servers", Immediately),
-            setting(&FEDERATION_QUEUE_SECONDS, "Queue timeout", Immediately),
+            setting(&FEDERATION_QUEUE_SECONDS, "Queue timeout", Immediately).stored_in(Seconds),
             setting(
                 &PUSH_DETACH_SECONDS,
                 "Resumption timeout with push",
                 Immediately,
-            ),
+            )
+            .stored_in(Seconds),
             setting(&PUSH_INCLUDES_SENDER, "Include the sender", Immediately),
             setting(&PUSH_INCLUDES_BODY, "Include the text", Immediately),
         ],
@@ -257,13 +260,17 @@ pub static TOPICS: &[Topic] = &[
     Topic {
         id: "messages",
         title: "Offline messages and the archive",
-        summary: "How much users can send, and how long it is kept. Messages for offline users are always stored, and expire with the archive, whose retention is set by archive_days and archive_messages in the [xmpp] section of the configuration file. Openfire's xmpp.offline.* properties have no effect.",
-        settings: &[setting(
-            &QUOTA_MESSAGE_BYTES,
-            "Message bytes per account and day",
-            Immediately,
-        )
-        .bytes()],
+        summary: "How much users can send, and how long it is kept. Messages for offline users are always stored, also if chats are not archived. Each room has its own setting for archiving. Openfire's xmpp.offline.* properties have no effect.",
+        settings: &[
+            setting(&ARCHIVE_CHATS, "Archive one-to-one chats", Immediately),
+            setting(&ARCHIVE_MAX_AGE, "Message retention", NextCleanup).stored_in(Days),
+            setting(
+                &QUOTA_MESSAGE_BYTES,
+                "Message data per account and day",
+                Immediately,
+            )
+            .stored_in(Bytes),
+        ],
     },
     Topic {
         id: "rooms",
@@ -290,7 +297,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&MUC_VCARDS, "Allow room vCards and avatars", Immediately),
             setting(&MUC_SEARCH, "Allow room search", Immediately),
             setting(&QUOTA_ROOMS, "Rooms per account", Immediately),
-            setting(&QUOTA_MUC_BYTES, "Room data per account", Immediately).bytes(),
+            setting(&QUOTA_MUC_BYTES, "Room data per account", Immediately).stored_in(Bytes),
         ],
     },
     Topic {
@@ -306,7 +313,7 @@ pub static TOPICS: &[Topic] = &[
                 Immediately,
             ),
             setting(&SEARCH_EXCLUDED, "Hidden fields", Immediately),
-            setting(&QUOTA_ROSTER_BYTES, "Roster size per account", Immediately).bytes(),
+            setting(&QUOTA_ROSTER_BYTES, "Roster size per account", Immediately).stored_in(Bytes),
         ],
     },
     Topic {
@@ -316,10 +323,10 @@ pub static TOPICS: &[Topic] = &[
         settings: &[
             setting(&UPLOAD_ENABLED, "Allow file upload", Immediately),
             setting(&UPLOAD_URL, "Base URL", Immediately),
-            setting(&UPLOAD_MAX_FILE, "Maximum file size", Immediately).bytes(),
-            setting(&UPLOAD_MAX_PER_DAY, "Uploads per user and day", Immediately).bytes(),
-            setting(&UPLOAD_MAX_TOTAL, "Total storage", Immediately).bytes(),
-            setting(&UPLOAD_DAYS, "File retention", NextCleanup),
+            setting(&UPLOAD_MAX_FILE, "Maximum file size", Immediately).stored_in(Bytes),
+            setting(&UPLOAD_MAX_PER_DAY, "Uploads per user and day", Immediately).stored_in(Bytes),
+            setting(&UPLOAD_MAX_TOTAL, "Total storage", Immediately).stored_in(Bytes),
+            setting(&UPLOAD_DAYS, "File retention", NextCleanup).stored_in(Days),
         ],
     },
     Topic {
@@ -338,7 +345,7 @@ pub static TOPICS: &[Topic] = &[
         settings: &[
             setting(&PEP_ENABLED, "Offer personal eventing", Immediately),
             setting(&PEP_MAX_NODES, "Personal nodes per account", Immediately),
-            setting(&PEP_MAX_BYTES, "Personal payloads per account", Immediately).bytes(),
+            setting(&PEP_MAX_BYTES, "Personal payloads per account", Immediately).stored_in(Bytes),
             setting(&PUBSUB_ENABLED, "Offer the PubSub service", Immediately),
             setting(
                 &PUBSUB_ANYONE_CREATES,
@@ -349,14 +356,14 @@ pub static TOPICS: &[Topic] = &[
             setting(&PUBSUB_SYSADMINS, "PubSub administrators", Immediately),
             setting(&PUBSUB_MAX_NODES, "Nodes of the service", Immediately),
             setting(&PUBSUB_MAX_ITEMS, "Items per node", NextPublish),
-            setting(&PUBSUB_MAX_PAYLOAD, "Maximum item size", NextPublish).bytes(),
+            setting(&PUBSUB_MAX_PAYLOAD, "Maximum item size", NextPublish).stored_in(Bytes),
             setting(&PUBSUB_MAX_SUBSCRIBERS, "Subscribers per node", Immediately),
             setting(
                 &QUOTA_PUBSUB_NODES,
                 "Service nodes per account",
                 Immediately,
             ),
-            setting(&QUOTA_PUBSUB_BYTES, "Stored bytes per account", Immediately).bytes(),
+            setting(&QUOTA_PUBSUB_BYTES, "Stored data per account", Immediately).stored_in(Bytes),
             setting(
                 &QUOTA_PUBSUB_AFFILIATIONS,
                 "Affiliations and subscriptions per account",
@@ -411,6 +418,7 @@ pub static DIRECTORY_TOPICS: &[Topic] = &[
             setting(&LDAP_HOST, "Servers", NextSync),
             setting(&LDAP_TLS, "Use LDAPS", NextSync),
             setting(&LDAP_START_TLS, "Use StartTLS", NextSync),
+            setting(&LDAP_ALLOW_PLAINTEXT, "Allow LDAP without TLS", NextSync),
             setting(&LDAP_PORT, "Port", NextSync),
             setting(&LDAP_BASE_DN, "Base DN", NextSync),
             setting(&LDAP_ADMIN_DN, "Bind DN", NextSync),
@@ -452,17 +460,17 @@ pub static DIRECTORY_TOPICS: &[Topic] = &[
             setting(&LDAP_USERNAME_SUFFIX, "Username suffix", NextSync),
             setting(&LDAP_ID, "Id attributes", NextSync),
             setting(&LDAP_VCARD, "vCard template", NextSync).multiline(),
-            setting(&LDAP_CONNECT_TIMEOUT, "Connection timeout", NextSync).millis(),
-            setting(&LDAP_READ_TIMEOUT, "Response timeout", NextSync).millis(),
+            setting(&LDAP_CONNECT_TIMEOUT, "Connection timeout", NextSync).stored_in(Milliseconds),
+            setting(&LDAP_READ_TIMEOUT, "Response timeout", NextSync).stored_in(Milliseconds),
             setting(&LDAP_PAGE_SIZE, "Page size", NextSync),
-            setting(&LDAP_SYNC_MINUTES, "Sync interval", NextSync),
-            setting(&LDAP_OFFLINE_HOURS, "Logins during an outage", NextSync),
+            setting(&LDAP_SYNC_MINUTES, "Sync interval", NextSync).stored_in(Minutes),
+            setting(&LDAP_OFFLINE_HOURS, "Logins during an outage", NextSync).stored_in(Hours),
             setting(
                 &LDAP_LEAVERS_PERCENT,
                 "Removals without confirmation",
                 NextSync,
             ),
-            setting(&LDAP_REMOVAL_DAYS, "Retention of removed users", NextSync),
+            setting(&LDAP_REMOVAL_DAYS, "Retention of removed users", NextSync).stored_in(Days),
         ],
     },
 ];

@@ -3,10 +3,12 @@
 //! ```text
 //! connections   the lifecycle of a session in the replicated state
 //! greetings     the message of the day and the welcome message
+//! software      the name of a session's client
 //! ```
 
 pub(crate) mod connections;
 pub mod greetings;
+pub mod software;
 
 use std::sync::Arc;
 

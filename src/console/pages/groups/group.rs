@@ -8,11 +8,12 @@ use hearth_service::groups::GroupInput;
 use hearth_service::pagination::FieldType;
 use hearth_state::Item;
 use hearth_state::affiliations::Affiliate;
+use hearth_state::communication_rules::Party;
 use hearth_state::groups::{Group, Role};
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::shared_groups;
+use super::{rooms, shared_groups};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -73,6 +74,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             p.quiet { "Name, description and members are managed in the directory." }
         }
         (members(call, name, group).await)
+        @if call.may_read(Area::Rooms) && !call.is_update { (rooms::of_group(call, name)) }
         @if call.may_send("group", "edit") {
             h2 { "Settings" @if may_delete { a href=(link("group", &[("name", name), ("do", "delete")])) { "Delete the group…" } } }
             (settings(call, name, group))
@@ -140,6 +142,17 @@ fn describe(group: &Group) -> String {
 fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
     let affiliate = Affiliate::Group(name.to_owned());
     let rooms = call.state.rooms.of(&affiliate).count();
+    let bookmarks = call
+        .state
+        .shared_bookmarks
+        .iter()
+        .filter(|(_, bookmark)| bookmark.groups.contains(name))
+        .count();
+    let party = Party::Group(name.into());
+    let rules = call.state.communication_rules.list().iter();
+    let rules = rules
+        .filter(|(_, rule)| rule.parties().contains(&&party))
+        .count();
     let main = html! {
         h1 { "Delete the group " (name) "?" }
         p { "The members' accounts are kept. Deleting the group removes:" }
@@ -147,7 +160,9 @@ fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
             li { (count(group.len(), "membership", "memberships")) " in the group" }
             @if group.shared { li { "the shared roster entries that it gives its members" } }
             li { "its affiliations to " (number(rooms as u64)) " rooms" }
+            @if bookmarks > 0 { li { (count(bookmarks, "shared bookmark", "shared bookmarks")) " from its members' clients" } }
         }
+        @if rules > 0 { p.notice { span { a href="rules" { (count(rules, "communication rule", "communication rules")) } " for this group will stop applying." } } }
         form.form method="post" action="group" {
             (call.hidden_fields("delete"))
             input type="hidden" name="name" value=(name);

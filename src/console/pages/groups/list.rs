@@ -57,7 +57,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         div.tools {
             (search(call, "groups", "Name or description"))
             (listing.new_rows_button())
-            @if call.may_open("new-group") { a.button.end href="new-group" { "New group" } }
+            @if call.may_open("new-group") { a.button.main.end href="new-group" { "New group" } }
         }
         @if listing.rows.is_empty() {
             p.empty { @if find.is_empty() { "There are no groups. Use a group to give many users a room affiliation at once, or to put them in each other's rosters." } @else { "No group matches “" (find) "”." } }

@@ -1,10 +1,17 @@
 //! The Groups section.
 //!
 //! ```text
-//! list, group     the group list, and one group
-//! shared_groups   a group's shared roster settings
+//! list, group        the group list, and one group
+//! shared_groups      a group's shared roster settings
+//! rooms              a group's rooms
+//! by_name            shows and chooses groups by name on other pages
+//! rules, rule_form   the communication rules, and the form for one
 //! ```
 
+pub(crate) mod by_name;
 pub(crate) mod group;
 pub(crate) mod list;
+mod rooms;
+mod rule_form;
+pub(crate) mod rules;
 mod shared_groups;

@@ -88,8 +88,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         div.tools {
             (search(call, "rooms", "Name or title"))
             (listing.new_rows_button())
-            @if call.may_open("new-room") { a.button.end href=(link("new-room", &[("service", service)])) { "New room" } }
-            @if call.may_open("pubsub") { a.button href="pubsub" { "PubSub service" } }
+            @if call.may_open("new-room") { a.button.main.end href=(link("new-room", &[("service", service)])) { "New room" } }
         }
         @if listing.rows.is_empty() {
             p.empty { @if find.is_empty() { "There are no rooms here. Clients create one by joining it." } @else { "No room matches “" (find) "”." } }

@@ -7,15 +7,16 @@ use hearth_base::scopes::Area;
 use hearth_service::profiles::room_avatar_hashes;
 use hearth_service::rooms::{AffiliateName, GrantOptions, NamedRoom};
 use hearth_state::Item;
-use hearth_state::affiliations::Affiliation;
+use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{Address, Occupant, Password, Role, Room, Settings};
 use maud::{Markup, html};
 
-use super::list;
+use super::{bookmarks, list};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::{Fields, link};
 use crate::pages::audit;
+use crate::pages::groups::by_name;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::edit_conflict;
 use crate::ui::format::{count, number, time};
@@ -98,6 +99,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         }
         @if let Some(subject) = subject { p { "Subject: " (subject) } }
         @if call.may_read(Area::Archive) { p { a href=(link("messages", &[("room", &jid)])) { "Read and search the archive" } } }
+        @if room.settings.persistent { (bookmarks::of_room(call, &jid)) }
         (tabs)
         (content)
     };
@@ -141,7 +143,8 @@ fn occupants_tab(call: &Call, address: &Address, room: &Room) -> Markup {
         }
         (call.form("tools", "room", "invite", html! {
             input type="hidden" name="name" value=(jid);
-            input type="text" name="who" value=(call.field_value("who", "")) aria-label="User or group" placeholder="User or group" required autocapitalize="none";
+            input type="text" name="who" value=(call.field_value("who", "")) aria-label="User or group" placeholder="User or group" list=(by_name::SUGGESTIONS) required autocapitalize="none";
+            (by_name::suggestions(call))
             input type="text" name="why" value=(call.field_value("why", "")) aria-label="Message" placeholder="Message (optional)" maxlength="1000" autocomplete="off";
             (call.button("", "Invite"))
         }))
@@ -162,7 +165,7 @@ fn occupant(call: &Call, one: &Occupant, is_selectable: bool) -> Markup {
             td { @if let Some(user) = &user { (call.anchor(&link("user", &[("name", user)]), shown(user))) } @else { (shown(&one.session.bare)) } }
             (call.cell(&id("r"), "", one.role.as_str()))
             (call.cell(&id("a"), "less", one.affiliation.map_or("none", Affiliation::as_str)))
-            td.less { (call.console.node_name(&call.state, one.node)) }
+            td.less.keep { (call.console.node_name(&call.state, one.node)) }
         }
     }
 }
@@ -215,21 +218,29 @@ fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
         div.scroll { table {
             thead { tr { th { "User or group" } th { "Affiliation" } th { span.unseen { "Actions" } } } }
             tbody { @for (affiliate, affiliation) in all.iter().take(MAX_ROWS) {
-                @let affiliate = affiliate.jid(server);
-                @let fields = about(&affiliate, *affiliation);
+                @let fields = about(&affiliate.jid(server), *affiliation);
                 @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
-                tr { td { (shown(&affiliate)) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
+                tr { td { (affiliate_name(call, affiliate)) } td { (affiliation.as_str()) } td { (call.action_button("room", "revoke", &fields, "Remove")) } }
             } }
         } }
+        @if all.len() > MAX_ROWS { p.quiet { "Showing the first " (MAX_ROWS) " of " (number(all.len() as u64)) " affiliations. The API lists all." } }
         (call.form("tools", "room", "grant", html! {
             input type="hidden" name="name" value=(jid);
             input type="hidden" name="tab" value="people";
-            input type="text" name="who" aria-label="User or group" placeholder="User or group" required;
+            input type="text" name="who" aria-label="User or group" placeholder="User or group" list=(by_name::SUGGESTIONS) required autocapitalize="none";
+            (by_name::suggestions(call))
             select name="affiliation" aria-label="Affiliation" {
-                @for affiliation in Affiliation::ALL { option value=(affiliation.as_str()) { (affiliation.as_str()) } }
+                @for affiliation in Affiliation::ALL { option value=(affiliation.as_str()) selected[affiliation == Affiliation::Member] { (affiliation.as_str()) } }
             }
             (call.button("", "Add"))
         }))
+    }
+}
+
+fn affiliate_name(call: &Call, affiliate: &Affiliate) -> Markup {
+    match affiliate {
+        Affiliate::User(jid) => html! { (shown(jid)) },
+        Affiliate::Group(name) => html! { (by_name::anchor(call, name)) " " span.tag { "group" } },
     }
 }
 
@@ -284,7 +295,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         Some(_) => target.to_owned(),
         None => names::stored(call, target),
     };
-    let (target, target_shown) = (target.as_str(), shown(&target));
+    let (target, group) = (target.as_str(), by_name::of_jid(&target));
+    let (affiliate, target_shown) = match &group {
+        Some(group) => (AffiliateName::Group(group), group.clone()),
+        None => (AffiliateName::Any(target), shown(target)),
+    };
     let affiliation = || {
         let raw = call.form.get("affiliation");
         let known = Affiliation::ALL.into_iter().find(|one| one.as_str() == raw);
@@ -301,7 +316,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             };
             service
                 .rooms
-                .grant_affiliation(&caller, &room, options, &[AffiliateName::Any(target)])
+                .grant_affiliation(&caller, &room, options, &[affiliate])
                 .await?;
             Ok(FormOutcome::flash(
                 page,
@@ -327,7 +342,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             let old = affiliation()?;
             service
                 .rooms
-                .revoke_affiliation(&caller, &room, old, AffiliateName::Any(target))
+                .revoke_affiliation(&caller, &room, old, affiliate)
                 .await?;
             let text = format!(
                 "The {} affiliation of {target_shown} in {name} was removed.",

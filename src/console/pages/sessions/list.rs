@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hearth_base::clock::unit_seconds;
 use hearth_base::jid::{Jid, Localpart};
 use hearth_service::pagination::FieldType;
+use hearth_service::sessions::software::client_software;
 use hearth_state::sessions::{Session, Show};
 use maud::{Markup, html};
 use serde_json::Value;
@@ -23,6 +24,7 @@ impl Row for &Arc<Session> {
     const FIELDS: Fields = &[
         ("username", FieldType::Text),
         ("resource", FieldType::Text),
+        ("software", FieldType::Text),
         ("hostAddress", FieldType::Text),
         ("secure", FieldType::Boolean),
         ("creationDate", FieldType::UnixMillis),
@@ -33,10 +35,11 @@ impl Row for &Arc<Session> {
         self.jid.to_string()
     }
 
-    fn field(&self, _: &Call, name: &str) -> Value {
+    fn field(&self, call: &Call, name: &str) -> Value {
         match name {
             "username" => Some(self.username()).into(),
             "resource" => self.jid.resource.as_deref().into(),
+            "software" => client_software(&call.state, self).into(),
             "hostAddress" => self.address.map(|address| address.to_string()).into(),
             "secure" => self.secure.into(),
             "creationDate" => self.opened.0.into(),
@@ -116,7 +119,7 @@ fn table(call: &Call, sessions: &Listing<&Arc<Session>>, is_selectable: bool) ->
             thead { tr {
                 @if is_selectable { th.tick-cell { input type="checkbox" data-all aria-label="Select all" hidden; } }
                 (sessions.column(call, "", "username", "User")) (sessions.column(call, "less", "resource", "Resource"))
-                th { "Presence" } th { "Node" } (sessions.column(call, "less", "hostAddress", "IP address"))
+                (sessions.column(call, "", "software", "Client")) th { "Presence" } th { "Node" } (sessions.column(call, "less", "hostAddress", "IP address"))
                 (sessions.column(call, "less", "secure", "Encrypted")) (sessions.column(call, "less", "-creationDate", "Connected since"))
                 (sessions.column(call, "n", "lastActionDate", "Idle"))
             } }
@@ -138,8 +141,9 @@ fn row(call: &Call, session: &Session, is_selectable: bool) -> Markup {
             @if is_selectable { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Select " (shown_session(&jid.to_string())) }; } }
             td { (call.anchor(&link("user", &[("name", user)]), shown(user))) }
             td.less { (resource) }
+            (call.cell(&id("c"), "", client_software(&call.state, session).unwrap_or_default()))
             (call.cell(&id("p"), "", presence))
-            td { (call.console.node_name(&call.state, session.node)) }
+            td.keep { (call.console.node_name(&call.state, session.node)) }
             (call.cell(&id("a"), "less", session.address.map_or_else(|| "–".into(), |at| at.to_string())))
             (call.cell(&id("e"), "less", if session.secure { "yes" } else { "no" }))
             td.less { (time(session.opened)) }

@@ -4,14 +4,15 @@
 use data_encoding::HEXLOWER;
 use hearth_service::properties::property::Control;
 use hearth_service::properties::topics::{Setting, TakesEffect, Topic};
-use hearth_service::properties::{invalid_values, is_masked};
+use hearth_service::properties::{ADMIN_GROUP, invalid_values, is_masked};
 use hearth_state::{Item, Refusal, is_guarded_property};
 use maud::{Markup, html};
 
-use super::units;
+use super::{notation, retention};
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::http::fields::link;
+use crate::pages::groups::by_name;
 
 /// The form field that identifies the values that the viewer has seen.
 pub(super) const VERSION_FIELD: &str = "version";
@@ -62,25 +63,38 @@ fn current(call: &Call, setting: &Setting) -> String {
         (_, Some(stored)) => Some(stored.replace("\r\n", "\n")),
         (_, None) => setting.default_value(),
     };
-    value.unwrap_or_default()
+    notation::shown(setting.key(), &value.unwrap_or_default())
 }
 
 /// The value to store for a submitted field, in which `None` is the default. There is no entry for
 /// a missing field, or for a secret that was left empty.
-pub(super) fn submitted(call: &Call, setting: &Setting) -> Option<(&'static str, Option<String>)> {
+pub(super) fn submitted(
+    call: &Call,
+    setting: &Setting,
+) -> Option<Result<(&'static str, Option<String>)>> {
     let key = setting.key();
     let sent = call.form.find(key)?;
     if is_masked(&call.state, key) {
-        return (!sent.is_empty()).then(|| (key, Some(sent.to_owned())));
+        return (!sent.is_empty()).then(|| Ok((key, Some(sent.to_owned()))));
     }
     let sent = sent.trim().replace("\r\n", "\n");
-    if sent == current(call, setting).trim() {
-        return Some((key, call.state.properties.value(key).map(str::to_owned)));
+    Some(value_to_store(call, setting, &sent).map(|value| (key, value)))
+}
+
+fn value_to_store(call: &Call, setting: &Setting, typed: &str) -> Result<Option<String>> {
+    let (key, current) = (setting.key(), current(call, setting));
+    let unchanged = call.state.properties.value(key).map(str::to_owned);
+    if typed == current.trim() {
+        return Ok(unchanged);
+    }
+    let sent = notation::stored(call, key, typed)?;
+    if notation::shown(key, &sent) == current {
+        return Ok(unchanged);
     }
     // An empty text can differ from the default: it disables the group sync, for example.
     let can_be_empty =
         setting.property.control() == Control::Text && setting.default_value().is_some();
-    Some((key, (can_be_empty || !sent.is_empty()).then_some(sent)))
+    Ok((can_be_empty || !sent.is_empty()).then_some(sent))
 }
 
 /// The value of a field, merged with a change that someone else has made since the form was shown.
@@ -92,6 +106,11 @@ pub(super) struct MergedField {
     pub seen_field: Markup,
 }
 
+/// The hidden field with the stored value that the viewer has seen.
+pub(super) fn seen_name(name: &str) -> String {
+    format!("seen:{name}")
+}
+
 /// After a conflict, a field that the viewer has not edited takes the new stored value, so that
 /// saving again does not revert it.
 pub(super) fn merge(
@@ -101,7 +120,7 @@ pub(super) fn merge(
     sent: &str,
     options: FieldOptions,
 ) -> MergedField {
-    let seen_name = format!("seen:{name}");
+    let seen_name = seen_name(name);
     let seen = call.form.find(&seen_name);
     let is_same = |a: &str, b: &str| a.trim().lines().eq(b.trim().lines());
     let was_seen = |value: &str| seen.is_some_and(|seen| is_same(seen, value));
@@ -143,6 +162,7 @@ pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Ma
     let is_secret = is_masked(&call.state, key);
     let is_disabled = !is_editable(call, setting);
     let control = setting.property.control();
+    let suggestions = (key == ADMIN_GROUP.key).then_some(by_name::SUGGESTIONS);
     html! {
         @if control == Control::Checkbox {
             label.tick {
@@ -165,15 +185,16 @@ pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Ma
                     @for (choice, title) in setting.named_values { option value=(choice) selected[value == *choice] { (title) " (" (choice) ")" } }
                     @if setting.named_values.iter().all(|(choice, _)| value != *choice) { option value=(value) selected { (value) } }
                 }
-            } @else if let Control::Number { min, max } = &control {
+            } @else if let (Control::Number { min, max }, None) = (&control, setting.unit) {
                 input type="number" id=(key) name=(key) value=(value) min=(min.to_string()) max=(max.to_string()) disabled[is_disabled] aria-describedby=(hint);
-            } @else if setting.is_multiline || value.contains('\n') {
+            } @else if setting.is_multiline || notation::is_jid_list(key) || value.contains('\n') {
                 textarea id=(key) name=(key) rows="4" disabled[is_disabled] aria-describedby=(hint) { (value) }
             } @else {
-                input id=(key) name=(key) value=(value) required[options.is_required] disabled[is_disabled] autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby=(hint);
+                input id=(key) name=(key) value=(value) list=[suggestions] required[options.is_required] disabled[is_disabled] autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby=(hint);
             }
         }
-        (readable_hint(key, &stored))
+        @if suggestions.is_some() { (by_name::suggestions(call)) }
+        (retention::hint(call, key))
         p.hint id=(hint) { (description(call, setting, options)) }
         (merged.seen_field)
         @if merged.is_conflict && !is_secret {
@@ -181,11 +202,6 @@ pub(super) fn field(call: &Call, setting: &Setting, options: FieldOptions) -> Ma
         }
         (invalid_notice(call, key))
     }
-}
-
-/// The size or duration that is in effect, in readable units.
-pub(super) fn readable_hint(key: &str, value: &str) -> Markup {
-    html! { @if let Some(readable) = units::readable(key, value) { p.hint { "Currently " b { (readable) } "." } } }
 }
 
 fn description(call: &Call, setting: &Setting, options: FieldOptions) -> Markup {
@@ -203,7 +219,8 @@ fn description(call: &Call, setting: &Setting, options: FieldOptions) -> Markup 
     );
     html! {
         (setting.property.description()) ". "
-        @if let Some(default) = default { "Default: " (units::annotated(key, default)) ". " }
+        @if let Some(hint) = notation::hint(key) { (hint) " " }
+        @if let Some(default) = default { "Default: " (notation::shown(key, default)) ". " }
         @if is_stored && is_masked(&call.state, key) && !options.is_required {
             "A value is stored but never shown; leave the field empty to keep it. "
         }

@@ -10,8 +10,8 @@ use hearth_service::ServiceError;
 use hearth_service::ldap::{Check, DraftError, PRESETS, Preset, Security, security};
 use hearth_service::properties::topics::{DIRECTORY_TOPICS, Topic};
 use hearth_service::properties::{
-    LDAP_ADMIN_DN, LDAP_ADMIN_PASSWORD, LDAP_BASE_DN, LDAP_HOST, LDAP_START_TLS, LDAP_TLS, Values,
-    is_masked,
+    LDAP_ADMIN_DN, LDAP_ADMIN_PASSWORD, LDAP_ALLOW_PLAINTEXT, LDAP_BASE_DN, LDAP_HOST,
+    LDAP_START_TLS, LDAP_TLS, Values, is_masked,
 };
 use maud::{Markup, html};
 
@@ -42,7 +42,7 @@ const SECURITY_CHOICES: [(&str, Security, &str); 3] = [
     (
         "none",
         Security::Plain,
-        "None (only for a server on the same host)",
+        "None (needs “Allow LDAP without TLS”)",
     ),
 ];
 
@@ -193,7 +193,11 @@ fn security_field(call: &Call, options: FieldOptions) -> Markup {
         select id=(SECURITY_FIELD) name=(SECURITY_FIELD) aria-describedby="security-hint" {
             @for (value, _, title) in SECURITY_CHOICES { option value=(value) selected[value == merged.value] { (title) } }
         }
-        p.hint id="security-hint" { "The server's certificate must be trusted by the system, or by directory.ca in the configuration file of every node." }
+        p.hint id="security-hint" {
+            "The server's certificate must be trusted by the system, or by directory.ca in the configuration file of every node. "
+            "Without TLS, anyone on the network path can read the bind password and each user's password. "
+            "Unless the server is on the same host, you must allow that below, and the cluster shows a health warning for as long as it lasts."
+        }
         (merged.seen_field)
         @if merged.is_conflict { p.warn { "Current value: " (stored_title) } }
     }
@@ -223,8 +227,12 @@ fn submitted_values(call: &Call) -> Result<Values> {
     let mut values: Values = settings
         .filter(|setting| transport.iter().all(|(key, _)| *key != setting.key()))
         .filter_map(|setting| controls::submitted(call, setting))
-        .collect();
-    if chosen != security(&call.state) {
+        .collect::<Result<_>>()?;
+    // Allowing plaintext also changes the default encryption, which must not override the choice.
+    let changes_default = values.iter().any(|(key, value)| {
+        *key == LDAP_ALLOW_PLAINTEXT.key && value.as_deref() != call.state.properties.value(key)
+    });
+    if changes_default || chosen != security(&call.state) {
         values.extend(transport.map(|(key, own)| (key, Some((own == chosen).to_string()))));
     }
     Ok(values)

@@ -9,6 +9,8 @@
 //! controls           the form fields for settings, and the values that they submit
 //! last_sync          the time and result of the last directory sync
 //! lockout            the check that a change leaves its author access to the console
+//! notation           values as they are shown and typed
+//! retention          the message retention in effect, and the confirmation of a shorter one
 //! units              sizes and durations in readable units
 //! wording            the directory's messages in the words of the form
 //! ```
@@ -19,7 +21,9 @@ pub(crate) mod directory_form;
 mod directory_report;
 mod last_sync;
 mod lockout;
+mod notation;
 pub(crate) mod properties;
+mod retention;
 pub(crate) mod topic;
 mod units;
 mod wording;

@@ -14,7 +14,7 @@ use hearth_state::properties::canonical_key;
 use maud::{Markup, html};
 
 use super::controls::{self, invalid_notice};
-use super::{directory_form, lockout, topic, units};
+use super::{directory_form, lockout, notation, retention, topic};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -102,7 +102,7 @@ fn topic_list(call: &Call) -> Markup {
 fn row(call: &Call, key: &str) -> Markup {
     let known = REGISTRY.get(key);
     let value = displayed_value(&call.state, key, true).unwrap_or_default();
-    let value = units::annotated(key, &value);
+    let value = notation::shown(key, &value);
     let is_set = call.state.properties.get(key).is_some();
     html! {
         tr {
@@ -113,10 +113,10 @@ fn row(call: &Call, key: &str) -> Markup {
                 @if let Some(known) = known { br; span.quiet { (known.meaning) } }
                 (invalid_notice(call, key))
             }
-            (call.cell(&id("value", key), "mono", html! {
+            (call.cell(&id("value", key), "mono lines", html! {
                 @if is_set { b { (value) } } @else { span.quiet { (value) } }
             }))
-            td.mono.quiet.less { (units::annotated(key, known.and_then(|known| known.default.as_deref()).unwrap_or_default())) }
+            td.mono.quiet.less { (notation::shown(key, known.and_then(|known| known.default.as_deref()).unwrap_or_default())) }
         }
     }
 }
@@ -135,6 +135,7 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
     };
     let is_hidden = is_masked(&call.state, key);
     let value = displayed_stored_value(&call.state, key, true).unwrap_or_default();
+    let value = notation::shown(key, &value);
     let value = if is_hidden { "" } else { &value };
     let main = html! {
         h1 { @if is_new { "New setting" } @else { (key) } }
@@ -160,7 +161,8 @@ pub(crate) async fn show_one(call: &Call) -> Result<PageContent> {
             } @else {
                 textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" { (call.field_value("value", value)) }
             }
-            (controls::readable_hint(key, value))
+            (retention::hint(call, key))
+            @if let Some(hint) = notation::hint(key) { p.hint { (hint) } }
             @if is_hidden { p.hint id="value-hint" { "This value is secret and cannot be displayed. A new value replaces it." } }
             (call.button("main", "Save"))
         } }
@@ -189,7 +191,7 @@ fn meaning(call: &Call, key: &str, known: &Registered) -> Markup {
     html! {
         p { (known.meaning) "." }
         dl.facts {
-            div { dt { "Default" } dd.mono { (units::annotated(key, setting.default_value().as_deref().unwrap_or("none"))) } }
+            div { dt { "Default" } dd.mono { (notation::shown(key, setting.default_value().as_deref().unwrap_or("none"))) } }
             div { dt { "Takes effect" } dd { (setting.takes_effect.as_str()) } }
             div { dt { "Topic" } dd { (call.anchor(&href, title)) } }
         }
@@ -214,14 +216,22 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let old = call.state.properties.value(key).map(str::to_owned);
     let is_hidden = is_masked(&call.state, key);
     let (properties, dry_run) = (&call.service().properties, lockout::dry_run(call));
+    let fields = ["key", "value", controls::VERSION_FIELD];
     match call.form.get("do") {
         "set" => {
+            let value = notation::stored(call, canonical_key(key), value)?;
+            let value = value.as_str();
             check_bind_password(call, key, Some(value))?;
             properties
                 .set_property(&dry_run, key, value.to_owned())
                 .await?;
             lockout::check(call, &dry_run).await?;
             lockout::check_admin_list(call, key, value)?;
+            if let Some(question) =
+                retention::confirmation(call, &dry_run, "setting", &fields, &page).await?
+            {
+                return Ok(question);
+            }
             let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()));
             properties
                 .set_property(&caller, key, value.to_owned())
@@ -244,6 +254,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             check_bind_password(call, key, None)?;
             properties.delete_property(&dry_run, key, true).await?;
             lockout::check(call, &dry_run).await?;
+            if let Some(question) =
+                retention::confirmation(call, &dry_run, "setting", &fields, &page).await?
+            {
+                return Ok(question);
+            }
             properties
                 .delete_property(&call.caller(), key, true)
                 .await?;

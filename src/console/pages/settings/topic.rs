@@ -7,7 +7,7 @@ use hearth_service::properties::topics::{TOPICS, Topic};
 use maud::html;
 
 use super::controls::{self, FieldOptions, VERSION_FIELD};
-use super::lockout;
+use super::{lockout, retention};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -63,7 +63,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let values: Values = settings
         .filter(|setting| controls::is_editable(call, setting))
         .filter_map(|setting| controls::submitted(call, setting))
-        .collect();
+        .collect::<Result<_>>()?;
     let (properties, caller) = (&call.service().properties, call.caller());
     let dry_run = lockout::dry_run(call);
     properties
@@ -72,6 +72,17 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     lockout::check(call, &dry_run).await?;
     for (key, value) in &values {
         lockout::check_admin_list(call, key, value.as_deref().unwrap_or_default())?;
+    }
+    let keys = values.iter().map(|(key, _)| *key);
+    let seen: Vec<String> = keys.clone().map(controls::seen_name).collect();
+    let mut fields = vec!["name", VERSION_FIELD];
+    for (key, seen) in keys.zip(&seen) {
+        fields.extend([key, seen.as_str()]);
+    }
+    if let Some(question) =
+        retention::confirmation(call, &dry_run, "topic", &fields, &href(topic)).await?
+    {
+        return Ok(question);
     }
     let changed = properties
         .set_properties(&caller, &call.state, values)

@@ -5,7 +5,7 @@ use hearth_base::escape::unescape_node;
 use hearth_service::properties::topics;
 
 /// Advice that does not translate word by word.
-const PHRASES: [(&str, &str); 5] = [
+const PHRASES: [(&str, &str); 6] = [
     (
         "for StartTLS on port 389, set ldap.startTlsEnabled to true and ldap.sslEnabled to false; for LDAPS on port 636, do the opposite",
         "set “Encryption” to StartTLS for port 389, or to LDAPS for port 636",
@@ -15,6 +15,10 @@ const PHRASES: [(&str, &str); 5] = [
         "set “Encryption” to StartTLS, or to LDAPS for",
     ),
     ("set ldap.sslEnabled to true", "set “Encryption” to LDAPS"),
+    (
+        "set ldap.allowPlaintext to true",
+        "select ldap.allowPlaintext",
+    ),
     ("\\20 is a space in", "there are spaces in"),
     ("\\40 is the @ in", "there is an @ in"),
 ];

@@ -12,6 +12,8 @@ use hearth_state::users::User;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
+use super::bulk;
+pub(crate) use super::bulk::act;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
@@ -21,12 +23,16 @@ use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row, search};
 use crate::ui::names::{self, shown};
 
+/// Sorts after every real time. Unlike the clock, it is the same for all pages of a list.
+const ONLINE_NOW: i64 = 253_402_300_799_000;
+
 impl Row for (&Localpart, &Arc<User>) {
     const FIELDS: Fields = &[
         ("username", FieldType::Text),
         ("name", FieldType::Text),
         ("email", FieldType::Text),
         ("creationDate", FieldType::UnixMillis),
+        ("lastOnline", FieldType::UnixMillis),
         ("locked", FieldType::Boolean),
         ("properties", FieldType::Properties),
     ];
@@ -42,6 +48,13 @@ impl Row for (&Localpart, &Arc<User>) {
             "name" => user.name.as_deref().unwrap_or_default().into(),
             "email" => user.email.as_deref().unwrap_or_default().into(),
             "creationDate" => user.created.0.into(),
+            "lastOnline" if is_shown_online(call, username) => ONLINE_NOW.into(),
+            "lastOnline" => call
+                .state
+                .sessions
+                .last_seen(username)
+                .map_or(0, |at| at.0)
+                .into(),
             "locked" => call.state.lockouts.contains(username).into(),
             _ => {
                 let pairs = user.properties.iter();
@@ -65,40 +78,56 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         div.tools {
             (search(call, "users", "Username, name or email"))
             (listing.new_rows_button())
-            a.button href="files" { "Uploaded files" }
-            a.button href="quotas" { "Quotas" }
             @if call.may_open("new-user") {
                 a.button.end href="user-list" { "Import from CSV" }
-                a.button href="new-user" { "New user" }
+                a.button.main href="new-user" { "New user" }
             }
         }
         @if listing.rows.is_empty() {
             p.empty { "No user matches “" (find) "”." }
+        } @else if bulk::is_offered(call) {
+            (bulk::form(call, table(call, &listing, true)))
         } @else {
-            (table(call, &listing))
+            (table(call, &listing, false))
         }
         (listing.pagination(call))
     };
     Ok(PageContent::new("Users", main))
 }
 
-fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
+fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>, is_selectable: bool) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
+                @if is_selectable { th.tick-cell { input type="checkbox" data-all aria-label="Select all" hidden; } }
                 (users.column(call, "", "username", "Username")) (users.column(call, "", "name", "Full name"))
-                (users.column(call, "less", "email", "Email")) th { "State" } (users.column(call, "less", "-creationDate", "Created"))
+                (users.column(call, "less", "email", "Email")) th { "State" }
+                (users.column(call, "", "-lastOnline", "Last online")) (users.column(call, "less", "-creationDate", "Created"))
             } }
             tbody { @for (name, user) in &users.rows {
                 tr id=(call.row(id("user", name))) {
+                    @if is_selectable { (bulk::checkbox(call, name)) }
                     td { a href=(link("user", &[("name", name)])) { b { (shown(name)) } } }
                     (call.cell(&id("name", name), "", user.name.as_deref().unwrap_or_default()))
                     (call.cell(&id("mail", name), "less", user.email.as_deref().unwrap_or_default()))
                     (call.cell(&id("state", name), "", state(call, name)))
+                    (call.cell(&id("seen", name), "", last_online(call, name)))
                     td.less { (time(user.created)) }
                 }
             } }
         } }
+    }
+}
+
+fn is_shown_online(call: &Call, name: &Localpart) -> bool {
+    call.may_read(Area::Sessions) && call.state.sessions.of(name).next().is_some()
+}
+
+pub(super) fn last_online(call: &Call, name: &Localpart) -> Markup {
+    match call.state.sessions.last_seen(name) {
+        _ if is_shown_online(call, name) => html! { "now" },
+        Some(at) => time(at),
+        None => html! { span.quiet.keep { "no record" } },
     }
 }
 

@@ -13,10 +13,11 @@ use hearth_state::rooms::Address;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
-use super::{devices, files, list, login_tokens, permissions, quotas, roster};
+use super::{devices, files, list, login_tokens, permissions, quotas, roster, vcard};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
+use crate::pages::groups::by_name;
 use crate::pages::rooms::pubsub;
 use crate::pages::{audit, sessions};
 use crate::ui::content::{FormOutcome, PageContent};
@@ -36,7 +37,7 @@ const TABS: &[Tab] = &[
     ("groups", "Groups", Area::Groups),
     ("contacts", "Roster", Area::Rosters),
     ("rooms", "Rooms", Area::Rooms),
-    ("vcard", "vCard", Area::Users),
+    (vcard::TAB, "vCard", Area::Users),
     (pubsub::TAB, "PEP", Area::PubSub),
     (files::TAB, "Files", Area::Users),
     (quotas::TAB, "Quotas", Area::Users),
@@ -69,7 +70,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         "groups" => groups(call, &name),
         "contacts" => roster::list(call, &name).await,
         "rooms" => rooms(call, &name),
-        "vcard" => vcard(call, &name).await?,
+        vcard::TAB => vcard::of_user(call, &name, user).await?,
         pubsub::TAB => pubsub::of_user(call, &name).await?,
         files::TAB => files::of_user(call, &name).await,
         quotas::TAB => quotas::of_user(call, &name),
@@ -114,7 +115,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             }
             div { dt { "Created" } dd { (time(user.created)) } }
             div { dt { "Last modified" } dd { (time(user.modified)) } }
-            @if let Some(at) = call.state.sessions.last_seen(name) { div { dt { "Last online" } dd { (time(at)) } } }
+            div { dt { "Last online" } dd { (list::last_online(call, name)) } }
             @if let Some(since) = call.state.lockouts.since(name) {
                 div { dt { "Locked" } dd { (time(since)) ", " (ldap_managed::lock_reason(call, name)) } }
             }
@@ -196,32 +197,11 @@ fn groups(call: &Call, name: &Localpart) -> Markup {
         (call.form("tools", "user", "join", html! {
             input type="hidden" name="name" value=(name);
             input type="hidden" name="tab" value="groups";
-            input type="text" name="group" aria-label="Group" placeholder="Group name" required maxlength="50";
+            input type="text" name="group" aria-label="Group" placeholder="Group name" list=(by_name::SUGGESTIONS) required maxlength="50" autocomplete="off";
+            (by_name::suggestions(call))
             (call.button("", "Add to the group"))
         }))
     }
-}
-
-/// The vCard without its photo, which is shown beside the name.
-async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
-    let vcard = call
-        .service()
-        .profiles
-        .vcard(&call.state, name, false)
-        .await?;
-    Ok(html! {
-        @match vcard {
-            Some(vcard) => {
-                pre { (vcard) }
-                @if ldap_managed::user(call, name).is_some_and(|entry| entry.has_vcard) {
-                    p.quiet { "This vCard comes from the directory (ldap.vcard-mapping)." }
-                } @else {
-                    (call.action_button("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
-                }
-            },
-            None => p.empty { (shown(name)) " has no vCard. Clients create it." },
-        }
-    })
 }
 
 /// The rooms that the user is affiliated with or currently in.
@@ -322,6 +302,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "add-contact" => roster::add(call, &name).await,
         "remove-contact" => roster::remove(call, &name).await,
+        "edit-vcard" => vcard::save(call, &name).await,
         "delete-vcard" => {
             call.service()
                 .profiles
