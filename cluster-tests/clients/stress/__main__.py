@@ -7,6 +7,7 @@ import math
 import os
 import pathlib
 import random
+import shlex
 import shutil
 import signal
 import subprocess
@@ -53,6 +54,9 @@ def run_isolated() -> int:
     child = subprocess.Popen([*ISOLATION, sys.executable, "-B", "-m", "stress"], process_group=0)
     for number in STOP_SIGNALS:
         signal.signal(number, lambda number, _: os.killpg(child.pid, number))
+    # SIGHUP itself would end `unshare`, and with it the run before it has saved its history. `nohup` ignores the signal.
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, lambda *_: os.killpg(child.pid, signal.SIGTERM))
     return child.wait()
 
 
@@ -70,6 +74,7 @@ def main() -> int:
         return run_isolated()
     options = read_options()
     repetition = f"make stress SEED={options.seed} NODES={options.nodes} MINUTES={options.minutes:g} USERS={options.users}"
+    repetition += f" HEARTH_BIN={shlex.quote(options.binary)}"
     print(repetition, flush=True)
     folder = create_folder(pathlib.Path(os.environ["STRESS_OUTPUT"]), options.seed)
     history, report = History(options.nodes), []
@@ -88,6 +93,7 @@ def main() -> int:
         found = list(checker.violations(history))
         report += [f"{name}: {text}" for text in found[:SHOWN_VIOLATIONS]]
         report += [f"{name}: and {len(found) - SHOWN_VIOLATIONS} more"] * (len(found) > SHOWN_VIOLATIONS)
+    (folder / "violations.txt").write_text("\n".join(report) + "\n")  # before printing, which fails if the terminal is gone
     print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "change", "uploaded", "revoked", "resumption")))
     if samples := history.of("memory"):
         peak, mapped = max(samples, key=lambda sample: sample.peak_mib), max(sample.mapped_mib for sample in samples)
@@ -96,7 +102,6 @@ def main() -> int:
         shutil.rmtree(folder)
         print(f"Passed: {repetition}")
         return 0
-    (folder / "violations.txt").write_text("\n".join(report) + "\n")
     print(*report, f"FAILED: {repetition}", f"The schedule, the history and the logs are in {folder}", sep="\n")
     return 1
 

@@ -15,6 +15,8 @@ from stress.history import History
 OPENFIRE, HEARTH = "/plugins/restapi/v1", "/hearth/v1"
 RETRIED = (408, 429, 503)
 TIMEOUT = 35
+# A node's own timeout excludes the password hashing of a bulk creation.
+TIMEOUT_PER_PASSWORD = 1
 
 
 class Unexpected(Exception):
@@ -63,7 +65,7 @@ class Api:
     async def create_users(self, names: list[str], **fields: object) -> None:
         for first in range(0, len(names), 100):
             users = [{"username": name, "password": "secret", **fields} for name in names[first : first + 100]]
-            await self.call("POST", f"{OPENFIRE}/users", json={"users": users})
+            await self.call("POST", f"{OPENFIRE}/users", json={"users": users}, timeout=TIMEOUT + TIMEOUT_PER_PASSWORD * len(users))
 
     async def create_mailbox(self, name: str) -> None:
         """An account that never logs in."""

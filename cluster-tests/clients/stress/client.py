@@ -48,7 +48,7 @@ class Client:
 
     def __init__(self, company: Company, name: str, resource: str, group: str = "", rooms: Sequence[str] = ()) -> None:
         self.company, self.history, self.name, self.resource, self.group, self.rooms = company, company.history, name, resource, group, rooms
-        self.domain, self.nodes = DOMAIN, company.nodes
+        self.domain, self.nodes, self.address = DOMAIN, company.nodes, company.new_address()
         self.turn, self.ids = company.rng.randrange(len(self.nodes)), itertools.count()
         self.stream, self.previd, self.handled, self.left_at = None, None, 0, math.inf
         self.is_online, self.pending, self.backoff = asyncio.Event(), {}, 1
@@ -60,6 +60,10 @@ class Client:
     @property
     def jid(self) -> str:
         return f"{self.name}@{self.domain}/{self.resource}"
+
+    @property
+    def bare_jid(self) -> str:
+        return self.jid.partition("/")[0]
 
     @property
     def node(self) -> Node:
@@ -107,7 +111,7 @@ class Client:
         self.history.record("disconnected", client=self.jid, node=self.node.index, reason=reason)
 
     async def connect(self) -> Stream:
-        return await Stream.connect(self.node, self.domain)
+        return await Stream.connect(self.node, self.domain, self.address)
 
     def credentials(self) -> str:
         return plain_auth(self.name)
@@ -221,17 +225,20 @@ class Client:
         self.history.record("failed", since=since, text=payload, reason="no response" if response is None else condition(response))
         return None
 
-    async def say(self, to: str, kind: str = "chat", **expected) -> None:
-        """Sends a message. The response to a later IQ `set`, even an error, acknowledges it. A plain ping would overtake it."""
+    async def say(self, to: str, kind: str = "chat", **expected) -> str:
+        """Sends a message and returns its text. The response to a later IQ `set`, even an error, acknowledges it. A plain ping would overtake it."""
         await self.online()
         text = self.company.new_message(self.jid, **expected)
         self.stream.send(self.stanza("message", f"<body>{text}</body>", to=to, type=kind, id=text))
         if await self.exchange("set", PING, self.domain) is not None:
             self.history.record("acknowledged", text=text)
+        return text
 
     async def say_to(self, other: "Client", **expected) -> None:
         stores = [self.company.archive(f"users/{other.name}")] if other.domain == DOMAIN else []
-        await self.say(other.jid.partition("/")[0], readers=[other.jid], stores=stores, **expected)
+        await self.online()
+        async with self.company.archived_chats.passing():
+            await self.say(other.bare_jid, readers=[other.jid], stores=stores, **expected)
 
     async def say_in(self, room: str, occupants: Sequence["Client"] = ()) -> None:
         while not self.is_in(room):

@@ -2,14 +2,17 @@
 
 import asyncio
 import dataclasses
+import ipaddress
 import itertools
 import random
 from collections.abc import Coroutine, Sequence
 
 from stress.api import HEARTH, Api, tolerate
 from stress.deployment import Deployment
+from stress.gate import Gate
 
 GROUP_SIZE = 50
+CLIENT_NETWORK = ipaddress.ip_network("127.1.0.0/16")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,9 +38,13 @@ class Company:
         self.clients: dict = {}
         # The archives that are read at the end.
         self.archives: set[str] = set()
-        self.is_upgraded = asyncio.Event()
+        # Every one-to-one message that must be archived passes this gate, which is closed while archiving is off.
+        self.archived_chats = Gate()
+        # The readers behind a feed or another server's queue. Archiving is switched off only when they have all their messages.
+        self.queued_readers: set[str] = set()
+        self.is_upgraded, self.writes_format_4 = asyncio.Event(), asyncio.Event()
         self.background: set[asyncio.Task] = set()
-        self._tasks, self._serials = tasks, itertools.count()
+        self._tasks, self._serials, self._addresses = tasks, itertools.count(), itertools.cycle(CLIENT_NETWORK.hosts())
 
     def spawn(self, work: Coroutine) -> asyncio.Task:
         """Runs until the end of the run. Any other exception than `Unexpected` ends the run."""
@@ -48,6 +55,10 @@ class Company:
 
     def unique(self, prefix: str) -> str:
         return f"{prefix}-{next(self._serials)}"
+
+    def new_address(self) -> str:
+        """A source address for a client, because a node limits the concurrent logins of each address."""
+        return str(next(self._addresses))
 
     async def pause(self, mean: float) -> None:
         await asyncio.sleep(self.rng.uniform(0, 2 * mean))
@@ -75,6 +86,19 @@ class Company:
 
     async def post(self, sender: str, to: str, readers: Sequence[str] = ()) -> None:
         """Sends a message to a user through the API."""
-        text = self.new_message(sender, readers, [self.archive(f"users/{to}")])
-        await self.api.call("POST", f"{HEARTH}/messages", json={"to": to, "body": text})
-        self.history.record("acknowledged", text=text)
+        async with self.archived_chats.passing():
+            text = self.new_message(sender, readers, [self.archive(f"users/{to}")])
+            await self.api.call("POST", f"{HEARTH}/messages", json={"to": to, "body": text})
+            self.history.record("acknowledged", text=text)
+
+    def record_expiry(self, reader: str) -> None:
+        self.history.record("expired", reader=reader, clock=self.site.clock.now().timestamp())
+
+    async def poll_messages(self, reader: str, after: str, key: str = "", **query: object) -> tuple[list[dict], str]:
+        """The next events of the message feed, and the position from which to continue."""
+        response = await self.api.call("GET", f"{HEARTH}/messages", also=(410,), key=key, params={"after": after, "wait": 10, **query})
+        page = response.json()
+        if response.ok:
+            return page["events"], page["next"]
+        self.record_expiry(reader)
+        return [], page["now"]

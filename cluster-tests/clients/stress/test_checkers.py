@@ -18,6 +18,7 @@ CHANGE = {"kind": "change", "conversation": "bob with ann", "is_followed": True}
 SHOWN = {"kind": "shown", "route": "users/bob"}
 COUNTED = {"kind": "counted", "conversation": "bob with ann", "total": 3, "counts": [1, 2]}
 DRAFT, EDITED, FINAL = ({"body": body, "metadata": {"ticket": 1}} for body in ("draft", "edited", "final"))
+BOOKMARKS = {"kind": "bookmarks", "protocol": "XEP-0402", "own": {"tea": "Mine"}, "shared": {"tea": "Tea", "sales": "Sales"}}
 RETRACTED = {"retracted": True}
 CORRECT = {
     "first sent": MESSAGE | {"at": 1, "text": "one"},
@@ -96,10 +97,31 @@ CORRECT = {
     "last count": COUNTED | {"since": 40, "at": 41, "unread": 2},
     "own message": {"kind": "disclosed", "route": "the feed", "id": "a", "parties": ["ann", "bob"], "own": ["bob", "room"]},
     "another's archive": {"kind": "denied", "route": "users/ann/messages"},
+    "switch": {"kind": "switched off", "clock": 1000},
+    "secret sent": MESSAGE | {"at": 50, "text": "secret", "readers": [], "stores": []},
+    "secret acknowledged": {"kind": "acknowledged", "at": 51, "text": "secret"},
+    "secret": {"kind": "unarchived", "text": "secret"},
+    "secret that timed out": {"kind": "unarchived", "text": "three"},
+    "expiry": {"kind": "expired", "reader": "feed", "clock": 90_000},
+    "crib sent": MESSAGE | {"at": 60, "text": "crib", "readers": [], "stores": []},
+    "crib blocked": {"kind": "blocked", "text": "crib"},
+    "crib acknowledged": {"kind": "acknowledged", "at": 61, "text": "crib"},
+    "crib": {"kind": "forbidden", "text": "crib"},
+    "crib that timed out": {"kind": "forbidden", "text": "three"},
+    "member's bookmarks": BOOKMARKS | {"is_member": True, "seen": [("sales", "Sales"), ("tea", "Mine")]},
+    "former member's bookmarks": BOOKMARKS | {"is_member": False, "seen": [("tea", "Mine")]},
+    "search": {"kind": "searched", "since": 4, "at": 70, "criteria": {}, "stores": ["archive"], "texts": ["one", "three"]},
 }
 MISTAKES = [
+    ("archiving", "archive", {"texts": ["one", "two", "secret"]}),
+    ("archiving", "expiry", {"clock": 80_000}),
     ("backup", "backup", {"texts": []}),
     ("backup", "backup", {"error": "truncated"}),
+    ("bookmarks", "member's bookmarks", {"is_member": False}),
+    ("bookmarks", "member's bookmarks", {"seen": [("sales", "Sales"), ("tea", "Tea")]}),
+    ("bookmarks", "former member's bookmarks", {"is_member": True}),
+    ("bookmarks", "former member's bookmarks", {"seen": []}),
+    ("bookmarks", "former member's bookmarks", {"seen": [("tea", "Mine")] * 2}),
     ("files", "download", {"digest": "b"}),
     ("files", "download", {"status": 404, "is_final": False}),
     ("files", "download", {"status": 503}),
@@ -129,6 +151,15 @@ MISTAKES = [
     ("responses", "failure", {"at": 200, "since": 190}),
     ("responses", "bounced", {"at": 10, "text": "other"}),
     ("revocation", "read with the key", {"text": "two"}),
+    ("rules", "crib blocked", {"kind": "lost"}),
+    ("rules", "crib", {"kind": "allowed"}),
+    ("rules", "redelivery", {"text": "crib"}),
+    ("rules", "archive", {"texts": ["one", "two", "crib"]}),
+    ("search", "search", {"since": 6}),
+    ("search", "search", {"stores": ["room"]}),
+    ("search", "search", {"texts": ["one", "one"]}),
+    ("search", "search", {"texts": ["one", "secret"]}),
+    ("search", "search", {"texts": ["one", "crib"]}),
     ("sessions", "disconnection", {"node": 2}),
     ("sessions", "silence", {"reason": "ConnectionAbortedError()"}),
     ("sessions", "silence", {"node": 0}),

@@ -30,10 +30,11 @@ class Stream:
         self.restart()
 
     @classmethod
-    async def connect(cls, node, domain=DOMAIN):
+    async def connect(cls, node, domain=DOMAIN, source=None):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        return cls(*await asyncio.open_connection("127.0.0.1", node.ports["tls"], ssl=context, server_hostname=domain), HEADER.replace(DOMAIN, domain))
+        connection = await asyncio.open_connection("127.0.0.1", node.ports["tls"], ssl=context, server_hostname=domain, local_addr=source and (source, 0))
+        return cls(*connection, HEADER.replace(DOMAIN, domain))
 
     def restart(self):
         self.parser, self.depth, self.elements = ElementTree.XMLPullParser(["start", "end"]), 0, deque()

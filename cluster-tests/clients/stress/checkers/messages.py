@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator
 
-from stress.history import History
+from stress.history import Event, History
 
 # A listener that loses its connection this soon after a message may miss it. In seconds.
 IN_FLIGHT = 90
@@ -15,14 +15,19 @@ def acknowledged(history: History) -> dict:
     return {event.text: event for event in history.of("sent") if event.text in texts}
 
 
-def undelivered(history: History) -> Iterator[str]:
+def missing(history: History) -> Iterator[tuple[str, Event]]:
+    """The deliveries that are still owed: each reader with its message."""
     read = {(event.reader, event.text) for event in history.of("read")}
     interruptions = defaultdict(list)
     for event in history.of("disconnected"):
         interruptions[event.client].append(event.at)
     for message in acknowledged(history).values():
         connected = [one for one in message.listeners if not any(message.at <= at < message.at + IN_FLIGHT for at in interruptions[one])]
-        yield from (f"{one} lacks {message.text}, sent at {message.at}" for one in message.readers + connected if (one, message.text) not in read)
+        yield from ((one, message) for one in message.readers + connected if (one, message.text) not in read)
+
+
+def undelivered(history: History) -> Iterator[str]:
+    yield from (f"{reader} lacks {message.text}, sent at {message.at}" for reader, message in missing(history))
 
 
 def violations(history: History) -> Iterator[str]:

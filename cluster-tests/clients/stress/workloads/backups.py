@@ -6,6 +6,7 @@ import subprocess
 
 from harness.cli import run_cli
 from harness.node import Node
+from stress.api import HEARTH, RETRIED, request
 from stress.workloads import Base
 from stress.workloads.feeds import MAILBOX
 
@@ -44,6 +45,9 @@ class Workload(Base):
             self.history.record("restored", since=self.since, error=done.stderr)
             return
         await asyncio.to_thread(node.resume)
+        # It responds with 503 until it has indexed the archive, which must not count as a failure.
+        while (response := await request(node, "GET", f"{HEARTH}/users/{MAILBOX}/messages")) is not None and response.status_code in RETRIED:
+            await asyncio.sleep(1)
         texts = [message["body"] for message in await self.api.at(node).archive(f"users/{MAILBOX}")]
         self.history.record("restored", since=self.since, error=None, store=f"users/{MAILBOX}", texts=texts)
         node.kill()

@@ -53,6 +53,7 @@ def content(message: dict) -> dict:
 
 
 class Workload(Base):
+    needs_format_4 = True
     signs_of_progress = ("change", "shown", "reported", "marked", "counted", "uploaded", "disclosed", "denied")
 
     async def prepare(self) -> None:
@@ -74,11 +75,13 @@ class Workload(Base):
 
     async def write(self, conversation: Conversation) -> None:
         standing = [one for one in conversation.recent() if "retracted" not in one.content]
-        if self.key and standing:
-            (action,) = self.rng.choices([self.send, self.edit, self.retract, self.mark_read, self.answer], [8, 6, 2, 2, 1])
-            await action(conversation, self.rng.choice(standing))
-        else:
-            await self.send(conversation, None)
+        # Also in the room, whose events are in the same feed.
+        async with self.company.archived_chats.passing():
+            if self.key and standing:
+                (action,) = self.rng.choices([self.send, self.edit, self.retract, self.mark_read, self.answer], [8, 6, 2, 2, 1])
+                await action(conversation, self.rng.choice(standing))
+            else:
+                await self.send(conversation, None)
 
     async def upload(self, owner: str) -> str:
         data, query = self.rng.randbytes(self.rng.randrange(1, 50_000)), {"name": "scan.png", "from": owner}
@@ -174,18 +177,16 @@ class Workload(Base):
 
     async def follow(self, position: str) -> None:
         """The feed has no filter, so only the key keeps the rest of the company's messages out of it."""
-        await self.company.is_upgraded.wait()
-        # An upload gets a 503 until the cluster writes format 4.
-        await self.upload("customer")
+        await self.company.writes_format_4.wait()
         _, self.key = await self.company.issue_key("archive:read", "chat:write", account=AGENT)
         while True:
-            since, page = await self.fetch(self.api, "messages", self.key, updates="true", after=position, wait=10)
-            for event in page["events"]:
+            since = self.history.now()
+            events, position = await self.company.poll_messages(AGENT, position, self.key, updates="true")
+            for event in events:
                 self.history.record("reported", type=event["type"], id=event["data"]["id"], content=content(event["data"]))
             # The other type has the message as it was sent.
-            self.record_shown("the feed", since, "", [event["data"] for event in page["events"] if event["type"] != "messages.created"])
-            self.record_disclosed("the feed", [event["data"] for event in page["events"]])
-            position = page["next"]
+            self.record_shown("the feed", since, "", [event["data"] for event in events if event["type"] != "messages.created"])
+            self.record_disclosed("the feed", [event["data"] for event in events])
             await asyncio.sleep(0.5)
 
     async def stop(self) -> None:

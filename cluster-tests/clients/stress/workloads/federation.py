@@ -24,6 +24,7 @@ class Workload(Base):
         await asyncio.to_thread(self.company.site.peer.account, "supplier")
         self.buyer, self.supplier = await self.start_client("buyer"), Partner(self.company, "supplier", "desktop")
         self.supplier.start()
+        self.company.queued_readers.add(self.buyer.jid)
 
     def loops(self):
         pairs = ((self.buyer, self.supplier), (self.supplier, self.buyer))

@@ -8,6 +8,7 @@ from stress.workloads import Base
 
 MAILBOX = "helpdesk"
 PROGRAMS = 3
+READERS = ("feed", "webhook")
 
 
 class Workload(Base):
@@ -17,16 +18,16 @@ class Workload(Base):
         await self.api.call("POST", f"{HEARTH}/webhooks", json=webhook)
         self.company.spawn(self.poll((await self.api.get(f"{HEARTH}/messages", to=MAILBOX))["next"]))
         self.company.spawn(self.record_deliveries())
+        self.company.queued_readers.update(READERS)
 
     def loops(self):
-        return [self.repeat(1, self.company.post, f"program{number}", MAILBOX, ["feed", "webhook"]) for number in range(PROGRAMS)]
+        return [self.repeat(1, self.company.post, f"program{number}", MAILBOX, READERS) for number in range(PROGRAMS)]
 
     async def poll(self, position: str) -> None:
         while True:
-            page = await self.api.get(f"{HEARTH}/messages", to=MAILBOX, after=position, wait=10)
-            for event in page["events"]:
+            events, position = await self.company.poll_messages("feed", position, to=MAILBOX)
+            for event in events:
                 self.history.record("read", reader="feed", text=event["data"]["body"], id=None)
-            position = page["next"]
             await asyncio.sleep(0.5)
 
     async def record_deliveries(self) -> None:
@@ -36,5 +37,8 @@ class Workload(Base):
             while deliveries:
                 headers, body = deliveries.pop(0)
                 for event in json.loads(body)["events"]:
-                    self.history.record("read", reader=headers["authorization"], text=event["data"]["body"], id=event["id"])
+                    if event["type"] == "changes.lost":
+                        self.company.record_expiry(headers["authorization"])
+                    else:
+                        self.history.record("read", reader=headers["authorization"], text=event["data"]["body"], id=event["id"])
             await asyncio.sleep(0.5)
