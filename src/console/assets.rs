@@ -18,7 +18,10 @@ pub(crate) struct Asset {
 }
 
 pub(crate) static STYLE: LazyLock<Asset> = LazyLock::new(|| {
-    let content = include_str!("assets/console.css");
+    let content = concat!(
+        include_str!("assets/console.css"),
+        include_str!("assets/frame.css")
+    );
     Asset::new("console", "css", "text/css; charset=utf-8", content)
 });
 pub(crate) static SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
@@ -37,6 +40,15 @@ pub(crate) static DIRECTORY_SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/directory.js");
     Asset::new("directory", "js", "text/javascript; charset=utf-8", content)
 });
+pub(crate) static COMPLIANCE_SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
+    let content = include_str!("assets/compliance.js");
+    Asset::new(
+        "compliance",
+        "js",
+        "text/javascript; charset=utf-8",
+        content,
+    )
+});
 pub(crate) static ICON: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/icon.svg");
     Asset::new("icon", "svg", "image/svg+xml", content)
@@ -53,12 +65,13 @@ impl Asset {
     }
 
     pub(crate) fn find(name: &str) -> Option<&'static Self> {
-        let all: [&'static Self; 6] = [
+        let all: [&'static Self; 7] = [
             &STYLE,
             &SCRIPT,
             &DIRECTORY_SCRIPT,
             &CHART_STYLE,
             &CHART_SCRIPT,
+            &COMPLIANCE_SCRIPT,
             &ICON,
         ];
         all.into_iter().find(|asset| asset.name == name)

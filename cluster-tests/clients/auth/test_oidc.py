@@ -539,7 +539,7 @@ def test_chromium_follows_the_login_across_sites(nodes, provider):
     with contextlib.closing(WebBrowser(accepts_any_certificate=True)) as browser:
 
         def wait_for(words):
-            eventually(lambda: words in (browser.run("return document.body?.innerText") or ""), words)
+            eventually(lambda: words in " ".join((browser.run("return document.body?.innerText") or "").split()), words)
 
         browser.open(f"{nodes[0].url}/console/about")
         browser.click("#sso")

@@ -25,6 +25,7 @@ PAGES = [
     *("user?name=ann&tab=devices", "user?name=ann&tab=logins", "files", "user-list", "directory", "jobs", "import", "webhooks", "new-webhook"),
     *("import-report", "quotas", "user?name=ann&tab=contacts", "user?name=ann&tab=history", f"{ROOM}&tab=people"),
     *("messages?user=ann", "federation", "components", "new-component", f"component-secret?name=irc.{DOMAIN}"),
+    *("administrators", "certificates", "incidents", "logs", "backup", "rules", "bookmarks", "compliance"),
 ]
 ENTER = "\ue007"
 HOSTILE = '"><img src=x onerror=alert(1)>'
@@ -87,7 +88,7 @@ def test_every_page_fits_a_phone_with_all_its_columns(browser, nodes):
             assert browser.run(measure) == {"wide": False, "tallBar": False, "lost": []}, page
         browser.open(f"{nodes[0].url}/console/users")
         labels = browser.run("return [...document.getElementById('user-ann').cells].map((cell) => cell.dataset.label)")
-        assert labels == [None, "Full name", "Email", "State", "Created"]
+        assert labels == [None, None, "Full name", "Email", "State", "Last online", "Created"]
     finally:
         browser.resize(1280, 860)
 
@@ -151,6 +152,9 @@ def test_a_change_is_on_the_screen_within_a_second(browser, nodes):
     eventually(lambda: node.api("POST", "/users", json={"username": "zoe", "password": "secret"}).status_code == 201, "a new user")
     browser.wait("return !document.getElementById('news').hidden")
     assert browser.run("return window.same && document.getElementById('news').innerText") == "Show 1 new"
+    browser.click("#user-bob input")
+    browser.click("#news")
+    browser.wait("return !window.same && document.querySelector('tbody :checked')?.value === 'bob'")
 
 
 def test_the_console_of_a_lone_node_opens_and_only_reads(browser, nodes):

@@ -4,16 +4,21 @@ make pictures          (MINUTES: how long the cluster runs first, to fill the hi
 """
 
 import asyncio
+import contextlib
 import math
 import os
 import pathlib
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.browser import WebBrowser
-from harness.node import DOMAIN, PASSWORD, Node, free_ports
-from harness.rest import create_user
+from harness.certificates import Authority
+from harness.cli import cli_output
+from harness.console import Console, log_in
+from harness.node import DOMAIN, Node, free_ports
+from harness.rest import create_user, node_id
 from harness.waiting import eventually
 from harness.xmpp.client import Client
 
@@ -30,10 +35,12 @@ PICTURES = [
     ("overview", "", "light", 1280),
     ("overview-dark", "", "dark", 1280),
     ("sessions", "sessions", "light", 1280),
-    ("audit", "audit", "light", 1280),
+    ("audit", "audit?by=REST+API", "light", 1280),
     ("settings", "settings", "light", 1280),
     ("settings-topic", "topic?name=login", "light", 1280),
     ("ldap", "directory-settings", "light", 1280),
+    ("certificates", "certificates", "light", 1280),
+    ("incidents", "incidents", "light", 1280),
     ("history", "history", "light", 1280),
 ]
 
@@ -41,7 +48,9 @@ PICTURES = [
 def named(name: str, folder: str) -> str:
     """A program that runs Hearth on a machine that seems to have this name."""
     file = pathlib.Path(folder) / name
-    file.write_text(f'#!/bin/sh\nexec unshare --user --map-root-user --uts sh -c \'hostname {name} && exec "$0" "$@"\' {os.environ["HEARTH_BIN"]} "$@"\n')
+    file.write_text(
+        f'#!/bin/sh\nexec unshare --user --map-root-user --uts sh -c \'hostname {name} && exec "$0" "$@"\' {os.environ["HEARTH_BIN"]} "$@"\n'
+    )
     file.chmod(0o755)
     return str(file)
 
@@ -53,8 +62,12 @@ def start(folder: str) -> list[Node]:
     nodes = []
     for program, address in zip(programs, addresses, strict=True):
         os.environ["HEARTH_BIN"] = program
-        nodes.append(Node(options=["--cluster-listen", address, *common]))
-    nodes = [node.serving() for node in nodes]
+        node = Node(options=["--cluster-listen", address, *common], start=False)
+        # The overview shows the configured ports.
+        node.command = [f"127.0.0.1:{free_ports(1)[0]}" if part == "127.0.0.1:0" else part for part in node.command]
+        nodes.append(node)
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(Node.resume, nodes))
     eventually(lambda: len(nodes[0].voters()) == 3, "the vote of every node")
     return nodes
 
@@ -95,22 +108,43 @@ async def talk(nodes: list[Node], pictures):
     await taking
 
 
+def complete_setup(node: Node) -> None:
+    """Installs a certificate and makes a backup."""
+    with tempfile.TemporaryDirectory() as folder:
+        issued = Authority(pathlib.Path(folder), name="Example CA").issue()
+        Console(node).post("certificates", "install", files=issued.body()).raise_for_status()
+        cli_output(node, "backup", folder)
+
+
+def drain_briefly(node: Node) -> None:
+    """Leaves a past incident."""
+    for action, line in (("drain", "Warning: [drained]"), ("undrain", "Cleared: [drained]")):
+        Console(node).post("node", action, node=node_id(node)).raise_for_status()
+        eventually(lambda line=line: line in "".join(node.log), line)
+
+
+def take_first_steps(node: Node, folder: pathlib.Path) -> None:
+    with contextlib.closing(WebBrowser()) as browser:
+        browser.resize(1280, 800)
+        log_in(browser, node)
+        browser.picture(folder / "first-steps.png", whole=False)
+
+
 def take(nodes: list[Node], folder: pathlib.Path):
     url = nodes[0].url
     seconds = 60 * float(os.environ.get("MINUTES", "30"))
+    complete_setup(nodes[0])
     time.sleep(seconds / 2)
+    for node in nodes[1:]:
+        drain_briefly(node)
     eventually(lambda: nodes[0].api("POST", "/cluster/transfer", own=True).ok, "a transfer of leadership")
     time.sleep(seconds / 2)
-    folder.mkdir(exist_ok=True)
     browser = WebBrowser()
-    browser.open(url)
-    browser.type("#name", "admin")
-    browser.type("#password", PASSWORD)
-    browser.click("button")
+    log_in(browser, nodes[0])
     # The charts need a few of their moments.
     browser.wait("return (document.querySelector('#chart-people polyline')?.getAttribute('points').split(' ').length ?? 0) >= 5", timeout=120)
     for name, page, theme, width in PICTURES:
-        browser.resize(width, 760)
+        browser.resize(width, 800)
         browser.click(f"footer button[value={theme}]")
         browser.wait("return document.documentElement.dataset.theme === arguments[0]", theme)
         browser.open(f"{url}/console/{page}")
@@ -119,10 +153,13 @@ def take(nodes: list[Node], folder: pathlib.Path):
 
 
 def main():
+    output = pathlib.Path(sys.argv[1])
+    output.mkdir(exist_ok=True)
     with tempfile.TemporaryDirectory() as folder:
         nodes = start(folder)
+        take_first_steps(nodes[0], output)
         furnish(nodes[0])
-        asyncio.run(talk(nodes, lambda: take(nodes, pathlib.Path(sys.argv[1]))))
+        asyncio.run(talk(nodes, lambda: take(nodes, output)))
         for node in nodes:
             node.stop()
 

@@ -6,7 +6,7 @@ use cluster_tests::{Client, Node, PASSWORD};
 /// A name that would run a script if it were not shown as text.
 const HOSTILE: &str = "\"><img src=x onerror=alert(1)>";
 
-const PAGES: [&str; 29] = [
+const PAGES: [&str; 37] = [
     "",
     "cluster",
     "sessions",
@@ -36,6 +36,14 @@ const PAGES: [&str; 29] = [
     "components",
     "new-component",
     "federation",
+    "administrators",
+    "certificates",
+    "incidents",
+    "logs",
+    "backup",
+    "rules",
+    "bookmarks",
+    "compliance",
 ];
 
 fn node() -> Node {
@@ -361,7 +369,7 @@ fn hostile_names_are_escaped_on_every_page() {
 #[test]
 fn a_backup_is_a_download() {
     let node = node();
-    let response = Browser::logged_in(&node).submit("cluster", "backup", &[]);
+    let response = Browser::logged_in(&node).submit("backup", "backup", &[]);
     assert_eq!(response.status, 200);
     let name = response.header("content-disposition").unwrap();
     assert!(name.starts_with("attachment; filename=\"hearth-"), "{name}");

@@ -8,6 +8,7 @@ const body = document.body;
 const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const formatter = (options) => new Intl.DateTimeFormat("en-GB", options).format;
 const clock = formatter({ timeStyle: "short" });
+const clockWithSeconds = formatter({ timeStyle: "medium" });
 const exactTime = new Intl.DateTimeFormat("sv-SE", { dateStyle: "short", timeStyle: "long" }).format; // ISO 8601 order
 const shortDay = formatter({ day: "numeric", month: "short" });
 const longDay = formatter({ dateStyle: "long" });
@@ -37,7 +38,8 @@ function labelCells(table) {
 function enhance(part) {
   for (const time of part.querySelectorAll("time[datetime][title]")) {
     const date = new Date(time.dateTime);
-    if (!isNaN(date)) time.textContent = localTime(date, "day" in time.dataset);
+    if (isNaN(date)) continue;
+    time.textContent = "seconds" in time.dataset ? `${shortDay(date)}, ${clockWithSeconds(date)}` : localTime(date, "day" in time.dataset);
   }
   part.querySelectorAll("table").forEach(labelCells);
 }
@@ -57,8 +59,12 @@ for (const input of document.querySelectorAll("input[type=date][data-instant]"))
   });
 }
 
-// On a narrow screen, the current section and tab may be outside their scrolling lists.
-for (const current of document.querySelectorAll(".pages [aria-current], .tabs [aria-current]")) {
+// In a low window, the current entry may be below the visible part of the navigation.
+const entry = document.querySelector(".menu [aria-current]");
+if (entry) $("menu").scrollTop = entry.offsetTop + 3 * entry.offsetHeight - $("menu").clientHeight;
+
+// On a narrow screen, the current tab may be outside its scrolling list.
+for (const current of document.querySelectorAll(".tabs [aria-current]")) {
   const list = current.closest("ul");
   const centre = () => (list.scrollLeft = current.offsetLeft - (list.clientWidth - current.offsetWidth) / 2);
   new ResizeObserver(centre).observe(list);
@@ -88,6 +94,8 @@ function compare(rows) {
   let more = rows.length;
   for (const row of document.querySelectorAll("tbody tr[id]")) {
     const there = now.has(row.id);
+    const box = row.querySelector("input[type=checkbox]");
+    if (box && there === row.classList.contains("gone")) Object.assign(box, { checked: false, disabled: !there });
     row.classList.toggle("gone", !there);
     if (there) more -= 1;
   }
@@ -189,7 +197,19 @@ if (pause) {
     paused ? rest() : watch();
   };
 }
-$("news")?.addEventListener("click", () => location.reload());
+
+// Selected rows stay selected when the page is reloaded to show new ones.
+const rowBoxes = (parent) => [...parent.querySelectorAll("tbody input[type=checkbox]:enabled")];
+$("news")?.addEventListener("click", () => {
+  history.replaceState({ selected: rowBoxes(body).filter((box) => box.checked).map((box) => box.value) }, "");
+  location.reload();
+});
+addEventListener("pageshow", () => {
+  const selected = history.state?.selected;
+  if (!selected) return;
+  for (const box of rowBoxes(body)) box.checked = selected.includes(box.value);
+  history.replaceState(null, "");
+});
 
 // Warns before the session expires.
 const ends = Number(body.dataset.ends);
@@ -213,7 +233,7 @@ if (ends) {
 for (const all of document.querySelectorAll("input[data-all]")) {
   all.hidden = false;
   all.onchange = () => {
-    for (const one of all.closest("table").querySelectorAll("tbody input[type=checkbox]")) one.checked = all.checked;
+    for (const one of rowBoxes(all.closest("table"))) one.checked = all.checked;
   };
 }
 

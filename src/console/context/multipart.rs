@@ -58,26 +58,65 @@ pub(crate) async fn receive(
     payload: Payload,
     file_field: &str,
 ) -> Result<UploadedFile> {
-    let is_own_form = origin::is_same_origin(call.service(), request);
-    let is_own = |fields: &Fields| {
-        is_own_form && is_signed(&call.viewer.token, CSRF_PURPOSE, "", fields.get("token"))
-    };
     let mut reader = FormReader::new(payload, boundary(request).ok_or_else(incomplete)?);
     let (mut fields, mut file) = (Fields::default(), None);
     while let Some(mut part) = reader.next_part().await? {
         let name = part.name().ok_or_else(incomplete)?.to_owned();
         if name != file_field {
             fields.add(name, reader.text(&mut part).await?);
-        } else if is_own(&fields) {
+        } else if is_own(call, request, &fields) {
             let file_name = part.file_name().unwrap_or_default().to_owned();
             file = Some((file_name, store(&mut reader, &mut part).await?));
         } else {
-            let text = "This form comes from another site or from an earlier session. Reload the page and try again.";
-            return Err(PageError::new(StatusCode::FORBIDDEN, text));
+            return Err(foreign_form());
         }
     }
     call.form = fields;
     file.ok_or_else(|| PageError::invalid("No file was uploaded."))
+}
+
+/// Reads a form with small text files into `call`, without writing them to disk.
+///
+/// # Errors
+/// As [`receive`].
+pub(crate) async fn receive_texts(
+    call: &mut Call,
+    request: &HttpRequest,
+    payload: Payload,
+) -> Result<()> {
+    let mut reader = FormReader::new(payload, boundary(request).ok_or_else(incomplete)?);
+    let (mut fields, mut total) = (Fields::default(), 0);
+    while let Some(mut part) = reader.next_part().await? {
+        let name = part.name().ok_or_else(incomplete)?.to_owned();
+        let value = reader.text(&mut part).await?;
+        total += name.len() + value.len();
+        if total > MAX_TEXT_SIZE {
+            return Err(too_large());
+        }
+        fields.add(name, value);
+    }
+    if !is_own(call, request, &fields) {
+        return Err(foreign_form());
+    }
+    call.form = fields;
+    Ok(())
+}
+
+fn is_own(call: &Call, request: &HttpRequest, fields: &Fields) -> bool {
+    origin::is_same_origin(call.service(), request)
+        && is_signed(&call.viewer.token, CSRF_PURPOSE, "", fields.get("token"))
+}
+
+fn foreign_form() -> PageError {
+    let text = "This form comes from another site or from an earlier session. Reload the page and try again.";
+    PageError::new(StatusCode::FORBIDDEN, text)
+}
+
+fn too_large() -> PageError {
+    PageError::invalid(format!(
+        "The text in this form exceeds {} KB. Check that you chose the right files.",
+        MAX_TEXT_SIZE >> 10
+    ))
 }
 
 /// Streams a part to a temporary file.
@@ -191,7 +230,7 @@ where
         while let Some(chunk) = self.next_chunk(part).await? {
             value.extend_from_slice(&chunk);
             if value.len() > MAX_TEXT_SIZE {
-                return Err(incomplete());
+                return Err(too_large());
             }
         }
         Ok(String::from_utf8_lossy(&value).into_owned())

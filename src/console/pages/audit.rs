@@ -74,7 +74,7 @@ fn table(call: &Call, entries: &[Entry]) -> Markup {
                 tr id=(call.row(format!("e{}", entry.id))) {
                     td.time { (time(entry.at)) }
                     td.keep { b { (shown(&entry.text.username)) } }
-                    td { (summary(entry)) (changes(entry)) }
+                    td.rest { (summary(entry)) (changes(entry)) }
                     td.quiet.less.keep { (origin(entry)) }
                     td.n.less { a href={ "audit?before=" (entry.id + 1) "#e" (entry.id) } { (number(entry.id)) } }
                 }
@@ -144,7 +144,7 @@ pub(crate) fn origin(entry: &Entry) -> Markup {
     let details = entry.text.details.as_deref().unwrap_or_default();
     let last = details.lines().last().unwrap_or_default();
     html! {
-        "on " (entry.text.node)
+        span.keep { "on " (entry.text.node) }
         @if last.starts_with("via ") { br; (last) }
     }
 }

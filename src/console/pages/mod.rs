@@ -5,15 +5,17 @@
 //!
 //! ```text
 //! home            the overview, global search and the About page
-//! cluster         nodes, health, backups, bulk jobs and migration from Openfire
+//! cluster         nodes, incidents, logs, certificates, backups, jobs and migration from Openfire
 //! sessions        client sessions and announcements
-//! rooms           chat rooms and the PubSub service
+//! rooms           chat rooms, shared bookmarks and the PubSub service
 //! users           accounts, the tabs of a user's page, and CSV import
-//! groups          groups and shared rosters
+//! groups          groups, shared rosters and communication rules
+//! messages        the archive of one user or room
+//! compliance      the search across all archives
 //! federation      links to other servers, and the rules for their domains
 //! audit           the audit log, and the history of one object
 //! settings        system properties and the LDAP directory
-//! integrations    API keys, webhooks and external components
+//! integrations    administrators, API keys, webhooks and external components
 //! login, avatar   login and logout; avatar images
 //! sso             single sign-on with OpenID Connect
 //! app_passwords   the self-service page for users without administrative permissions
@@ -23,6 +25,7 @@ pub(crate) mod app_passwords;
 pub(crate) mod audit;
 pub(crate) mod avatar;
 pub(crate) mod cluster;
+pub(crate) mod compliance;
 pub(crate) mod federation;
 pub(crate) mod groups;
 pub(crate) mod home;

@@ -11,17 +11,21 @@ use futures_util::future::LocalBoxFuture;
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::pages::audit;
-use crate::pages::cluster::{history, import, import_report, jobs, node, nodes};
+use crate::pages::cluster::{
+    backup, certificates, history, import, import_report, incidents, jobs, logs, node, nodes,
+};
+use crate::pages::compliance;
 use crate::pages::federation;
 use crate::pages::groups::{self, group};
 use crate::pages::home::{about, overview, search};
-use crate::pages::integrations::{api_keys, components, webhooks};
+use crate::pages::integrations::{administrators, api_keys, components, webhooks};
 use crate::pages::messages;
 use crate::pages::rooms::{self, pubsub, room};
 use crate::pages::sessions::{self, announce};
 use crate::pages::settings::{directory, directory_form, properties, topic};
 use crate::pages::users::{self, csv_import, files, quotas, user};
 use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::menu;
 
 type ShowHandler = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<PageContent>>;
 type FormHandler = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<FormOutcome>>;
@@ -31,8 +35,7 @@ type UploadHandler =
 pub(crate) struct Page {
     /// The path relative to the console.
     pub name: &'static str,
-    /// The navigation entry that the page belongs to.
-    pub tab: &'static str,
+    tab: &'static str,
     show: ShowHandler,
     pub act: Option<FormHandler>,
     /// Handles a form with a file upload.
@@ -40,6 +43,11 @@ pub(crate) struct Page {
 }
 
 impl Page {
+    /// The navigation entry that the page belongs to.
+    pub(crate) fn tab(&self, call: &Call) -> &'static str {
+        menu::current(call, self.name, self.tab)
+    }
+
     /// # Errors
     /// The page's subject does not exist, or the viewer may not see it.
     pub(crate) async fn show(&self, call: &Call) -> Result<PageContent> {
@@ -68,40 +76,48 @@ const PAGES: &[Page] = &[
     page!("" in ""; overview::show),
     page!("cluster" in "cluster"; nodes::show, nodes::act),
     page!("node" in "cluster"; node::show, node::act),
-    page!("history" in "cluster"; history::show),
-    page!("import" in "cluster"; import::show, import::act, import::handle_upload),
-    page!("import-report" in "cluster"; import_report::show),
-    page!("jobs" in "cluster"; jobs::show, jobs::act),
+    page!("history" in "history"; history::show),
+    page!("incidents" in "incidents"; incidents::show, incidents::act),
+    page!("logs" in "logs"; logs::show),
+    page!("certificates" in "certificates"; certificates::show, certificates::act, certificates::install),
+    page!("backup" in "backup"; backup::show),
+    page!("import" in "import"; import::show, import::act, import::handle_upload),
+    page!("import-report" in "import"; import_report::show),
+    page!("jobs" in "jobs"; jobs::show, jobs::act),
     page!("sessions" in "sessions"; sessions::list::show, sessions::list::act),
     page!("rooms" in "rooms"; rooms::list::show),
     page!("new-room" in "rooms"; rooms::list::new, rooms::list::create),
     page!("room" in "rooms"; room::show, room::act),
-    page!("pubsub" in "rooms"; pubsub::show, pubsub::act),
-    page!("users" in "users"; users::list::show),
-    page!("files" in "users"; files::show, files::act),
-    page!("quotas" in "users"; quotas::show),
+    page!("pubsub" in "pubsub"; pubsub::show, pubsub::act),
+    page!("users" in "users"; users::list::show, users::list::act),
+    page!("files" in "files"; files::show, files::act),
+    page!("quotas" in "quotas"; quotas::show),
     page!("new-user" in "users"; users::list::new, users::list::create),
     page!("user-list" in "users"; csv_import::show, csv_import::act, csv_import::handle_upload),
     page!("user" in "users"; user::show, user::act),
-    page!("messages" in "users"; messages::show),
+    page!("messages" in "compliance"; messages::show),
     page!("groups" in "groups"; groups::list::show),
     page!("new-group" in "groups"; groups::list::new, groups::list::create),
     page!("group" in "groups"; group::show, group::act),
+    page!("rules" in "rules"; groups::rules::show, groups::rules::act),
+    page!("bookmarks" in "bookmarks"; rooms::bookmarks::show, rooms::bookmarks::act),
+    page!("compliance" in "compliance"; compliance::show, compliance::act),
     page!("federation" in "federation"; federation::show, federation::act),
     page!("audit" in "audit"; audit::show, audit::act),
     page!("settings" in "settings"; properties::show),
     page!("setting" in "settings"; properties::show_one, properties::act),
-    page!("directory" in "settings"; directory::show, directory::act),
-    page!("directory-settings" in "settings"; directory_form::show, directory_form::act),
+    page!("directory" in "directory"; directory::show, directory::act),
+    page!("directory-settings" in "directory"; directory_form::show, directory_form::act),
     page!("topic" in "settings"; topic::show, topic::act),
+    page!("administrators" in "administrators"; administrators::show),
     page!("keys" in "keys"; api_keys::show, api_keys::act),
     page!("new-key" in "keys"; api_keys::new, api_keys::create),
-    page!("webhooks" in "keys"; webhooks::show, webhooks::act),
-    page!("new-webhook" in "keys"; webhooks::new, webhooks::create),
-    page!("components" in "keys"; components::show, components::act),
-    page!("new-component" in "keys"; components::new, components::create),
-    page!("component-secret" in "keys"; components::show_secret_form, components::set_secret),
-    page!("announce" in "about"; announce::show, announce::act),
+    page!("webhooks" in "webhooks"; webhooks::show, webhooks::act),
+    page!("new-webhook" in "webhooks"; webhooks::new, webhooks::create),
+    page!("components" in "components"; components::show, components::act),
+    page!("new-component" in "components"; components::new, components::create),
+    page!("component-secret" in "components"; components::show_secret_form, components::set_secret),
+    page!("announce" in "announce"; announce::show, announce::act),
     page!("about" in "about"; about::show),
     page!("find" in "find"; search::show),
 ];

@@ -22,7 +22,7 @@ use crate::http::cookies::Cookie;
 use crate::http::headers::{redirect, response};
 use crate::http::origin::{self, Client};
 use crate::pages::cluster::{backup, import};
-use crate::pages::{app_passwords, avatar, login, sso};
+use crate::pages::{app_passwords, avatar, compliance, login, sso};
 use crate::state::Console;
 use crate::ui::layout::error_page;
 
@@ -46,12 +46,13 @@ enum Route {
     Avatar,
     Backup,
     UserExport,
+    ComplianceDownload,
     Page(&'static Page),
     NotFound,
 }
 
 impl Route {
-    fn of(path: &str) -> Self {
+    fn of(method: &Method, path: &str) -> Self {
         let Some(name) = path.strip_prefix(BASE) else {
             return Self::Root;
         };
@@ -64,8 +65,9 @@ impl Route {
             "theme" => Self::Theme,
             "live" => Self::Live,
             "avatar" => Self::Avatar,
-            "backup" => Self::Backup,
+            "backup" if *method == Method::POST => Self::Backup,
             "export" => Self::UserExport,
+            compliance::DOWNLOAD => Self::ComplianceDownload,
             _ => match (Asset::find(name), page_table::find(name)) {
                 (Some(asset), _) => Self::Asset(asset),
                 (_, Some(page)) => Self::Page(page),
@@ -89,6 +91,7 @@ impl Route {
             Self::Avatar => "avatar",
             Self::Backup => "backup",
             Self::UserExport => "export",
+            Self::ComplianceDownload => compliance::DOWNLOAD,
             Self::Page(page) => page.name,
         };
         Some(trace::Route(BASE, name))
@@ -104,9 +107,11 @@ impl HttpService for ConsoleRouter {
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
-            let route = Route::of(request.path());
-            let is_transfer =
-                matches!(route, Route::Backup | Route::UserExport) || multipart::has_file(&request);
+            let route = Route::of(request.method(), request.path());
+            let is_transfer = matches!(
+                route,
+                Route::Backup | Route::UserExport | Route::ComplianceDownload
+            ) || multipart::has_file(&request);
             let mut span = HttpSpan::start(&request, route.template()).long_running(is_transfer);
             let handler = pin!(self.0.handle_request(route, request, payload));
             span.run(handler).await
@@ -223,7 +228,12 @@ impl Console {
             Route::Page(page) if multipart::has_file(&request) => {
                 dispatch::handle_upload(call, page, &request, payload, &client).await
             }
-            Route::Page(_) | Route::Backup | Route::UserExport | Route::Logout | Route::Theme
+            Route::Page(_)
+            | Route::Backup
+            | Route::UserExport
+            | Route::ComplianceDownload
+            | Route::Logout
+            | Route::Theme
                 if is_form =>
             {
                 let (operator, limits) = (
@@ -245,6 +255,7 @@ impl Console {
                     Route::Page(page) => dispatch::act(call, page, &client).await,
                     Route::Backup => backup::download(&call).await,
                     Route::UserExport => backup::export_user(&call).await,
+                    Route::ComplianceDownload => compliance::download(call).await,
                     Route::Logout => login::log_out(&call, &client).await,
                     _ => theme(&call, &client),
                 }

@@ -233,7 +233,7 @@ pub(crate) fn line_chart(series: Series, lines: &[Line<'_>], timeline: &Timeline
                     } }
                     @for (node, event) in timeline.events {
                         @let x = timeline.percent(event.time);
-                        g.event data-time=(event.time.0) data-text={ (node) ": " (event.text) } {
+                        g.event data-time=(event.time.0) data-text={ (node) ": " (event.text.replace('`', "")) } {
                             line x1=(x) x2=(x) y1="0" y2="100%" {}
                             text x=(x) y="-3" { (event_symbol(&event.kind)) }
                         }

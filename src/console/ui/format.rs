@@ -63,6 +63,11 @@ pub(crate) fn time(at: Timestamp) -> Markup {
     html! { time datetime=(at.to_stamp()) title=(formatted(at, TOOLTIP)) { (formatted(at, format)) } }
 }
 
+/// A time with its seconds, converted like [`time`].
+pub(crate) fn exact_time(at: Timestamp) -> Markup {
+    html! { time datetime=(at.to_stamp()) title=(formatted(at, TOOLTIP)) data-seconds { (formatted(at, "%-d %b, %H:%M:%S")) } }
+}
+
 /// The day of a deadline, converted like [`time`].
 pub(crate) fn day(at: Timestamp) -> Markup {
     html! { time datetime=(at.to_stamp()) title=(formatted(at, TOOLTIP)) data-day { (formatted(at, "%-d %B %Y")) } }
@@ -70,12 +75,30 @@ pub(crate) fn day(at: Timestamp) -> Markup {
 
 /// How long ago, roughly: `4 min`.
 pub(crate) fn ago(at: Timestamp) -> String {
-    let seconds = (Timestamp::now().0 - at.0).max(0) / 1000;
+    let now = Timestamp::now();
+    match now.0 - at.0 {
+        ..60_000 => "now".into(),
+        _ => span(at, now),
+    }
+}
+
+/// The time between two moments, roughly: `40 s`.
+pub(crate) fn span(start: Timestamp, end: Timestamp) -> String {
+    let seconds = (end.0 - start.0).max(0) / 1000;
     match seconds {
-        0..60 => "now".into(),
+        0..60 => format!("{seconds} s"),
         60..3600 => format!("{} min", seconds / 60),
         3600..172_800 => format!("{} h", seconds / 3600),
         _ => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// A message that was written for a terminal, with its backticks turned into code.
+pub(crate) fn prose(text: &str) -> Markup {
+    html! {
+        @for (at, part) in text.split('`').enumerate() {
+            @if at.is_multiple_of(2) { (part) } @else { code { (part) } }
+        }
     }
 }
 
@@ -88,6 +111,14 @@ pub(crate) fn id(kind: &str, name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn backticks_become_code_and_markup_stays_text() {
+        assert_eq!(
+            prose("<b> `a <i>`.").0,
+            "&lt;b&gt; <code>a &lt;i&gt;</code>."
+        );
+    }
 
     #[test]
     fn numbers_and_sizes_are_easy_to_read() {

@@ -1,4 +1,4 @@
-//! The layout shared by all pages: navigation bar, flash messages and footer.
+//! The layout shared by all pages: header, side navigation, flash messages and footer.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -7,8 +7,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::content::{PageContent, Undo};
 use super::format::{number, time};
-use super::names;
-use super::navigation::SECTIONS;
+use super::{menu, names};
 use crate::assets::{ICON, SCRIPT, STYLE};
 use crate::context::call::Call;
 use crate::http::fields::link;
@@ -81,10 +80,12 @@ pub(crate) fn page(
 ) -> String {
     let viewer = &call.viewer;
     let body = html! {
-        body data-live=(path) data-index=(call.state.index) data-ends=(viewer.expires.0) {
+        body.framed data-live=(path) data-index=(call.state.index) data-ends=(viewer.expires.0) {
             a.skip href="#main" { "Skip to content" }
-            (bar(call, tab))
+            (bar(call))
+            (menu::render(call, tab))
             main id="main" tabindex="-1" {
+                (menu::breadcrumb(call, tab))
                 (quorum_notice(call))
                 div role="status" id="said" { @if let Some(message) = message { (flash_message(call, message)) } }
                 (shown.main)
@@ -95,21 +96,17 @@ pub(crate) fn page(
     document(&shown.title, &viewer.theme, body)
 }
 
-fn bar(call: &Call, tab: &str) -> Markup {
+fn bar(call: &Call) -> Markup {
+    let name = &call.viewer.operator.name;
     html! {
         header.bar {
+            (menu::button())
             (brand("./"))
-            nav aria-label="Pages" {
-                ul.pages {
-                    @for (name, title) in SECTIONS.iter().filter(|(name, _)| call.may_open(name)) {
-                        @let href = if name.is_empty() { "./" } else { name };
-                        li { a href=(href) aria-current=[(*name == tab).then_some("page")] { (title) } }
-                    }
-                }
-            }
             form.find role="search" aria-label="Everything" action="find" {
-                input type="search" name="q" id="find" autocomplete="off" aria-label="Search for a user, room, group, node or setting" placeholder="Search   /" value=(call.query.get("q"));
+                input type="search" name="q" id="find" autocomplete="off" aria-label="Search for a page, setting, user, room, group or node" placeholder="Search" value=(call.query.get("q"));
             }
+            span.account { span.unseen { "Logged in as " } (call.anchor(&link("user", &[("name", name)]), names::shown(name))) }
+            form method="post" action="logout" { (call.hidden_fields("logout")) button { "Log out" } }
         }
     }
 }
@@ -149,10 +146,9 @@ fn page_footer(call: &Call) -> Markup {
     let Viewer {
         operator, theme, ..
     } = &call.viewer;
-    let own_page = link("user", &[("name", &operator.name)]);
     html! {
         footer {
-            span { "Logged in as " (call.anchor(&own_page, names::shown(&operator.name))) " on " b { (call.service().host()) } }
+            span { (call.service().domain()) " on " span.keep { (call.service().host()) } }
             span.quiet { "Time zone: " span data-zone { "UTC" } }
             span.choices {
                 a href="about" { "About" }
@@ -169,7 +165,6 @@ fn page_footer(call: &Call) -> Markup {
                     }
                 }
             }
-            form method="post" action="logout" { (call.hidden_fields("logout")) button { "Log out" } }
         }
     }
 }

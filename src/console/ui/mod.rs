@@ -2,7 +2,8 @@
 //!
 //! ```text
 //! content              what the handlers of a page return
-//! layout, navigation   the frame of every page; sections, tabs and links
+//! layout, menu         the frame of every page, and its side navigation
+//! navigation           tabs and links
 //! forms, confirm       forms and buttons; the confirmation page
 //! edit_conflict        optimistic concurrency for forms
 //! permission_form      the fields that grant permissions
@@ -23,6 +24,7 @@ pub(crate) mod layout;
 pub(crate) mod ldap_managed;
 pub(crate) mod listing;
 mod live_values;
+pub(crate) mod menu;
 pub(crate) mod names;
 pub(crate) mod navigation;
 pub(crate) mod permission_form;

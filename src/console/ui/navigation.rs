@@ -1,4 +1,4 @@
-//! Sections, tabs and links. The viewer is offered only those that they may open.
+//! Tabs and links. The viewer is offered only those that they may open.
 
 use hearth_base::scopes::Area;
 use maud::{Markup, html};
@@ -7,20 +7,6 @@ use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::context::permission::read;
 use crate::http::fields::link;
-
-/// The entries of the navigation bar: the first page of each section, and its title.
-pub(crate) const SECTIONS: &[(&str, &str)] = &[
-    ("", "Overview"),
-    ("cluster", "Cluster"),
-    ("sessions", "Sessions"),
-    ("rooms", "Rooms"),
-    ("users", "Users"),
-    ("groups", "Groups"),
-    ("federation", "Federation"),
-    ("audit", "Audit"),
-    ("settings", "Settings"),
-    ("keys", "API keys"),
-];
 
 /// A tab: its name, its title, and the area that the viewer must be able to read.
 pub(crate) type Tab = (&'static str, &'static str, Area);

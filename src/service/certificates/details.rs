@@ -11,7 +11,8 @@ use crate::Invalid;
 /// The maximum size of the chain, and of the key. Many TLS clients reject a larger handshake.
 const MAX_PEM_BYTES: usize = 64 * 1024;
 
-const FORCE_HINT: &str = "use --force (force=true in the API) to install it anyway";
+/// Ends the errors that `force` overrides.
+pub const FORCE_HINT: &str = "use --force (force=true in the API) to install it anyway";
 
 /// The public facts about the cluster certificate.
 #[derive(Clone, Debug)]
@@ -33,15 +34,13 @@ pub struct CertificateDetails {
 
 impl CertificateDetails {
     pub(super) fn of(certificate: &Certificate, domain: &Domain, installed: Timestamp) -> Self {
-        let digest = Sha256::digest(certificate.leaf());
-        let bytes: Vec<String> = digest.iter().map(|byte| format!("{byte:02X}")).collect();
         let now = Timestamp::now();
         let problem = certificate.problem(Some(domain), now);
         let defects = certificate.defects(now).into_iter();
         let warnings = defects.map(|defect| certificate.defect_problem(defect).to_string());
         Self {
             names: certificate.names(),
-            fingerprint: bytes.join(":"),
+            fingerprint: fingerprint(certificate),
             issuer: certificate.issuer(),
             chain_length: certificate.chain_length(),
             warnings: warnings.collect(),
@@ -57,6 +56,12 @@ impl CertificateDetails {
         let (fingerprint, names) = (&self.fingerprint, self.names.join(", "));
         format!("fingerprint = {fingerprint}, expires = {expires}, names = {names}")
     }
+}
+
+pub(super) fn fingerprint(certificate: &Certificate) -> String {
+    let digest = Sha256::digest(certificate.leaf());
+    let bytes: Vec<String> = digest.iter().map(|byte| format!("{byte:02X}")).collect();
+    bytes.join(":")
 }
 
 pub(super) fn parse(pem: &Pem) -> Result<Certificate, PemError> {

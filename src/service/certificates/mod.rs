@@ -2,20 +2,23 @@
 //!
 //! ```text
 //! details   validates a certificate, and describes it without its key
+//! served    describes the certificates that this node presents
 //! upkeep    reloads certificate files, and reports expiry as a health finding
 //! ```
 
 mod details;
+mod served;
 mod upkeep;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-pub use details::CertificateDetails;
+pub use details::{CertificateDetails, FORCE_HINT};
 use hearth_base::clock::Timestamp;
 use hearth_http::CertificateSource;
 use hearth_http::tls::{Certificate, NodeCertificates, Purpose};
 use hearth_state::certificates::{Command as Change, Installed, Pem};
 use hearth_state::{Authority, Command, Refusal, State};
+pub use served::{ServedCertificate, ServedCertificates, Source};
 pub(crate) use upkeep::start_upkeep;
 
 use crate::backend::Request;

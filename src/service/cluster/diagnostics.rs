@@ -16,10 +16,14 @@ use hearth_state::State;
 use hearth_state::properties::is_secret;
 
 use super::{ClusterManager, NodeId};
+use crate::certificates::ServedCertificates;
 use crate::properties::property::Kind;
 use crate::properties::registry::REGISTRY;
 use crate::properties::{self, MOTD_MESSAGE, MOTD_SUBJECT, WELCOME_MESSAGE};
-use crate::{Backend, ServiceError};
+use crate::{Backend, Service, ServiceError};
+
+/// The system fact that holds a node's [`ServedCertificates`], as JSON.
+const CERTIFICATES_FACT: &str = "certificates";
 
 /// The diagnostics of the cluster, without secrets.
 pub struct Diagnostics {
@@ -28,17 +32,40 @@ pub struct Diagnostics {
     pub properties: BTreeMap<String, String>,
 }
 
-impl ClusterManager {
+impl Service {
     /// Starts responding to requests for this node's diagnostics. `metrics` renders the metrics
     /// page, and returns `None` once the node is shutting down.
     pub fn serve_diagnostics(&self, metrics: impl Fn() -> Option<String> + Send + Sync + 'static) {
         // The backend owns the cluster handle, which owns the closure.
-        let backend = Arc::downgrade(&self.backend);
-        self.backend.cluster.serve_diagnostics(move || {
+        let backend = Arc::downgrade(&self.cluster.backend);
+        let certificates = Arc::downgrade(&self.certificates);
+        self.cluster.backend.cluster.serve_diagnostics(move || {
             let running = backend.upgrade().zip(metrics());
             let (backend, metrics) = running.ok_or_else(|| "it is shutting down".to_owned())?;
-            own_diagnostics(&backend, &metrics)
+            let mut own = own_diagnostics(&backend, &metrics)?;
+            // Every client is sent the certificates, so they need no masking.
+            if let Some(certificates) = certificates.upgrade() {
+                let served = serde_json::to_string(&certificates.served())
+                    .map_err(|error| error.to_string())?;
+                own.system.insert(CERTIFICATES_FACT.to_owned(), served);
+            }
+            Ok(own)
         });
+    }
+}
+
+impl ClusterManager {
+    /// The certificates that each member presents. It needs no quorum.
+    pub async fn served_certificates(
+        &self,
+    ) -> BTreeMap<NodeId, Result<ServedCertificates, DiagnosticsError>> {
+        let read = |node: NodeDiagnostics| {
+            let fact = node.system.get(CERTIFICATES_FACT);
+            fact.and_then(|json| serde_json::from_str::<ServedCertificates>(json).ok())
+                .ok_or(DiagnosticsError::Unsupported)
+        };
+        let nodes = self.backend.cluster.diagnostics().await.into_iter();
+        nodes.map(|(id, node)| (id, node.and_then(read))).collect()
     }
 
     /// Collects the diagnostics of all members. It needs no quorum, and waits only a few seconds

@@ -47,6 +47,13 @@ impl WatchedListeners {
             .push(listener);
     }
 
+    /// Whether this node has such a listener. It does without a default port that is taken.
+    pub fn has(&self, kind: ListenerKind, is_encrypted: bool) -> bool {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter()
+            .any(|one| one.kind == kind && one.is_encrypted == is_encrypted)
+    }
+
     /// The key and status of the listener in the worst state, unless all accept connections. `None`
     /// for a filter selects all listeners.
     pub fn problem(

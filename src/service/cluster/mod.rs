@@ -5,6 +5,7 @@
 //! diagnostics     what a bug report needs, without secrets
 //! health          liveness and readiness probes
 //! health_checks   health checks for operators
+//! incident_log    past incidents, from the histories of the nodes
 //! limits          health checks for limits that an installation reaches with age
 //! notifications   tells operators about incidents
 //! metrics         Prometheus metrics
@@ -15,6 +16,7 @@ pub mod diagnostics;
 mod disk_gauges;
 pub mod health;
 mod health_checks;
+pub mod incident_log;
 mod limits;
 pub mod listeners;
 mod metrics;

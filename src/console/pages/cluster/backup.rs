@@ -1,7 +1,8 @@
-//! Browser downloads: a backup, a full export, and one user's data.
+//! The backup page, and the downloads: a backup, a full export, and one user's data.
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
 use hearth_service::backup::Download;
@@ -10,27 +11,60 @@ use maud::{Markup, html};
 use crate::context::call::Call;
 use crate::context::errors::PageError;
 use crate::http::headers::response;
-use crate::ui::format::time;
+use crate::ui::content::PageContent;
+use crate::ui::format::{span, time};
 use crate::ui::layout::error_page;
 
-/// The backup section of the cluster page.
-pub(crate) fn section(call: &Call) -> Markup {
-    let last = html! {
-        @match call.state.nodes.backed_up() {
-            Some(at) => p { "The last backup with " code { "hearth backup" } " was made at " (time(at)) "." },
-            None => p { "No backup has been made with " code { "hearth backup" } " yet. Schedule it to run nightly." },
-        }
-    };
+/// The age at which the shipped alert rule fires too.
+const OVERDUE_MS: i64 = 2 * DAY_MS;
+
+/// When `hearth backup` last completed.
+pub(crate) fn status(call: &Call) -> Markup {
+    let now = Timestamp::now();
     html! {
-        h2 { "Backup" }
-        (call.block("backup", last))
-        @if call.may_send("backup", "backup") {
-            p { "A backup contains everything, including password hashes, the API secret and all messages. Protect it like the server itself." }
-            (call.action_button("backup", "backup", &[], "Download a backup"))
-            p { "An export can be imported by other XMPP servers: accounts with password hashes, rosters and messages. It also contains groups, rooms and settings, for Hearth." }
-            (call.action_button("backup", "backup", &[("what", "export")], "Download an export"))
+        @match call.state.nodes.backed_up() {
+            Some(at) if now.0 - at.0 > OVERDUE_MS => { (time(at)) " " span.tag.warn { (span(at, now)) " ago" } },
+            Some(at) => { (time(at)) " " span.tag.good { "Recent" } },
+            None => span.tag.warn { "None yet" },
         }
     }
+}
+
+pub(crate) async fn show(call: &Call) -> Result<PageContent, PageError> {
+    let main = html! {
+        h1 { "Backup and export" }
+        p.lead { "A backup restores this cluster, and an export moves its data to another server. Both contain password hashes and all messages, so protect them like the server itself." }
+        div.panels {
+            section.panel {
+                h2 { "Back up now" }
+                p { "All data in one file, including uploaded files, the API secret and the cluster certificate with its key. The nodes' configuration files are not included." }
+                (call.form("tools", "backup", "backup", call.button("main", "Download a backup")))
+                p.hint { "Check the file with " code { "hearth backup verify" } ". A download does not count as the last backup, because the server cannot tell whether it was saved." }
+            }
+            section.panel id="schedule" {
+                h2 { "Scheduled backups" }
+                p { "Last backup: " (call.value("backup", status(call))) }
+                p { "With the Debian package, enable the nightly timer on one node:" }
+                pre { "systemctl enable --now hearth-backup.timer" }
+                p { "Elsewhere, run this every night:" }
+                pre { "hearth backup --keep 7 /backup" }
+            }
+            section.panel {
+                h2 { "Export" }
+                p { "Accounts, rosters and messages as XML (XEP-0227), which other XMPP servers can import. It also has the groups, rooms and settings, for Hearth." }
+                div.tools { (call.action_button("backup", "backup", &[("what", "export")], "Download an export")) }
+            }
+            section.panel {
+                h2 { "Import and restore" }
+                p { "An import adds data to the running cluster; " code { "hearth import" } " also reads exports. A restore creates a new cluster, so run " code { "hearth restore" } " on the server." }
+                div.tools {
+                    @if call.may_open("import") { a.button href="import" { "Import from Openfire" } }
+                    @if call.may_open("user-list") { a.button href="user-list" { "Import users from CSV" } }
+                }
+            }
+        }
+    };
+    Ok(PageContent::new("Backup and export", main))
 }
 
 /// Streams the backup or export that the form requests.
@@ -60,7 +94,7 @@ pub(crate) async fn export_user(call: &Call) -> HttpResponse {
     }
 }
 
-fn download_response(download: Result<Download, ServiceError>) -> HttpResponse {
+pub(crate) fn download_response(download: Result<Download, ServiceError>) -> HttpResponse {
     match download {
         Ok(Download {
             name,

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 
 use crate::context::call::Call;
 use crate::state::overview::display_name;
-use crate::ui::format::number;
+use crate::ui::format::prose;
 
 /// The headline, and below it every finding with a link to the page that helps with it.
 pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
@@ -17,20 +17,29 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
         (call.block("verdict", html! {
             h1.state {
                 span class={ "dot " (class(verdict.severity())) } aria-hidden="true" {}
-                span { (verdict.headline()) }
-                small { "log index " (number(call.state.index)) }
+                span { (prose(&verdict.headline())) }
             }
         }))
         (call.block("warnings", html! {
             @for problem in &verdict.problems {
-                @let (severity, link) = (problem.finding.severity, details(problem));
-                p class={ "notice" @if severity == Severity::Critical { " bad" } } { span {
-                    b { (severity.label()) ":" } " " (problem.text()) ". "
-                    @if call.may_open(&link) { a href=(link) { "Details" } }
-                } }
+                (notice(problem, Some(details(problem)).filter(|link| call.may_open(link))))
             }
         }))
     }
+}
+
+pub(super) fn notice(problem: &Problem, link: Option<String>) -> Markup {
+    let severity = problem.finding.severity;
+    html! {
+        p.notice.bad[severity == Severity::Critical] { span {
+            b { (severity.label()) ":" } " " (prose(&problem.text())) ". "
+            @if let Some(link) = link { a href=(link) { "Details" } }
+        } }
+    }
+}
+
+pub(super) fn severity_tag(severity: Severity) -> Markup {
+    html! { span class={ "tag " (class(Some(severity))) } { (severity.label()) } }
 }
 
 fn class(severity: Option<Severity>) -> &'static str {
@@ -41,14 +50,20 @@ fn class(severity: Option<Severity>) -> &'static str {
     }
 }
 
-fn details(problem: &Problem) -> String {
+/// The page that helps with a problem.
+pub(super) fn details(problem: &Problem) -> String {
     let is = |check| problem.finding.is(check);
     match problem.subjects().first() {
         _ if is(Check::Webhooks) => "webhooks".into(),
         _ if is(Check::Components) => "components".into(),
         _ if is(Check::Federation) || is(Check::Push) => "federation".into(),
-        _ if is(Check::LdapSync) => "directory".into(),
-        _ if is(Check::PendingRestart) || is(Check::UploadSpace) => "settings".into(),
+        _ if is(Check::LdapSync) || is(Check::LdapTls) => "directory".into(),
+        _ if is(Check::Certificate) => "certificates".into(),
+        _ if is(Check::CommunicationRules) => "rules".into(),
+        _ if is(Check::IdentityProvider) => "topic?name=sso".into(),
+        _ if is(Check::ArchiveSize) => "topic?name=messages".into(),
+        _ if is(Check::UploadSpace) => "topic?name=files".into(),
+        _ if is(Check::PendingRestart) => "settings".into(),
         _ if is(Check::Members) => "cluster".into(),
         Some((id, _)) => format!("node?id={id}"),
         None => "cluster".into(),

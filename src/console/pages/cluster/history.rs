@@ -12,7 +12,7 @@ use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
 use crate::ui::chart::{self, Line, Timeline, event_symbol, line_chart};
 use crate::ui::content::PageContent;
-use crate::ui::format::time;
+use crate::ui::format::{prose, time};
 
 const HOUR_MS: i64 = 3_600_000;
 /// How many of the most recent events are marked and listed.
@@ -93,7 +93,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         h2 { "Events" }
         (call.block("events", view.event_list()))
     };
-    Ok(PageContent::new("History · Cluster", main))
+    Ok(PageContent::new("History", main))
 }
 
 /// The most important charts of one node for the last hour.
@@ -196,7 +196,7 @@ impl View {
         };
         let missing = html! {
             @for (name, _, history) in &self.nodes {
-                @if let Err(reason) = &history.recording { p.notice { span { "No history: " (name) " " (reason) } } }
+                @if let Err(reason) = &history.recording { p.notice { span { "No history: " (name) " " (prose(reason)) } } }
             }
         };
         let recorded = self.events.iter().map(|(_, event)| event.kind.as_str());
@@ -234,8 +234,8 @@ impl View {
                 thead { tr { th { "Time" } th { "Recorded by" } th { "Event" } } }
                 tbody { @for (name, event) in self.events.iter().rev() { tr {
                     td.time { (time(event.time)) }
-                    td { (name) }
-                    td { span aria-hidden="true" { (event_symbol(&event.kind)) " " } (event.text) }
+                    td.keep { (name) }
+                    td { span aria-hidden="true" { (event_symbol(&event.kind)) " " } (prose(&event.text)) }
                 } } }
             } }
             @if self.omitted_events > 0 {

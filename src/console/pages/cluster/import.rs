@@ -62,14 +62,6 @@ pub(crate) fn status_page(
     Some(headers::html(response, page))
 }
 
-/// The migration section of the cluster page.
-pub(crate) fn section() -> Markup {
-    html! {
-        h2 { "Import" }
-        p { "Accounts with their passwords, rosters, groups, rooms and messages can be " a href="import" { "imported from Openfire" } ". That page also has the reports of earlier imports." }
-    }
-}
-
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let main = match call.console.import.step() {
         Step::Idle => upload_form(call),

@@ -29,14 +29,6 @@ impl Row for (u64, &Arc<Failure>) {
     }
 }
 
-/// The jobs section of the cluster page.
-pub(crate) fn section() -> Markup {
-    html! {
-        h2 { "Jobs" }
-        p { "API clients can submit many requests as one job. " a href="jobs" { "View jobs" } "." }
-    }
-}
-
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let name = call.query.get("name");
     if !name.is_empty() {

@@ -1,19 +1,24 @@
-//! The Cluster section.
+//! The pages for operating the servers.
 //!
 //! ```text
 //! nodes, node             the cluster page, and one node
 //! health                  the result of the health checks, and the next node to restart
 //! history                 charts of the last 30 days
-//! backup                  downloads of backups and exports
+//! incidents, logs         current and past findings; recent warnings and errors
+//! certificates            what each node presents, and the cluster certificate
+//! backup                  backups and exports
 //! jobs                    bulk jobs
 //! import, import_report   migration from Openfire
 //! ```
 
 pub(crate) mod backup;
+pub(crate) mod certificates;
 pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod import;
 pub(crate) mod import_report;
+pub(crate) mod incidents;
 pub(crate) mod jobs;
+pub(crate) mod logs;
 pub(crate) mod node;
 pub(crate) mod nodes;

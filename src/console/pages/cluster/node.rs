@@ -1,16 +1,22 @@
 //! The page of one node: status, charts, background tasks, recent warnings and operator actions.
 
-use futures_util::future::join;
+use std::time::Duration;
+
+use futures_util::future::join3;
 use hearth_service::cluster::{MemberStatus, Overview};
 use maud::{Markup, html};
+use tokio::time::timeout;
 
-use super::history;
 use super::nodes::{selected_node, state};
+use super::{certificates, history, logs};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
 use crate::ui::content::{FormOutcome, PageContent};
-use crate::ui::format::{day, number, size, time};
+use crate::ui::format::{day, number, prose, size, time};
+
+/// All nodes are asked for their certificates, and one that hangs must not hold up this page.
+const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
@@ -23,23 +29,24 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     if call.query.get("do") == "remove" && call.may_send("node", "remove") {
         return Ok(confirm_removal(call, member));
     }
-    let warnings = call.service().cluster.node_warnings(member.id);
-    let (warnings, charts) = join(warnings, history::of_node(call, &overview, member.id)).await;
+    let (warnings, certificate, charts) = join3(
+        logs::of_node(call, member),
+        certificate(call, member),
+        history::of_node(call, &overview, member.id),
+    )
+    .await;
     let charts = charts?;
     let main = html! {
         h1 { (display_name(member)) " " small { (call.value("state", state(&overview, member))) } }
         (call.block("figures", details(call, member)))
+        (certificate)
         (actions(call, &overview, member))
         h2 { "Last hour" a href={ "history?node=" (member.id) } { "Full history" } }
         (charts)
         h2 { "Background tasks" }
         (call.block("workers", workers(member)))
-        h2 { "Recent warnings" }
-        @match warnings {
-            None => p.empty { "The node is not responding." },
-            Some(lines) if lines.is_empty() => p.empty { "No warnings since the node started." },
-            Some(lines) => pre { @for line in lines.iter().rev() { (format_log_line(line)) "\n" } },
-        }
+        h2 { "Recent warnings" a href={ "logs?node=" (member.id) } { "All recent lines" } }
+        (warnings)
     };
     Ok(PageContent::new(
         format!("{} · Cluster", display_name(member)),
@@ -62,9 +69,29 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
                 div { dt { "Memory" } dd { (size(own.memory)) } }
                 div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }
                 div { dt { "Version" } dd { (own.version) } }
-                @if let Some(end) = own.certificate_expiry { div { dt { "TLS certificate expires" } dd { (day(end)) } } }
             }
             div { dt { "Node ID" } dd.mono { (member.id) } }
+        }
+    }
+}
+
+async fn certificate(call: &Call, member: &MemberStatus) -> Markup {
+    if call.is_update || member.report.is_none() {
+        return Markup::default();
+    }
+    let nodes = timeout(
+        CERTIFICATE_TIMEOUT,
+        call.service().cluster.served_certificates(),
+    )
+    .await;
+    let served = nodes
+        .ok()
+        .and_then(|mut nodes| nodes.remove(&member.id)?.ok());
+    html! {
+        @if let Some(certificate) = served.and_then(|served| served.xmpp.or(served.https)) {
+            p { a href="certificates" { "TLS certificate" } ": " (certificates::status(&certificate)) }
+        } @else if let Some(end) = member.report.as_ref().and_then(|own| own.certificate_expiry) {
+            p { a href="certificates" { "TLS certificate" } ": Expires " (day(end)) }
         }
     }
 }
@@ -85,7 +112,7 @@ fn workers(member: &MemberStatus) -> Markup {
                 td { @if let Some(at) = worker.last_run { (time(at)) } @else { "–" } }
                 td {
                     @if let Some(since) = worker.failing_since { b.warn { "Failing since " (time(since)) ". " } }
-                    @if let Some((at, error)) = &worker.last_error { (time(*at)) " " (error) } @else { "–" }
+                    @if let Some((at, error)) = &worker.last_error { (time(*at)) " " (prose(error)) } @else { "–" }
                 }
             } } }
         } }
@@ -105,32 +132,6 @@ fn actions(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
             @if overview.members.len() > 1 && call.may_send("node", "remove") { a.button.end href={ "node?id=" (id) "&do=remove" } { "Remove from the cluster…" } }
         }
     }
-}
-
-/// Formats a log line for display, since the log may be JSON.
-fn format_log_line(line: &str) -> String {
-    let Ok(serde_json::Value::Object(fields)) = serde_json::from_str(line) else {
-        return line.to_owned();
-    };
-    let text = |name: &str| {
-        fields
-            .get(name)
-            .and_then(|value| value.as_str())
-            .unwrap_or_default()
-    };
-    let others = fields
-        .iter()
-        .filter(|(name, _)| !["timestamp", "level", "message", "target"].contains(&name.as_str()));
-    let others = others
-        .map(|(name, value)| format!("{name}={value}"))
-        .collect::<Vec<_>>();
-    format!(
-        "{} {} {} {}",
-        text("timestamp"),
-        text("level"),
-        text("message"),
-        others.join(" ")
-    )
 }
 
 fn confirm_removal(call: &Call, member: &MemberStatus) -> PageContent {

@@ -1,6 +1,5 @@
 //! The cluster page: node status, leadership transfer and the consistency check.
 
-use hearth_base::scopes::Area;
 use hearth_service::cluster::NodeId;
 use hearth_service::cluster::checksums::{Comparison, compare};
 use hearth_service::cluster::health_report::disk_space;
@@ -8,7 +7,6 @@ use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
 use maud::{Markup, html};
 
 use super::health::{health, next_to_restart};
-use super::{backup, import, jobs};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
@@ -21,15 +19,11 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (health(call, &overview))
         (table(call, &overview))
         (call.block("facts", raft_summary(&overview)))
-        p { a href="history" { "History: charts and events of the last 30 days" } }
         h2 id="next" { "Next node to restart" }
         (call.block("restart", restart_advice(call, &overview)))
         h2 { "Consistency check" }
         p { "Each node computes a checksum of its state at the same log entry. With many accounts this takes a few seconds." }
         (call.action_button("cluster", "compare", &[], "Run the check"))
-        @if call.may_read(Area::Backup) { (backup::section(call)) }
-        (jobs::section())
-        @if call.may_open("import") { (import::section()) }
     };
     Ok(PageContent::new("Cluster", main))
 }
@@ -95,10 +89,10 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     html! {
         tr id=(call.row(id("node"))) {
             (call.cell(&id("name"), "", html! {
-                a href={ "node?id=" (member.id) } { b { (display_name(member)) } }
-                @if member.seniority == Some(1) { " " span.quiet { "senior member" } }
+                a.keep href={ "node?id=" (member.id) } { b { (display_name(member)) } }
+                @if member.seniority == Some(1) { " " span.tag { "senior member" } }
             }))
-            (call.cell(&id("state"), "", state(overview, member)))
+            (call.cell(&id("state"), "keep", state(overview, member)))
             (call.cell(&id("lag"), "n", report.map_or_else(unknown, |own| match own.lag {
                 0..10 => "0".into(), // these entries are in flight
                 lag => count(usize::try_from(lag).unwrap_or(usize::MAX), "entry", "entries"),

@@ -25,7 +25,6 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             div { dt { "Cluster" } dd { (count(overview.members.len(), "node", "nodes")) } }
             div { dt { "Accounts" } dd { (count(state.users.len(), "user", "users")) } }
         }
-        @if call.may_open("announce") { p { a.button href="announce" { "Send an announcement" } } }
         @if call.may_read(Area::Cluster) {
             h2 { "Configuration of this node" }
             p { "Secrets are masked. For a bug report, " code { "hearth cluster report" } " collects this and more from all nodes." }

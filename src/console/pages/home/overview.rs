@@ -1,4 +1,4 @@
-//! The home page: cluster health, current activity, and the latest changes.
+//! The home page: cluster health, the installation, current activity, and the latest changes.
 
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
@@ -6,6 +6,7 @@ use hearth_service::audit::Search;
 use hearth_service::cluster::history::{Period, Series, Window};
 use maud::{Markup, html};
 
+use super::{first_steps, installation};
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::pages::audit;
@@ -32,10 +33,11 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             None => h1 { "Overview" },
         }
         @if let Some(permissions) = &call.viewer.operator.permissions { p { "You are a delegated administrator: " (describe(permissions)) "." } }
+        (first_steps::checklist(call))
         (figures(call))
-        @if overview.is_some() { p { a href="history" { "History of the last 30 days" } } }
+        (installation::panels(call))
         @if let Some(overview) = &overview {
-            h2 { "Nodes" a href="cluster#next" { "Next node to restart" } }
+            h2 { "Nodes" a href="history" { "History of the last 30 days" } }
             (nodes::table(call, overview))
         }
         @if call.may_read(Area::Audit) {

@@ -1,18 +1,18 @@
-//! Global search: users by any substring of their name or email address, everything else by name
-//! prefix.
+//! Global search: pages and settings by their words, users by any substring of their name or email
+//! address, and everything else by name prefix.
 
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_service::properties::registry::REGISTRY;
-use hearth_service::properties::topics;
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::pubsub::service;
 use maud::{Markup, html};
 
+use super::page_search::{self, Hit};
 use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::http::fields::link;
 use crate::state::overview::display_name;
 use crate::ui::content::PageContent;
+use crate::ui::format::prose;
 use crate::ui::listing::scan;
 use crate::ui::names;
 
@@ -52,29 +52,30 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let nodes = nodes
         .filter(|(name, _)| name.to_lowercase().starts_with(&lower))
         .collect();
-    let settings = REGISTRY
-        .keys()
-        .filter(|key| !lower.is_empty() && has_segment_with_prefix(key, &lower))
-        .filter(|key| topics::find(key).is_some());
-    let settings = settings
-        .take(MAX_RESULTS)
-        .map(|key| ((*key).to_owned(), link("setting", &[("key", key)])))
-        .collect();
+    let named = |found: Vec<(String, String)>| -> Vec<Hit> {
+        let hit = |(title, href)| Hit {
+            title,
+            href,
+            summary: String::new(),
+        };
+        found.into_iter().map(hit).collect()
+    };
     let found = [
-        ("Users", users),
-        ("Rooms", rooms),
-        ("Groups", groups),
-        ("Nodes", nodes),
-        ("Settings", settings),
+        ("Pages", page_search::pages(text)),
+        ("Users", named(users)),
+        ("Rooms", named(rooms)),
+        ("Groups", named(groups)),
+        ("Nodes", named(nodes)),
+        ("Settings", page_search::settings(text)),
     ];
-    let found = found.map(|(kind, mut found): (_, Vec<(String, String)>)| {
-        found.retain(|(_, href)| call.may_open(href));
+    let found = found.map(|(kind, mut found)| {
+        found.retain(|hit| call.may_open(&hit.href));
         (kind, found)
     });
     let is_empty = found.iter().all(|(_, found)| found.is_empty());
     let main = html! {
-        h1 { "“" (text) "”" }
-        @if is_empty { p.empty { "No results. Users match on any part of their name or email address; everything else matches on the start of its name." } }
+        h1 { "Results for “" (text) "”" }
+        @if is_empty { p.empty { "No results. Pages and settings match on their words, users on any part of their name or email address, and everything else on the start of its name." } }
         @for (kind, found) in &found { (list(kind, found)) }
     };
     Ok(PageContent::new(format!("{text} · Search"), main))
@@ -107,12 +108,6 @@ async fn find_users(call: &Call, prefix: &str, text: &str) -> Vec<(String, Strin
     names.iter().map(shown).collect()
 }
 
-/// Whether any `.`- or `-`-separated segment of the key starts with `prefix`.
-fn has_segment_with_prefix(key: &str, prefix: &str) -> bool {
-    let key = key.to_lowercase();
-    key.split(['.', '-']).any(|part| part.starts_with(prefix))
-}
-
 /// The page of the user, room or PubSub service with exactly this JID.
 fn exact(call: &Call, text: &str) -> Option<String> {
     let jid = BareJid::parse(text).ok()?;
@@ -128,11 +123,18 @@ fn exact(call: &Call, text: &str) -> Option<String> {
     room.map(|_| link("room", &[("name", &jid)]))
 }
 
-fn list(kind: &str, found: &[(String, String)]) -> Markup {
-    html! {
-        @if !found.is_empty() {
-            h2 { (kind) }
-            ul.found { @for (name, href) in found { li { a href=(href) { (name) } } } }
+fn list(kind: &str, found: &[Hit]) -> Markup {
+    let items = |hits: &[Hit]| {
+        html! {
+            ul.found { @for hit in hits { li {
+                a href=(hit.href) { (hit.title) }
+                @if !hit.summary.is_empty() { p.hint { (prose(&hit.summary)) } }
+            } } }
         }
+    };
+    let (first, others) = found.split_at(found.len().min(MAX_RESULTS));
+    html! {
+        @if !first.is_empty() { h2 { (kind) } (items(first)) }
+        @if !others.is_empty() { details { summary { (others.len()) " more" } (items(others)) } }
     }
 }

@@ -1,4 +1,4 @@
-//! The API keys page, which also lists administrators.
+//! The API keys page.
 
 use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_base::jid::Localpart;
@@ -8,13 +8,12 @@ use maud::{Markup, html};
 
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
-use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, id};
 use crate::ui::names::username;
-use crate::ui::names::{issued_by, shown, wrapping};
-use crate::ui::permission_form::{describe, fields, last_day, parse_form, scope_list};
+use crate::ui::names::{issued_by, shown};
+use crate::ui::permission_form::{fields, last_day, parse_form, scope_list};
 
 /// The default lifetime of a new key, in milliseconds.
 const DEFAULT_KEY_LIFETIME_MS: i64 = 365 * DAY_MS;
@@ -25,9 +24,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         h1 { (count(keys.len(), "API key", "API keys")) }
         div.tools {
             span { "API clients use a key instead of a password. Each key is limited to its scopes." }
-            @if call.may_open("webhooks") { a.button href="webhooks" { "Webhooks" } }
-            @if call.may_open("components") { a.button href="components" { "External components" } }
-            @if call.may_open("new-key") { a.button.end href="new-key" { "New key" } }
+            @if call.may_open("new-key") { a.button.main.end href="new-key" { "New key" } }
         }
         @if keys.is_empty() { p.empty { "There are no keys. Without one, API clients need the shared secret, which grants full access." } } @else {
             div.scroll { table {
@@ -35,8 +32,6 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
                 tbody { @for (name, key) in keys { (row(call, name, key)) } }
             } }
         }
-        h2 { "Administrators" }
-        (administrators(call))
     };
     Ok(PageContent::new("API keys", main))
 }
@@ -62,31 +57,11 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
                 }
             }
             (call.cell(&id("used", name), "", key.last_used.map_or_else(|| "–".into(), ago)))
-            td { (call.action_button("keys", "end", &[("name", name)], "Revoke…"))
-                (call.action_button("keys", "end-issued", &[("name", name)], "Leaked…")) }
-        }
-    }
-}
-
-fn administrators(call: &Call) -> Markup {
-    let domain = call.service().domain();
-    let admins = call.state.properties.distinct_admins(domain);
-    let admins = admins.map(|jid| (shown(&jid), jid.local_user(domain), html! { "full access" }));
-    let delegated_admins = call.state.users.delegated_admins();
-    let delegated_admins = delegated_admins.map(|(name, permissions)| {
-        let jid = call.service().jid(name);
-        (shown(&jid), Some(name.clone()), describe(permissions))
-    });
-    html! {
-        div.scroll { table {
-            thead { tr { th { "User" } th { "Permissions" } } }
-            tbody { @for (jid, user, permissions) in admins.chain(delegated_admins) {
-                tr {
-                    td { @if let Some(user) = user { (call.anchor(&link("user", &[("name", &user), ("tab", "rights")]), wrapping(&jid))) } @else { (wrapping(&jid)) } }
-                    td { (permissions) }
-                }
+            td { div.row-actions {
+                (call.action_button("keys", "end", &[("name", name)], "Revoke…"))
+                (call.action_button("keys", "end-issued", &[("name", name)], "Leaked…"))
             } }
-        } }
+        }
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (listener_notice(call))
         div.tools {
             span { "Gateways and bots that serve a subdomain (XEP-0114). Messages wait while a component is disconnected." }
-            @if call.may_open("new-component") { a.button.end href="new-component" { "New component" } }
+            @if call.may_open("new-component") { a.button.main.end href="new-component" { "New component" } }
         }
         @if all.is_empty() { p.empty { "There are no components." } } @else {
             div.scroll { table {
@@ -60,14 +60,14 @@ fn row(call: &Call, domain: &Domain, component: &Component) -> Markup {
         tr id=(call.row(id("component", name))) {
             td.mono { b { (name) } }
             (call.cell(&id("state", name), "", state))
-            (call.cell(&id("node", name), "", node.as_deref().unwrap_or("–")))
+            (call.cell(&id("node", name), "keep", node.as_deref().unwrap_or("–")))
             (call.cell(&id("queued", name), "", number(component.queue.len() as u64)))
-            td {
+            td { div.row-actions {
                 @if call.may_open(SECRET_PAGE) { a.button href=(link(SECRET_PAGE, &[("name", name)])) { "Change secret" } " " }
                 @if component.may_upload { (call.action_button(LIST, "forbid-upload", &[("name", name)], "Forbid uploads")) }
                 @else { (call.action_button(LIST, "allow-upload", &[("name", name)], "Allow uploads")) } " "
                 (call.action_button(LIST, "delete", &[("name", name)], "Delete…"))
-            }
+            } }
         }
     }
 }

@@ -19,7 +19,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         h1 { (count(all.len(), "webhook", "webhooks")) }
         div.tools {
             span { "The cluster sends change events to these URLs. No events are lost while a receiver is down." }
-            a.button.end href="new-webhook" { "New webhook" }
+            a.button.main.end href="new-webhook" { "New webhook" }
         }
         @if all.is_empty() { p.empty { "There are no webhooks." } } @else {
             div.scroll { table {
@@ -73,12 +73,12 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
             td { (event_types) }
             (call.cell(&id("delay", &name), "", delay))
             (call.cell(&id("state", &name), "", state))
-            td {
+            td { div.row-actions {
                 @if activity == WebhookStatus::Suspended || webhook.owner.recorded().is_none() {
                     (call.action_button("webhooks", "take-over", &[("name", &name)], "Take over…"))
                 }
                 (call.action_button("webhooks", "delete", &[("name", &name)], "Delete…"))
-            }
+            } }
         }
     }
 }
