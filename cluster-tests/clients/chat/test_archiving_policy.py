@@ -27,7 +27,7 @@ from harness.process import let_pass
 from harness.servers.webhooks import allowing
 from harness.waiting import eventually
 from harness.xmpp.stanzas import ask
-from harness.xmpp.user import User, body, contents, create_room
+from harness.xmpp.user import User, body, chat_history, contents, create_room
 
 ARCHIVING, MAX_AGE = "conversation.messageArchiving", "conversation.maxAge"
 
@@ -97,7 +97,7 @@ def test_the_maximum_age_expires_archives_but_no_undelivered_message(node, clock
     ann, away = account(node), account(node)
     room = create_room(node, ann)
     for to, text in ((room, "older"), (away, "waiting"), (room, "old")):
-        send(node, to, text, ann)
+        old = send(node, to, text, ann)["id"]
     let_pass(node, clock, timedelta(days=6))
     send(node, room, "new", ann)
     assert len(archived(node, room)) == 3 and len(conversations(node, away)) == 1
@@ -105,6 +105,7 @@ def test_the_maximum_age_expires_archives_but_no_undelivered_message(node, clock
     eventually(lambda: bodies(archived(node, room)) == ["new"], "that the old messages expire")
     assert archived(node, away) == conversations(node, away) == []
     assert first_offline_message(node, away) == "waiting"
+    assert retract(node, room, old).ok and "old" not in chat_history(node, room)
 
 
 def test_only_administrators_can_set_the_policy_and_only_to_valid_values(node):

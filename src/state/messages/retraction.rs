@@ -131,7 +131,8 @@ impl Messages {
         tombstones.retain(|one| {
             one.message <= self.last
                 && !self.retracted.contains(one.message)
-                && !self.erased.contains(one.message)
+                // A room's history can still have a message that was discarded for its age.
+                && (!self.erased.contains(one.message) || one.message < self.unlisted.header.before)
         });
         let mut output = Output::default();
         if let Some(room) = room {
@@ -147,7 +148,10 @@ impl Messages {
             }
         }
         for tombstone in tombstones {
-            if tombstone.message > self.purged && self.retracted.insert(tombstone.message) {
+            if tombstone.message > self.purged
+                && !self.erased.contains(tombstone.message)
+                && self.retracted.insert(tombstone.message)
+            {
                 output.table.push(TablePut {
                     table: Table::Archive,
                     key: tombstone.message,

@@ -84,7 +84,7 @@ impl RetractionSearch {
         let Some((number, (address, room))) = number.zip(self.room()) else {
             return Ok(None);
         };
-        if !messages.archived().contains(&number) {
+        if !messages.archived().contains(&number) || messages.erased.contains(number) {
             return Ok(from_history(address, room, number));
         }
         let is_of_room = |found: &IndexedMessage| {
