@@ -94,6 +94,16 @@ impl Element {
         let first = texts.next().unwrap_or_default();
         texts.fold(Cow::Borrowed(first), |whole, more| whole + more)
     }
+
+    /// The text in this element and in all its descendants.
+    pub fn text_content(&self) -> String {
+        let texts = self.nodes.iter().map(|node| match node {
+            Node::Text(text) => text.clone(),
+            Node::Element(child) => child.text_content(),
+            Node::Serialized(_) => String::new(),
+        });
+        texts.collect()
+    }
 }
 
 /// Building.

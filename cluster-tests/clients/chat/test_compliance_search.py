@@ -261,3 +261,11 @@ def test_a_download_is_aborted_when_its_key_is_revoked(node):
         with pytest.raises(requests.exceptions.ChunkedEncodingError):
             for chunk in download.iter_content(None):
                 assert b"Search complete" not in chunk
+
+
+def test_a_formatted_body_cannot_hide_a_text(nodes):
+    ann = online(nodes[0])
+    html = "<html xmlns='http://jabber.org/protocol/xhtml-im'><body xmlns='http://www.w3.org/1999/xhtml'>sell <b>now</b></body></html>"
+    ann.message(ann.jid, body("lunch?") + html).message(ann.jid, body("sell *now*") + html).settle()
+    pages = steps(nodes, {"participants": [ann.user], "text": "sell"})
+    assert [one["body"] for page in pages for one in page["messages"]] == ["lunch?\nsell now", "sell *now*"]

@@ -2,12 +2,14 @@
 //!
 //! The names and doc comments of the public types appear in the OpenAPI document.
 
-use hearth_xml::ns;
+use hearth_xml::{Element, ns};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::parties::Parties;
 use crate::archive::{Attachment, Extras, Resolver, Stored};
+
+const XHTML_IM: &str = "http://jabber.org/protocol/xhtml-im";
 
 /// One version of a message, as it was sent.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -55,6 +57,17 @@ pub enum FoundType {
     Private,
 }
 
+/// Adds the formatted version of a body (XEP-0071) if it says something else, because that is what many clients show.
+fn with_formatted(plain: Option<String>, formatted: String) -> Option<String> {
+    let letters = |text: &str| text.replace(|one: char| !one.is_alphanumeric(), "");
+    match plain {
+        plain if formatted.trim().is_empty() => plain,
+        Some(plain) if letters(&plain).contains(&letters(&formatted)) => Some(plain),
+        Some(plain) => Some(format!("{plain}\n{formatted}")),
+        None => Some(formatted),
+    }
+}
+
 impl FoundMessage {
     /// `None` if the record has nothing that a person reads. No element that a sender adds can hide a text.
     pub(super) fn of(one: &Stored, parties: Parties, resolver: &Resolver) -> Option<Self> {
@@ -68,7 +81,15 @@ impl FoundMessage {
             let texts: Vec<_> = elements.map(|element| element.text()).collect();
             (!texts.is_empty()).then(|| texts.join("\n"))
         };
-        let (subject, body) = (text_of("subject"), text_of("body"));
+        let formatted = content
+            .0
+            .children()
+            .filter(|child| !is_removed && child.is("html", XHTML_IM));
+        let formatted = formatted.map(Element::text_content).collect();
+        let (subject, body) = (
+            text_of("subject"),
+            with_formatted(text_of("body"), formatted),
+        );
         let attachments = match is_removed {
             true => Vec::new(),
             false => Extras::of(&content.0).attachments,
