@@ -7,7 +7,7 @@ use hearth_service::reach::Reach;
 use hearth_state::Refusal;
 use hearth_xml::{Element, ns};
 
-use crate::delivery::handling::is_chat_state;
+use crate::delivery::handling::is_automatic;
 use crate::sender::Sender;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
@@ -41,10 +41,9 @@ impl Sender {
         let Some(contact) = self.contact(stanza, to, owner) else {
             return Ok(());
         };
-        // A client would show an error for every pause in typing.
-        let is_silent = || stanza.name() == "message" && is_chat_state(stanza);
         let checked = self.check_reach(&to.bare, contact);
-        checked.map_err(|error| error.reply_to(stanza).filter(|_| !is_silent()))
+        // A client would show an error although its user has sent nothing.
+        checked.map_err(|error| error.reply_to(stanza).filter(|_| !is_automatic(stanza)))
     }
 
     /// `None` if no rule applies to the stanza.

@@ -8,7 +8,7 @@ from harness.node import DOMAIN, Node
 from harness.xmpp import component
 from harness.xmpp.muc import MUC
 from harness.xmpp.stanzas import ask
-from harness.xmpp.user import body, create_room
+from harness.xmpp.user import body, contents, create_room
 
 CALL = "<jingle xmlns='urn:xmpp:jingle:1' action='session-initiate' sid='s'/>"
 CONTACTS = {
@@ -72,6 +72,14 @@ def test_whoever_may_be_called_may_answer(node, school):
     ann.expect("iq", id="psst")
     ann.send(f"<iq to='{caller.jid}/r' type='result' id='psst'/>")
     caller.expect("iq", id="psst", type="result")
+    assert errors(ann.message(caller.jid, "<received xmlns='urn:xmpp:receipts' id='m'/>")) == []
+
+
+def test_an_author_can_retract_what_was_sent_before_the_rule(node):
+    ann, bob = online(node), online(node)
+    ann.message(bob.jid, body("password"), "oops").settle()
+    set_rules(node, ("deny", f"user:{ann.user}", "anyone"))
+    assert (errors(ann.retract(bob.jid, "oops")), contents(bob.archive())) == (["not-allowed"], ["retracted"])
 
 
 def test_the_api_cannot_send_what_the_user_could_not(node, school):

@@ -114,6 +114,10 @@ impl Session {
         if let Some(to) = &to
             && let Err(reply) = self.check_rules(&stanza, to, owner)
         {
+            // The author can still remove a text from the archives. The reply is an error either way.
+            if stanza.name() == "message" && owner != DomainOwner::Rooms {
+                drop(self.retract_in_chat(&mut stanza, Some(to)).await);
+            }
             return Ok(MessageOutcome::Done(reply));
         }
         let to = match to {

@@ -47,6 +47,15 @@ pub(crate) fn is_chat_state(stanza: &Element) -> bool {
     stanza.children().all(accompanies_chat_state)
 }
 
+/// Whether the message has only what clients send by themselves: chat states, receipts and markers.
+pub(crate) fn is_automatic(stanza: &Element) -> bool {
+    let namespaces = [ns::RECEIPTS, ns::MARKERS, ns::MESSAGE_EVENTS];
+    stanza.name() == "message"
+        && stanza
+            .children()
+            .all(|child| accompanies_chat_state(child) || namespaces.contains(&child.namespace()))
+}
+
 /// Whether the element is a chat state, or metadata that has no content of its own.
 fn accompanies_chat_state(child: &Element) -> bool {
     match child.namespace() {

@@ -17,7 +17,7 @@ use super::access;
 use crate::auth::negotiation::no_quorum_error;
 use crate::c2s::iq::handle_iq;
 use crate::connection::channel::{Channel, StreamEnd};
-use crate::delivery::handling::{is_logged, must_be_stored};
+use crate::delivery::handling::{is_automatic, is_logged, must_be_stored};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
 use crate::message::{except_retraction, new_message, remove_forged, send_unlogged};
@@ -94,8 +94,8 @@ impl Inbox {
         }
         self.count += 1;
         let sender = Sender::foreign(server, from);
-        // The state may be stale for a batched message, so its log entry decides.
-        if !Self::can_batch(owner, &stanza)
+        // The state may be stale for a batched message, so its log entry decides, unless it must get no error.
+        if (!Self::can_batch(owner, &stanza) || is_automatic(&stanza))
             && let Err(reply) = sender.check_rules(&stanza, &to, owner)
         {
             return Response::Reply(reply);
