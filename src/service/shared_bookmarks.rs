@@ -31,6 +31,10 @@ pub fn parse_room(text: &str, own: &Domain) -> Result<Address, Invalid> {
         .ok_or_else(|| Invalid::Jid(text.to_owned()))
 }
 
+fn is_for_nobody(bookmark: &Bookmark) -> bool {
+    !bookmark.is_for_everyone && bookmark.groups.is_empty() && bookmark.users.is_empty()
+}
+
 /// Why some of those who have a bookmark cannot join its room. A bookmark grants no access.
 pub fn access_warning(
     state: &State,
@@ -38,6 +42,11 @@ pub fn access_warning(
     jid: &BareJid,
     bookmark: &Bookmark,
 ) -> Option<String> {
+    if is_for_nobody(bookmark) {
+        return Some(
+            "Nobody has this bookmark, because its groups and users have been deleted.".into(),
+        );
+    }
     if owner(state, own, jid.domain()) == DomainOwner::Remote {
         let link = LinkId::between(&BareJid::new(None, own).into(), &jid.clone().into());
         let why = check_link(state, own, &link, false).err()?;
@@ -49,6 +58,9 @@ pub fn access_warning(
     }
     if !room.settings.members_only {
         return None;
+    }
+    if bookmark.is_for_everyone {
+        return Some("The room is members-only, so not everyone can join it.".into());
     }
     let admits = |affiliation: Option<Affiliation>| {
         affiliation.is_some_and(|one| one != Affiliation::Outcast)
@@ -62,15 +74,9 @@ pub fn access_warning(
     let members = unaffiliated
         .filter_map(|name| state.groups.get(name))
         .flat_map(|group| group.members().cloned());
-    let everyone = state
-        .users
-        .after(None)
-        .take_while(|_| bookmark.is_for_everyone)
-        .map(|(name, _)| name);
     let users = bookmark
         .users
         .iter()
-        .chain(everyone)
         .map(|name| BareJid::new(Some(name), own));
     members.chain(users).any(|user| is_excluded(&user)).then(|| {
         "The room is members-only, and some who have this bookmark are not members. Make their group a member of the room.".into()
@@ -90,7 +96,7 @@ pub(crate) fn check_bookmark(
     ) {
         return Err(Refusal::RoomNotFound(room.jid().to_string()).into());
     }
-    if !bookmark.is_for_everyone && bookmark.groups.is_empty() && bookmark.users.is_empty() {
+    if is_for_nobody(bookmark) {
         return Err(Invalid::Request(
             "a shared bookmark must be for groups, for users or for everyone".into(),
         )

@@ -22,8 +22,8 @@ def bookmarks(client):
     return names
 
 
-def publish(client, room, name):
-    item = f"<item id='{room}'><conference xmlns='{NODE}' name='{name}' autojoin='true'><nick>Me</nick></conference></item>"
+def publish(client, room, name, extensions=""):
+    item = f"<item id='{room}'><conference xmlns='{NODE}' name='{name}' autojoin='true'><nick>Me</nick>{extensions}</conference></item>"
     change(client, f"<pubsub xmlns='{PUBSUB}'><publish node='{NODE}'>{item}</publish></pubsub>")
 
 
@@ -83,6 +83,8 @@ def test_what_a_client_writes_back_lasts_as_long_as_the_membership(team, write):
     team.set_member(True)
     write(team.ann, team.room, "Renamed")
     assert bookmarks(team.ann) == {team.room: "Renamed"}
+    team.share("Crew")
+    assert bookmarks(team.ann) == {team.room: "Crew"} and ask(team.ann, storage()).all("nick")[0].text == "Me"
     team.set_member(False)
     assert bookmarks(team.ann) == {}
     write(team.ann, team.room, "Own")
@@ -97,3 +99,8 @@ def test_an_own_bookmark_for_the_same_room_is_left_alone(team, write):
     write(team.ann, team.room, "Still mine")
     team.set_member(False)
     assert bookmarks(team.ann) == {team.room: "Still mine"}
+
+
+def test_a_published_bookmark_is_kept_although_it_still_has_the_mark_of_a_shared_one(team):
+    publish(team.ann, team.room, "Own", "<extensions><shared_bookmark xmlns='http://jivesoftware.com/jeps/bookmarks'/></extensions>")
+    assert bookmarks(team.ann) == {team.room: "Own"}

@@ -24,28 +24,56 @@ const MARK_NS: &str = "http://jivesoftware.com/jeps/bookmarks";
 
 /// Whether a payload is that of a shared bookmark, or a client's copy of one.
 pub fn is_shared_copy(payload: &str) -> bool {
-    let has_mark = |root: Element| {
-        root.child("extensions", BOOKMARKS)
-            .is_some_and(|all| all.child(MARK, MARK_NS).is_some())
-    };
-    payload.contains(MARK_NS) && Element::stored(payload).is_ok_and(has_mark)
+    parse_copy(payload).is_some()
 }
 
-fn with_mark(mut bookmark: Element) -> String {
+/// A marked bookmark, and its mark.
+fn parse_copy(payload: &str) -> Option<(Element, Element)> {
+    let copy = payload
+        .contains(MARK_NS)
+        .then(|| Element::stored(payload).ok())??;
+    let mark = copy
+        .child("extensions", BOOKMARKS)?
+        .child(MARK, MARK_NS)?
+        .clone();
+    Some((copy, mark))
+}
+
+/// An element with the attributes that the administrator has chosen.
+fn with_settings(element: Element, shared: &Bookmark) -> Element {
+    element
+        .with_attr("autojoin", shared.autojoin.to_string())
+        .with_optional_attr("name", shared.name.clone())
+}
+
+/// Marks a bookmark as a copy of this version of a shared one, or removes the mark.
+fn with_mark(mut bookmark: Element, shared: Option<&Bookmark>) -> String {
     let extensions = bookmark.child("extensions", BOOKMARKS).cloned();
-    let extensions = extensions.unwrap_or_else(|| Element::new("extensions", BOOKMARKS));
+    let mut extensions = extensions.unwrap_or_else(|| Element::new("extensions", BOOKMARKS));
+    extensions.retain_children(|child| !child.is(MARK, MARK_NS));
     bookmark.retain_children(|child| !child.is("extensions", BOOKMARKS));
+    let mark = shared.map(|shared| with_settings(Element::new(MARK, MARK_NS), shared));
     bookmark
-        .with_child(extensions.with_child(Element::new(MARK, MARK_NS)))
+        .with_child(extensions.with_children(mark))
         .to_string()
+}
+
+/// Applies what the administrator has changed since a copy was stored.
+fn updated(mut copy: Element, mark: &Element, shared: &Bookmark) -> String {
+    let current = with_settings(Element::new(MARK, MARK_NS), shared);
+    for name in ["autojoin", "name"] {
+        if mark.attr(name) != current.attr(name) {
+            copy.remove_attr(name);
+            copy = copy.with_optional_attr(name, current.attr(name));
+        }
+    }
+    with_mark(copy, Some(shared))
 }
 
 /// A shared bookmark as an item that is not stored. Its number is 0.
 fn to_item(room: &str, bookmark: &Bookmark) -> Published {
-    let conference = Element::new("conference", BOOKMARKS)
-        .with_attr("autojoin", bookmark.autojoin.to_string())
-        .with_optional_attr("name", bookmark.name.clone());
-    let payload: Arc<str> = with_mark(conference).into();
+    let conference = with_settings(Element::new("conference", BOOKMARKS), bookmark);
+    let payload: Arc<str> = with_mark(conference, Some(bookmark)).into();
     let item = Item {
         id: room.into(),
         number: 0,
@@ -84,11 +112,29 @@ impl BookmarkView<'_> {
         self.state.pubsub.get(&self.address)
     }
 
-    pub(super) fn shared(&self, room: &str) -> Option<Published> {
-        let bookmark = self.state.shared_bookmarks.get(room)?;
-        bookmark
-            .is_for(&self.user, self.domain, &self.state.groups)
-            .then(|| to_item(room, bookmark))
+    fn shared(&self, room: &str) -> Option<&Bookmark> {
+        let bookmark = self.state.shared_bookmarks.get(room).map(Arc::as_ref);
+        bookmark.filter(|one| one.is_for(&self.user, self.domain, &self.state.groups))
+    }
+
+    fn shared_item(&self, room: &str) -> Option<Published> {
+        Some(to_item(room, self.shared(room)?))
+    }
+
+    /// A stored item as clients see it. `None` for an obsolete copy.
+    fn show(&self, (item, payload): Published) -> Option<Published> {
+        let payload = match parse_copy(&payload) {
+            Some((copy, mark)) => updated(copy, &mark, self.shared(&item.id)?).into(),
+            None => payload,
+        };
+        Some((item, payload))
+    }
+
+    /// The bookmark that the user has for a room, given the stored one.
+    pub(super) fn resolve(&self, room: &str, stored: Option<Published>) -> Option<Published> {
+        stored
+            .and_then(|one| self.show(one))
+            .or_else(|| self.shared_item(room))
     }
 
     /// Whether the user has a room's bookmark only because it is shared.
@@ -106,9 +152,8 @@ impl BookmarkView<'_> {
 
     /// Reads items, without the obsolete copies.
     pub(super) async fn read(&self, items: Vec<Arc<Item>>) -> Result<Vec<Published>, ServiceError> {
-        let mut read = self.profiles.pubsub.read_payloads(items).await?;
-        read.retain(|(item, payload)| !self.is_obsolete(&item.id, payload));
-        Ok(read)
+        let read = self.profiles.pubsub.read_payloads(items).await?;
+        Ok(read.into_iter().filter_map(|one| self.show(one)).collect())
     }
 
     /// The bookmark that the user has for a room.
@@ -117,11 +162,12 @@ impl BookmarkView<'_> {
     /// [`ServiceError::Internal`] if the disk fails.
     pub async fn get(&self, room: &str) -> Result<Option<Published>, ServiceError> {
         let stored = self.stored_node().and_then(|node| node.item(room)).cloned();
-        Ok(self
-            .read(Vec::from_iter(stored))
-            .await?
-            .pop()
-            .or_else(|| self.shared(room)))
+        let mut stored = self
+            .profiles
+            .pubsub
+            .read_payloads(Vec::from_iter(stored))
+            .await?;
+        Ok(self.resolve(room, stored.pop()))
     }
 
     /// The user's PEP node, with the shared bookmarks before the stored ones. `None` if there is neither.
@@ -137,7 +183,7 @@ impl BookmarkView<'_> {
             .iter()
             .filter(|(room, _)| !ids.contains(room.as_str()));
         let mut shared = rooms
-            .filter_map(|(room, _)| self.shared(room))
+            .filter_map(|(room, _)| self.shared_item(room))
             .map(|(item, _)| item)
             .peekable();
         if shared.peek().is_none() {
@@ -155,13 +201,19 @@ impl BookmarkView<'_> {
     /// # Errors
     /// As [`Self::get`].
     pub async fn to_store(&self, room: &str, payload: &str) -> Result<String, ServiceError> {
-        let needs_mark = self.shared(room).is_some()
-            && !is_shared_copy(payload)
+        let mut original = self.shared(room);
+        if original.is_some()
             && self
                 .get(room)
                 .await?
-                .is_some_and(|(_, old)| is_shared_copy(&old));
-        let parsed = needs_mark.then(|| Element::stored(payload).ok()).flatten();
-        Ok(parsed.map_or_else(|| payload.to_owned(), with_mark))
+                .is_some_and(|(_, old)| !is_shared_copy(&old))
+        {
+            original = None;
+        }
+        let parsed =
+            (original.is_some() || is_shared_copy(payload)).then(|| Element::stored(payload).ok());
+        Ok(parsed
+            .flatten()
+            .map_or_else(|| payload.to_owned(), |one| with_mark(one, original)))
     }
 }

@@ -102,10 +102,8 @@ impl ProfileManager {
             .map(|(item, _)| item_change(node, BOOKMARKS, &item.id, None))
             .collect();
         for (room, bookmark) in new.rooms {
-            let old = stored
-                .iter()
-                .find(|(item, old)| *item.id == *room && !view.is_obsolete(&room, old));
-            let bookmark = match &old.cloned().or_else(|| view.shared(&room)) {
+            let old = stored.iter().find(|(item, _)| *item.id == *room);
+            let bookmark = match &view.resolve(&room, old.cloned()) {
                 None => bookmark,
                 Some((item, old)) => {
                     let merged = list::merge(bookmark, old);
