@@ -13,7 +13,8 @@ use hearth_state::{Command, Refusal, State};
 
 use crate::backend::Request;
 use crate::properties::{
-    ADMINS, API_SECRET, DOMAIN, MASK, exists, is_listed, is_masked, validation,
+    ADMINS, API_SECRET, DOMAIN, LDAP_ALLOW_PLAINTEXT, MASK, exists, is_listed, is_masked,
+    validation,
 };
 use crate::{AuditText, Caller, Invalid, ServiceError};
 use crate::{Backend, oidc};
@@ -132,7 +133,9 @@ impl PropertyManager {
         if key.split('.').next() == Some(OIDC) {
             oidc::check_format(&self.backend.local())?;
         }
-        if ARCHIVING_POLICY.contains(&key) && !self.backend.local().rules().has_archiving_policy() {
+        // Nodes of an older release would ignore these.
+        let is_new = ARCHIVING_POLICY.contains(&key) || key == LDAP_ALLOW_PLAINTEXT.key;
+        if is_new && !self.backend.local().rules().has_archiving_policy() {
             let reason =
                 format!("{key} requires store format 4; finish the cluster's upgrade first");
             return Err(ServiceError::Temporary(reason));
