@@ -104,7 +104,10 @@ impl Tally {
             (self.replaced, "replaced"),
             (self.different, "different here"),
             (self.refused, "refused"),
-            (self.skipped, "skipped (no such account, group or room)"),
+            (
+                self.skipped,
+                "skipped (not applicable, or no such account, group or room)",
+            ),
             (self.expired, "expired"),
         ]
     }
