@@ -177,10 +177,14 @@ impl Certificate {
     /// What other servers miss in a certificate for the domain. A self-signed one proves nothing to them anyway.
     pub fn federation_problem(&self, domain: &Domain) -> Option<CertificateProblem> {
         let rooms = Domain::parse(&format!("conference.{domain}")).ok()?;
-        let is_issued =
-            EndEntityCert::try_from(&self.leaf).is_ok_and(|leaf| leaf.issuer() != leaf.subject());
-        let is_missing = is_issued && self.matches_domain(domain) && !self.matches_domain(&rooms);
+        let is_missing =
+            !self.is_self_signed() && self.matches_domain(domain) && !self.matches_domain(&rooms);
         is_missing.then(|| CertificateProblem::RoomsNotCovered(rooms, self.origin.clone()))
+    }
+
+    /// Whether its issuer is its subject.
+    pub fn is_self_signed(&self) -> bool {
+        EndEntityCert::try_from(&self.leaf).is_ok_and(|leaf| leaf.issuer() == leaf.subject())
     }
 
     fn verify_at(&self, since_epoch: Duration) -> Option<webpki::Error> {

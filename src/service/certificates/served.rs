@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
-use hearth_http::tls::{Certificate, NodeCertificates, Purpose};
-use rustls::RootCertStore;
+use hearth_http::tls::{NodeCertificates, Purpose};
 use serde::{Deserialize, Serialize};
 
 use super::{CertificateManager, details};
@@ -37,23 +36,6 @@ pub struct ServedCertificates {
     pub https: Option<ServedCertificate>,
 }
 
-/// Whether the issuer is the subject. rustls exposes only the subject, so this looks for a second
-/// name of the same length and content.
-fn is_self_signed(certificate: &Certificate) -> bool {
-    let (der, mut parsed) = (certificate.leaf(), RootCertStore::empty());
-    parsed.add_parsable_certificates(certificate.chain().first().cloned());
-    parsed.roots.iter().any(|anchor| {
-        let subject: &[u8] = &anchor.subject;
-        let name = [&subject.len().to_le_bytes()[..1], subject].concat();
-        !subject.is_empty()
-            && der
-                .windows(name.len())
-                .filter(|part| *part == name.as_slice())
-                .count()
-                > 1
-    })
-}
-
 impl CertificateManager {
     /// What this node presents on new connections.
     pub fn served(&self) -> ServedCertificates {
@@ -67,7 +49,7 @@ impl CertificateManager {
             };
             Some(ServedCertificate {
                 source,
-                is_self_signed: is_self_signed(&certificate),
+                is_self_signed: certificate.is_self_signed(),
                 names: certificate.names(),
                 issuer: certificate.issuer(),
                 fingerprint: details::fingerprint(&certificate),
