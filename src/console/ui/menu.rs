@@ -40,7 +40,7 @@ const GROUPS: &[Group] = &[
             entry(
                 "users",
                 "Users",
-                "Reset passwords, edit profiles, and lock or delete accounts",
+                "Reset passwords, edit profiles, see who was last online, and lock or delete accounts",
             ),
             entry(
                 "groups",
