@@ -180,7 +180,7 @@ fn counts(kinds: &BTreeMap<String, Tally>) -> Markup {
                 @for (count, _) in tally.counts() { td.n.quiet[count == 0] { (number(count)) } }
             } } }
         } }
-        p.quiet { "Different: it exists here with other data, and was left unchanged. Refused: it is invalid. Skipped: its account, group or room does not exist. Expired: it is older than the archive keeps." }
+        p.quiet { "Different: it exists here with other data, and was left unchanged. Refused: it is invalid. Skipped: it is not applicable, or its account, group or room does not exist. Expired: it is older than the archive keeps." }
     }
 }
 
