@@ -94,7 +94,13 @@ def test_the_navigation_and_the_search_offer_only_what_the_viewer_may_open(clust
     for href in menu(admin):
         admin.get(href)
         assert watcher.session.get(watcher.url + href).status_code == (200 if href in offered else 403), href
-    for words, href in (("certificate", "certificates"), ("retention", "#conversation.maxAge"), ("xmpp.client.idle", "#xmpp.client.idle")):
+    for words, href in (
+        ("certificate", "certificates"),
+        ("offline messages", "topic?name=messages"),
+        ("retention", "#conversation.maxAge"),
+        ("plaintext", "#ldap.allowPlaintext"),
+        ("xmpp.client.idle", "#xmpp.client.idle"),
+    ):
         assert f'{href}"' in admin.get("find", q=words).text.split("<main")[1], words
     assert "No results" in text(watcher.get("find", q="retention"))
     issued = Authority(tmp_path).issue()

@@ -11,6 +11,9 @@ pub(super) struct Hit {
     pub summary: String,
 }
 
+/// A shorter term ends too many words.
+const MIN_SUFFIX_BYTES: usize = 5;
+
 fn words(text: &str) -> Vec<String> {
     let words = text.split(|c: char| !c.is_alphanumeric());
     words
@@ -19,12 +22,14 @@ fn words(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// Whether each term is the start or the plural of a word in the text.
+/// Whether each term is the start, the end or the plural of a word in the text. Keys join words, as in `allowPlaintext`.
 fn matches(terms: &[String], text: &str) -> bool {
     let words = words(text);
     let is_found = |term: &String| {
         words.iter().any(|word| {
-            word.starts_with(term.as_str()) || term.strip_suffix('s') == Some(word.as_str())
+            word.starts_with(term.as_str())
+                || term.len() >= MIN_SUFFIX_BYTES && word.ends_with(term.as_str())
+                || term.strip_suffix('s') == Some(word.as_str())
         })
     };
     !terms.is_empty() && terms.iter().all(is_found)
@@ -51,8 +56,11 @@ pub(super) fn pages(text: &str) -> Vec<Hit> {
         href: link("topic", &[("name", topic.id)]),
         summary: topic.first_sentence().trim_end_matches('.').to_owned(),
     });
-    let topics = topics.filter(|topic| menu::entries().all(|entry| entry.href != topic.href));
-    select(text, pages.chain(topics).collect())
+    let mut hits = select(text, pages.collect());
+    let topics = topics.filter(|topic| hits.iter().all(|page| page.href != topic.href));
+    let topics: Vec<Hit> = topics.collect();
+    hits.extend(topics);
+    select(text, hits)
 }
 
 /// Each leads to its field in a form.

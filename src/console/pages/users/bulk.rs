@@ -61,7 +61,6 @@ pub(super) fn form(call: &Call, table: Markup) -> Markup {
             input type="hidden" name="token" value=(sign(&call.viewer.token, CSRF_PURPOSE, ""));
             input type="hidden" name="id" value=(new_form_id());
             @for name in LIST_PARAMS { input type="hidden" name=(name) value=(call.query.get(name)); }
-            (table)
             div.tools role="group" aria-label="Selected users" {
                 span.quiet { "Selected users:" }
                 @if call.may_send("users", "join") {
@@ -77,6 +76,7 @@ pub(super) fn form(call: &Call, table: Markup) -> Markup {
                     }
                 }
             }
+            (table)
         }
     }
 }

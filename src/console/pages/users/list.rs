@@ -107,7 +107,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>, is_selectable: 
             tbody { @for (name, user) in &users.rows {
                 tr id=(call.row(id("user", name))) {
                     @if is_selectable { (bulk::checkbox(call, name)) }
-                    td { a href=(link("user", &[("name", name)])) { b { (shown(name)) } } }
+                    td.username { a href=(link("user", &[("name", name)])) { b { (shown(name)) } } }
                     (call.cell(&id("name", name), "", user.name.as_deref().unwrap_or_default()))
                     (call.cell(&id("mail", name), "less", user.email.as_deref().unwrap_or_default()))
                     (call.cell(&id("state", name), "", state(call, name)))
