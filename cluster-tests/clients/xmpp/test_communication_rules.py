@@ -3,7 +3,7 @@
 import pytest
 
 from harness import health
-from harness.chat_api import call, create_group, online, post, received, send, succeeds
+from harness.chat_api import call, create_group, get, online, post, received, send, succeeds
 from harness.node import DOMAIN, Node
 from harness.xmpp import component
 from harness.xmpp.muc import MUC
@@ -108,3 +108,9 @@ def test_a_rule_follows_membership_and_reports_the_loss_of_its_group(node, schoo
     assert (errors(ann.message(bob.jid, body("left school"))), received(bob)) == ([], ["left school"])
     succeeds(node.api("DELETE", f"/groups/{pupils}"))
     health.expect(node, "communication_rules", "warning", pupils)
+
+
+def test_the_check_answers_for_guests(node):
+    set_rules(node, ("deny", "guests", "anyone"))
+    answers = [get(node, "/communication-rules/check", to=to, **{"from": sender}) for sender, to in (("guests", "admin"), ("admin", "guests"))]
+    assert [one["allowed"] for one in answers] == [False, True]

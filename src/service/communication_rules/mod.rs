@@ -29,7 +29,7 @@ pub struct Explanation {
     pub reason: String,
 }
 
-/// Explains whether one user or JID may contact another. Blocklists and the settings of rooms are not considered.
+/// Explains whether one user, JID or `guests` may contact another. Blocklists and the settings of rooms are not considered.
 ///
 /// # Errors
 /// An address is invalid, or is that of an account which does not exist.
@@ -40,6 +40,10 @@ pub fn explain(
     to: &str,
 ) -> Result<Explanation, ServiceError> {
     let address = |text: &str| -> Result<BareJid, ServiceError> {
+        if text == party_name(&Party::Guests, own) && !state.users.contains(text) {
+            let guest = hearth_base::guests::new_name().map_err(ServiceError::internal)?;
+            return Ok(BareJid::new(Some(&guest), own));
+        }
         let jid = parse_address(text, own)?;
         match jid.local_user(own) {
             Some(name) if !jid.is_guest() && !state.users.contains(&name) => {
