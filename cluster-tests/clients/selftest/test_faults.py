@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import select
+import subprocess
 import time
 from datetime import timedelta
 
@@ -153,7 +154,9 @@ def test_a_node_serves_within_its_memory_cap_and_is_measured(start):
 
 
 def test_the_memory_cap_ends_a_node_that_cannot_fit(cleanup):
-    node = Node(faults=[MemoryCap(12 * MIB)])
+    # Enough to load the program, but so little that an allocation fails before the first thread needs a stack.
+    _, data, bss, *_ = subprocess.check_output(["size", os.environ["HEARTH_BIN"]], text=True).splitlines()[1].split()
+    node = Node(faults=[MemoryCap(int(data) + int(bss) + 3 * MIB // 2)])
     cleanup.callback(node.kill)
     assert node.process.wait(TIMEOUT) != 0
     node.follower.join()
