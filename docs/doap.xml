@@ -437,7 +437,7 @@
       <xmpp:SupportedXep>
         <xmpp:xep rdf:resource="https://xmpp.org/extensions/xep-0441.html"/>
         <xmpp:status>partial</xmpp:status>
-        <xmpp:note xml:lang="en">The preference is fixed at always. A request to change it gets not-allowed.</xmpp:note>
+        <xmpp:note xml:lang="en">The preference is always, or never while chats are not archived. A request to change it gets not-allowed.</xmpp:note>
       </xmpp:SupportedXep>
     </implements>
     <implements>
