@@ -29,7 +29,7 @@ class Administrator:
         return "element/" + self.browser.call("POST", "element", using="xpath", value=xpath)[ELEMENT]
 
     def click(self, xpath):
-        self.browser.call("POST", f"{self.element(xpath)}/click")
+        self.browser.click_element(self.element(xpath).removeprefix("element/"))
 
     @contextlib.contextmanager
     def next_page(self):

@@ -319,7 +319,6 @@ def test_in_a_browser_the_password_is_typed_once(browser, slapd, nodes, admin):
         browser.type(f'[name="{name}"]', value)
     browser.click("option[value=starttls]")
     for preset, member in (("posix", "memberUid"), ("openldap", "member")):  # what was typed stays
-        browser.run("scrollTo(0, 0)")  # WebDriver does not scroll a link out from under the header
         browser.click(f'a[href$="preset={preset}"]')
         assert browser.run("return document.getElementById('ldap.groupMemberField').value") == member
     browser.click("button[value=test]")

@@ -88,7 +88,12 @@ class WebBrowser:
         self.call("POST", f"element/{self.find(css)}/value", text=text)
 
     def click(self, css: str):
-        self.call("POST", f"element/{self.find(css)}/click")
+        self.click_element(self.find(css))
+
+    def click_element(self, id: str):
+        # WebDriver does not scroll an element out from under a sticky header.
+        self.run("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", {ELEMENT: id})
+        self.call("POST", f"element/{id}/click")
 
     def resize(self, width: int, height: int):
         """Sets the size of the page, also below the least width of a window."""
