@@ -1,4 +1,4 @@
-"""A bot that answers each message to helpbot once, even if it crashes in between. See ../tutorial.md."""
+"""A bot that answers each message to helpbot once, even if it crashes in between. See ../getting-started/tutorial.md."""
 
 import argparse
 import contextlib

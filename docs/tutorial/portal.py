@@ -1,4 +1,4 @@
-"""A web shop with chat: it logs its visitor in to Hearth and sends them notifications. See ../tutorial.md."""
+"""A web shop with chat: it logs its visitor in to Hearth and sends them notifications. See ../getting-started/tutorial.md."""
 
 import argparse
 import contextlib

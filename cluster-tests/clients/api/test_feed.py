@@ -11,7 +11,7 @@ from harness.paths import ROOT
 from harness.rest import create_user
 from harness.xmpp.client import Raw, wait_for_pubsub
 
-MANUAL = ROOT / "docs/api.md"
+MANUAL = ROOT / "docs/guides/api.md"
 OWN = "/hearth/v1"
 
 

@@ -1,4 +1,4 @@
-"""The compliance search (docs/operating/compliance-search.md) in the API, the CLI and the console."""
+"""The compliance search (docs/guides/compliance-search.md) in the API, the CLI and the console."""
 
 import csv
 import io

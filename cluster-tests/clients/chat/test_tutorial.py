@@ -1,4 +1,4 @@
-"""Runs the example of docs/tutorial.md: the portal, its page in Chromium, and the bot."""
+"""Runs the example of docs/getting-started/tutorial.md: the portal, its page in Chromium, and the bot."""
 
 import contextlib
 import json
@@ -23,7 +23,7 @@ from harness.xmpp.user import User, body, create_room
 
 DOCS = ROOT / "docs"
 EXAMPLE = DOCS / "tutorial"
-TUTORIAL = (DOCS / "tutorial.md").read_text("utf-8")
+TUTORIAL = (DOCS / "getting-started/tutorial.md").read_text("utf-8")
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Helpers for the tests of the chat API (docs/chat.md)."""
+"""Helpers for the tests of the chat API (docs/guides/chat.md)."""
 
 import contextlib
 import itertools

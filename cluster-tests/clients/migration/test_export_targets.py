@@ -20,7 +20,7 @@ from harness.waiting import eventually
 from harness.xmpp.client import HEADER, Raw, wait_for_pubsub
 from harness.xmpp.stanzas import ask, change, finish
 
-MANUAL = ROOT / "docs/operating/export.md"
+MANUAL = ROOT / "docs/guides/export.md"
 PASSWORDS = {"admin": PASSWORD, "ann": "secret", "bob": "secret", "zoë": "pässwörd"}
 NICK = "<nick xmlns='http://jabber.org/protocol/nick'>Annie</nick>"
 

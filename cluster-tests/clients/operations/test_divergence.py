@@ -1,4 +1,4 @@
-"""Follows "Diverged nodes" in docs/operating/troubleshooting.md."""
+"""Follows "Diverged nodes" in docs/operations/troubleshooting.md."""
 
 import hashlib
 import os

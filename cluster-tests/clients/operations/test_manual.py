@@ -28,7 +28,7 @@ from harness.xmpp.device import Device
 PAGES = {str(page.relative_to(ROOT)): page.read_text("utf-8") for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]}
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 # tests/rest/documentation.rs runs the curl blocks of these pages, and also compares their output.
-CURL_PAGES = ("README.md", "docs/api.md")
+CURL_PAGES = ("README.md", "docs/guides/api.md")
 
 # The start of a command, as a regular expression: why it is not run here, and the test in cluster-tests that covers it, if any.
 NOT_RUN = {
@@ -149,7 +149,7 @@ def prepare_users(node, home):
     for group in ("everyone", "helpdesk", "sales", "support"):
         assert node.api("POST", "/groups", json={"name": group, "description": ""}).status_code == 201
     phone = Device("mira")
-    phone.id = re.search(r"revoke-device mira (\S+)", PAGES["docs/operating/users.md"])[1]
+    phone.id = re.search(r"revoke-device mira (\S+)", PAGES["docs/guides/users.md"])[1]
     client = phone.by_password(node)
     for name, item, payload in [("urn:xmpp:bookmarks:1", "tea@conference.example.org", "conference"), ("http://jabber.org/protocol/mood", "1", "mood")]:
         publish = f"<publish node='{name}'><item id='{item}'><{payload} xmlns='{name}'/></item></publish>"
@@ -187,20 +187,21 @@ def prepare_school(node, home):
 
 # What a page assumes to exist.
 SETUP = {
-    "docs/operating/bookmarks.md": [prepare_school],
-    "docs/operating/communication-rules.md": [prepare_school],
-    "docs/operating/files.md": [prepare_backup],
-    "docs/operating/migration.md": [prepare_dump],
-    "docs/operating/push.md": [prepare_mira],
-    "docs/operating/quotas.md": [prepare_mira],
-    "docs/operating/sso.md": [prepare_mira],
-    "docs/operating/troubleshooting.md": [prepare_lockout],
-    "docs/operating/users.md": [prepare_mira, prepare_users],
+    "docs/guides/bookmarks.md": [prepare_school],
+    "docs/guides/communication-rules.md": [prepare_school],
+    "docs/operations/files.md": [prepare_backup],
+    "docs/guides/migration.md": [prepare_dump],
+    "docs/guides/push.md": [prepare_mira],
+    "docs/operations/quotas.md": [prepare_mira],
+    "docs/guides/sso.md": [prepare_mira],
+    "docs/operations/troubleshooting.md": [prepare_lockout],
+    "docs/guides/users.md": [prepare_mira, prepare_users],
 }
 # These pages change accounts or access, so each gets its own node. The others share one.
 ISOLATED = {
-    *(f"docs/{name}.md" for name in ("chat", "command-line", "tutorial")),
-    *(f"docs/operating/{name}.md" for name in ("ldap", "migration", "push", "sso", "troubleshooting", "users")),
+    "docs/getting-started/tutorial.md",
+    "docs/operations/troubleshooting.md",
+    *(f"docs/guides/{name}.md" for name in ("chat", "command-line", "ldap", "migration", "push", "sso", "users")),
 }
 
 

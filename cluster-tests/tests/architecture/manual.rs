@@ -33,7 +33,7 @@ fn with_metrics_table(page: &str, metrics: &[&Description]) -> String {
 
 #[test]
 fn the_metrics_page_is_generated_from_the_catalog() {
-    let path = repository().join("docs/metrics.md");
+    let path = repository().join("docs/reference/metrics.md");
     let read = || fs::read_to_string(&path).unwrap();
     let expected = with_metrics_table(&read(), catalog::ALL);
     if env::var_os(WRITE_VARIABLE).is_some() {
@@ -41,14 +41,14 @@ fn the_metrics_page_is_generated_from_the_catalog() {
     }
     assert!(
         read() == expected,
-        "docs/metrics.md is out of date: run `make docs`"
+        "docs/reference/metrics.md is out of date: run `make docs`"
     );
     assert_ne!(with_metrics_table(&expected, &catalog::ALL[1..]), expected);
 }
 
 #[test]
 fn the_manual_lists_every_health_check() {
-    let page = fs::read_to_string(repository().join("docs/operating/monitoring.md")).unwrap();
+    let page = fs::read_to_string(repository().join("docs/operations/monitoring.md")).unwrap();
     for check in Check::ALL {
         assert!(
             page.contains(&format!("| `{}` |", check.name())),
@@ -103,7 +103,7 @@ fn an_embedded_page_is_found() {
         ("console/assets.rs", r#"("assets/console.css")"#, false),
     ] {
         for name in ["include_str", "include_bytes"] {
-            let text = format!("f({name}!{argument}); // See docs/api.md.");
+            let text = format!("f({name}!{argument}); // See docs/guides/api.md.");
             let expected = Vec::from_iter(is_page.then_some(argument));
             assert_eq!(embedded_pages(path, &text), expected, "{path}");
         }

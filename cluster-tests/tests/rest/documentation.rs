@@ -38,7 +38,7 @@ fn the_commands_in_the_documentation_print_what_it_says() {
         return skip("there is no curl here");
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for (name, min_commands) in [("README.md", 3), ("docs/api.md", 10)] {
+    for (name, min_commands) in [("README.md", 3), ("docs/guides/api.md", 10)] {
         let node = Node::start();
         let text = std::fs::read_to_string(repository.join(name)).unwrap();
         let text = text

@@ -4,7 +4,7 @@
 //! the checks that need the whole cluster, and the result decides `hearth cluster status`, the
 //! console's headline, the metric and the alerts.
 //!
-//! To add a check, add it to [`Check`] and to the table in `docs/operating/monitoring.md`. Then report
+//! To add a check, add it to [`Check`] and to the table in `docs/operations/monitoring.md`. Then report
 //! it, usually from a worker. The registry is `findings()` on the Raft node, on `Cluster` and on
 //! `Service`.
 //!

@@ -38,7 +38,13 @@ fn words(typed: &str) -> Vec<String> {
 fn the_documentation_names_commands_that_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut files = vec![root.join("README.md"), root.join("SECURITY.md")];
-    for folder in ["docs", "docs/operating"] {
+    for folder in [
+        "docs",
+        "docs/getting-started",
+        "docs/guides",
+        "docs/operations",
+        "docs/reference",
+    ] {
         let found = fs::read_dir(root.join(folder)).unwrap();
         files.extend(found.map(|file| file.unwrap().path()));
     }

@@ -1,6 +1,6 @@
 //! Every metric: its type, name and labels. The doc comment is its help text.
 //!
-//! The table in `docs/metrics.md` is generated from this list, in this order, by `make docs`.
+//! The table in `docs/reference/metrics.md` is generated from this list, in this order, by `make docs`.
 
 use super::declaration::{Buckets, Description, HistogramMetric, Kind, ScalarMetric, metrics};
 
@@ -67,8 +67,8 @@ metrics! {
     /// (password hashing queue full), `request_time` (request timed out), `log_time` (Raft write or
     /// read timed out), `log_queue` (write waited for the disk queue), `directory` (LDAP password
     /// check queue full), `entry_budget` (request exceeded [the budget of a log
-    /// entry](operating/limits.md)), `memory` (work waited or was refused for lack of
-    /// [memory](operating/limits.md#memory-for-work-in-flight)).
+    /// entry](../operations/limits.md)), `memory` (work waited or was refused for lack of
+    /// [memory](../operations/limits.md#memory-for-work-in-flight)).
     BOUND_HITS_TOTAL: Counter = "hearth_bound_hits_total" [bound];
     /// Current Raft term.
     RAFT_TERM: Gauge = "hearth_raft_term";
