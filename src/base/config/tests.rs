@@ -44,6 +44,35 @@ fn keys_without_a_default_are_shown_as_comments() {
     assert_eq!(config.metrics.listen.unwrap().to_string(), "127.0.0.1:9092");
 }
 
+/// The keys that a section accepts, taken from the error for an unknown one. Unlike the serialized
+/// defaults, that list includes the optional keys.
+fn accepted_keys(header: &str) -> Vec<String> {
+    let error = read(&format!("{header}\nunknown = 1")).unwrap_err();
+    let (_, expected) = error.split_once("expected").unwrap();
+    let quoted = expected.split('`').skip(1).step_by(2);
+    quoted.map(str::to_owned).collect()
+}
+
+#[test]
+fn the_example_shows_every_optional_key() {
+    let text = example();
+    let lines = text.lines().map(|line| {
+        let assignment = line.strip_prefix("# ").filter(|rest| rest.contains(" = "));
+        assignment.unwrap_or(line)
+    });
+    let root: toml::Table = lines.collect::<Vec<_>>().join("\n").parse().unwrap();
+    let sections = root
+        .iter()
+        .filter_map(|(name, value)| Some((format!("[{name}]"), value.as_table()?)));
+    for (header, table) in sections.chain([(String::new(), &root)]) {
+        let mut accepted = accepted_keys(&header);
+        let mut shown: Vec<String> = table.keys().cloned().collect();
+        accepted.sort();
+        shown.sort();
+        assert_eq!(shown, accepted, "{header}");
+    }
+}
+
 #[test]
 fn every_key_of_the_example_is_explained() {
     let text = example();

@@ -4,7 +4,7 @@
 //! the checks that need the whole cluster, and the result decides `hearth cluster status`, the
 //! console's headline, the metric and the alerts.
 //!
-//! To add a check, add it to [`Check`] and to the table in `docs/operations/monitoring.md`. Then report
+//! To add a check, declare it below and run `make docs`, which adds it to the manual. Then report
 //! it, usually from a worker. The registry is `findings()` on the Raft node, on `Cluster` and on
 //! `Service`.
 //!
@@ -29,12 +29,13 @@ const MAX_MESSAGE_LENGTH: usize = 1000;
 /// The earliest that an expiry warning is raised for a certificate.
 const MAX_EXPIRY_WARNING: Duration = Duration::from_secs(30 * 24 * 3600);
 
+/// Each entry is a doc comment, which the manual shows, and `Variant = name, usual severity;`.
 macro_rules! checks {
-    ($($variant:ident = $name:literal,)*) => {
+    ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal, $severity:ident;)*) => {
         /// Every health check. The names are public: JSON, the metric and alert rules have them.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Check {
-            $($variant,)*
+            $($(#[doc = $doc])+ $variant,)*
         }
 
         impl Check {
@@ -45,42 +46,105 @@ macro_rules! checks {
                     $(Self::$variant => $name,)*
                 }
             }
+
+            /// What a finding of this check means, in Markdown.
+            pub fn description(self) -> &'static str {
+                match self {
+                    $(Self::$variant => concat!($($doc),+).trim_ascii_start(),)*
+                }
+            }
+
+            /// The severity of a finding, except in the cases that the description names.
+            pub fn usual_severity(self) -> Severity {
+                match self {
+                    $(Self::$variant => Severity::$severity,)*
+                }
+            }
         }
     };
 }
 
 checks! {
-    Quorum = "quorum",
-    Progress = "progress",
-    Divergence = "divergence",
-    Members = "members",
-    Connectivity = "connectivity",
-    DiskStall = "disk_stall",
-    ReplicationLag = "replication_lag",
-    FileReplication = "file_replication",
-    Damage = "damage",
-    Migration = "migration",
-    ArchiveIndex = "archive_index",
-    DiskSpace = "disk_space",
-    UploadSpace = "upload_space",
-    ArchiveSize = "archive_size",
-    Memory = "memory",
-    Clock = "clock",
-    Certificate = "certificate",
-    LdapSync = "ldap_sync",
-    LdapTls = "ldap_tls",
-    IdentityProvider = "identity_provider",
-    Webhooks = "webhooks",
-    Listeners = "listeners",
-    Components = "components",
-    Federation = "federation",
-    CommunicationRules = "communication_rules",
-    Push = "push",
-    Workers = "workers",
-    Seeds = "seeds",
-    Drained = "drained",
-    Versions = "versions",
-    PendingRestart = "pending_restart",
+    /// The queried node cannot reach a quorum of the voters.
+    Quorum = "quorum", Critical;
+    /// Too few voters store new entries, so nothing is committed. It names each node and its cause,
+    /// within 15 seconds even in an idle cluster.
+    Progress = "progress", Critical;
+    /// The state checksums of the nodes differ.
+    Divergence = "divergence", Critical;
+    /// A voter is unreachable. The finding is critical if one more failure would lose the quorum,
+    /// and a warning for a learner.
+    Members = "members", Degraded;
+    /// A running node gets no answer from another, or has no contact with the leader. IQ requests
+    /// between their clients get `service-unavailable`, and chat states are lost.
+    Connectivity = "connectivity", Degraded;
+    /// A sync of a node's log takes 5 seconds or more; an idle node tries one every 3 seconds. Its
+    /// severity is that of `members`. A leader hands over if the other voters have a quorum.
+    DiskStall = "disk_stall", Degraded;
+    /// A node is far behind in replicating the log, has acknowledged no new entry for 8 seconds, or
+    /// was down and has not caught up yet.
+    ReplicationLag = "replication_lag", Degraded;
+    /// Uploaded files are still being fetched or are under-replicated. The finding is critical if a
+    /// file is on no reachable node, and a warning if files do not fit on one node's disk.
+    FileReplication = "file_replication", Degraded;
+    /// Records on a node's disk are damaged, and no other node has repaired them yet. The finding
+    /// is critical on a standalone node.
+    Damage = "damage", Degraded;
+    /// A node's tables are being migrated, wait for their turn, or cannot be migrated.
+    Migration = "migration", Warning;
+    /// A node cannot answer archive queries because its index is being rebuilt or is far behind.
+    /// The finding is raised within 10 seconds.
+    ArchiveIndex = "archive_index", Warning;
+    /// Less than 10% of a data disk is free. The finding is critical when that is less than both 1%
+    /// and 1 GiB, or when the cluster refuses new data.
+    DiskSpace = "disk_space", Warning;
+    /// Uploaded files take 80% of `xmpp.upload.total.max`.
+    UploadSpace = "upload_space", Warning;
+    /// The archive has 80% of `xmpp.archive_messages`, beyond which messages are deleted before
+    /// their retention ends.
+    ArchiveSize = "archive_size", Warning;
+    /// A node uses 80% of the memory that its machine or container allows, or a part of its memory
+    /// budget has been 80% full for 10 seconds.
+    Memory = "memory", Warning;
+    /// A clock is more than 2 seconds off.
+    Clock = "clock", Warning;
+    /// The XMPP or HTTPS certificate has less than a quarter of its lifetime and less than 30 days
+    /// left, or the XMPP certificate does not match the domain or, with federation, `conference.`
+    /// before it. The finding is critical if the certificate has expired or is not valid yet.
+    Certificate = "certificate", Warning;
+    /// The last LDAP sync failed, or is held until you confirm it, whether it was scheduled or
+    /// manual. The node that ran it retries about every minute.
+    LdapSync = "ldap_sync", Warning;
+    /// Passwords go to an LDAP server without TLS.
+    LdapTls = "ldap_tls", Warning;
+    /// A node's last attempt to fetch the keys of an identity provider failed. It retries every 10
+    /// seconds.
+    IdentityProvider = "identity_provider", Warning;
+    /// A webhook is disabled, suspended, or more than 10 minutes behind, or delivers messages and
+    /// has no recorded owner.
+    Webhooks = "webhooks", Warning;
+    /// A port for XMPP clients, browsers, components or other servers is at its connection limit,
+    /// or the node has run out of file descriptors.
+    Listeners = "listeners", Warning;
+    /// Messages have waited for an external component for more than a minute.
+    Components = "components", Warning;
+    /// Stanzas have waited for another server for more than a minute.
+    Federation = "federation", Warning;
+    /// The group of a communication rule has been deleted, so the rule has no effect.
+    CommunicationRules = "communication_rules", Warning;
+    /// A push service has been unreachable or failing for more than a minute.
+    Push = "push", Warning;
+    /// A background task has been failing for 10 seconds or more.
+    Workers = "workers", Warning;
+    /// None of a node's seeds is a member, so a node with an empty data directory could not join.
+    Seeds = "seeds", Warning;
+    /// A node is drained.
+    Drained = "drained", Warning;
+    /// The nodes report different version numbers.
+    Versions = "versions", Warning;
+    /// A property has changed that Openfire reads only at its start. It has no effect in Hearth,
+    /// but a liveness check of the Openfire API fails until a restart.
+    PendingRestart = "pending_restart", Warning;
 }
 
 /// The numbers are the values of the metric, and what nodes send to each other.

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
 
@@ -34,20 +34,21 @@ fn words(typed: &str) -> Vec<String> {
         .collect()
 }
 
+fn files_below(path: &Path) -> Vec<PathBuf> {
+    if !path.is_dir() {
+        return vec![path.to_owned()];
+    }
+    let entries = fs::read_dir(path).unwrap();
+    entries
+        .flat_map(|entry| files_below(&entry.unwrap().path()))
+        .collect()
+}
+
 #[test]
 fn the_documentation_names_commands_that_exist() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut files = vec![root.join("README.md"), root.join("SECURITY.md")];
-    for folder in [
-        "docs",
-        "docs/getting-started",
-        "docs/guides",
-        "docs/operations",
-        "docs/reference",
-    ] {
-        let found = fs::read_dir(root.join(folder)).unwrap();
-        files.extend(found.map(|file| file.unwrap().path()));
-    }
+    files.extend(files_below(&root.join("docs")));
     files.retain(|file| file.extension().is_some_and(|kind| kind == "md"));
     let mut count = 0;
     for file in files {

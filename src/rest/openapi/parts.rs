@@ -58,6 +58,10 @@ const PATH_PARAMETERS: &[(&str, &str, &str)] = &[
     ),
     ("node", "A PubSub node", "urn:xmpp:bookmarks:1"),
     ("item", "The `id` of an item", "tea@conference.example.org"),
+    ("message", "The `id` of a message", ""),
+    ("nick", "The nickname of an occupant", ""),
+    ("with", "The other party of the conversation", ""),
+    ("login", "The `id` of a login token", ""),
 ];
 /// The values of `{affiliation}`. Its other spellings exist only for old clients.
 const AFFILIATIONS: [&str; 4] = ["owners", "admins", "members", "outcasts"];

@@ -1,8 +1,8 @@
 //! Declares every system property that Hearth acts on: its key, type, default and valid range.
 //!
 //! A new property needs a declaration here and a line in [`super::topics`]. Writes are validated
-//! against the declaration, the API and the console take the default and the description from it,
-//! and code reads `NAME.get(state)`.
+//! against the declaration, the API, the console and `make docs` take the default and the description
+//! from it, and code reads `NAME.get(state)`.
 
 use hearth_base::secrets::{DEFAULT_ITERATIONS, ITERATIONS};
 use hearth_state::properties as stored;
@@ -71,15 +71,17 @@ properties! {
 
     // Administration and the REST API
 
-    /// The JIDs of the administrators; if empty, the account admin is the only one.
+    /// The JIDs of the administrators. The first start sets it to the account admin, and an empty list names nobody.
     ADMINS: List = stored::ADMINS, List::new("", checks::user_jid), listed;
     // COMPAT(openfire): the API lists Openfire's default, but only a stored value grants
     // permissions.
     /// A group whose members are administrators. It takes effect only once it is set.
     ADMIN_GROUP: Text = stored::ADMIN_GROUP, Text::new("openfire-administrators"), listed;
     /// Whether the REST API is enabled.
+    /// The first start sets it to true; as in Openfire, deleting it disables the API.
     API_ENABLED: Flag = "plugin.restapi.enabled", Flag::new(false);
     /// Restricts the REST API to one kind of credentials: basic or secret.
+    /// If unset, both are accepted.
     API_AUTH: Choice<AuthKinds> = "plugin.restapi.httpAuth", Choice {
         options: &[("basic", AuthKinds::Basic), ("secret", AuthKinds::Secret)],
         default: AuthKinds::Both,
@@ -102,6 +104,7 @@ properties! {
     /// Days to keep entries of the change feed; -1 is unlimited.
     FEED_DAYS: Integer<i64> = "hearth.changes.days", or_unlimited(7);
     /// The maximum number of entries in the change feed; -1 is unlimited.
+    /// An entry takes about 100 bytes on disk.
     FEED_ENTRIES: Integer<i64> = "hearth.changes.entries", or_unlimited(10_000_000);
 
     // Accounts and authentication
@@ -110,7 +113,7 @@ properties! {
     REGISTRATION: Flag = "register.inband", Flag::new(false);
     /// Whether clients can change their passwords.
     PASSWORD_CHANGE: Flag = "register.password", Flag::new(false);
-    /// The minimum length of a new password.
+    /// The minimum length of a new password, in characters.
     PASSWORD_MIN_LENGTH: Integer<u16> = "user.credentials.minLength", Integer::new(1, 1..=128);
     /// The SCRAM iteration count for new passwords.
     SCRAM_ITERATIONS: Integer<u32> = "sasl.scram-sha-1.iteration-count", Integer::new(DEFAULT_ITERATIONS, ITERATIONS), listed;
@@ -147,6 +150,7 @@ properties! {
     OIDC_CLIENT_SECRET: Text = "oidc.clientSecret", Text::OPTIONAL, trimmed;
     /// The URL at which browsers reach the console. Register it at the provider, with /oidc-callback
     /// appended, as the redirect URI.
+    /// It needs HTTPS, except on localhost.
     OIDC_CONSOLE_URL: Text = "oidc.consoleUrl", Text::OPTIONAL.checked(checks::console_url), trimmed;
     /// The scopes to request, separated by spaces.
     OIDC_SCOPES: Text = "oidc.scopes", Text::new("openid profile email"), trimmed;
@@ -158,6 +162,7 @@ properties! {
     /// The usernames that cannot use single sign-on, such as that of the emergency administrator.
     OIDC_EXCLUDED_USERS: List = stored::OIDC_EXCLUDED, List::new(stored::OIDC_EXCLUDED_DEFAULT, checks::username);
     /// Claims that every ID token must have, each with its value, such as hd=example.org.
+    /// A claim that is a list must contain the value.
     OIDC_REQUIRED_CLAIMS: List = "oidc.requiredClaims", List::new("", checks::claim);
     /// Whether administrators and delegated administrators must use single sign-on, except the excluded users.
     OIDC_REQUIRED_FOR_ADMINS: Flag = "oidc.requiredForAdmins", Flag::new(false);
@@ -210,7 +215,7 @@ properties! {
     CORS_ENABLED: Flag = "httpbind.CORS.enabled", Flag::new(true), listed;
     /// The origins whose pages can use BOSH, each with its scheme and host; * allows all.
     CORS_ORIGINS: List = "httpbind.CORS.domains", List::new("*", checks::origin), listed;
-    /// The request headers that those pages can send.
+    /// The request headers that pages of other origins can send.
     CORS_HEADERS: List = "httpbind.CORS.headers", List::new("Overwrite,Destination,Content-Type,Depth,User-Agent,X-File-Size,X-Requested-With,If-Modified-Since,X-File-Name,Cache-Control", checks::header_value), listed;
     /// The methods that a preflight response allows; BOSH needs only POST.
     CORS_METHODS: List = "httpbind.CORS.methods", List::new("PROPFIND,PROPPATCH,COPY,MOVE,DELETE,MKCOL,LOCK,UNLOCK,PUT,GETLIB,VERSION-CONTROL,CHECKIN,CHECKOUT,UNCHECKOUT,REPORT,UPDATE,CANCELUPLOAD,HEAD,OPTIONS,GET,POST", checks::header_value), listed;
@@ -261,6 +266,7 @@ properties! {
     /// The maximum number of nodes of the pubsub service.
     PUBSUB_MAX_NODES: Integer<u32> = "xmpp.pubsub.nodes.max", max_count(100_000);
     /// The maximum number of items per pubsub or PEP node.
+    /// The oldest are evicted.
     PUBSUB_MAX_ITEMS: Integer<u32> = "xmpp.pubsub.items.max", max_count(1000);
     /// The maximum payload of a pubsub or PEP item, in bytes.
     PUBSUB_MAX_PAYLOAD: Integer<u32> = "xmpp.pubsub.payload.max", max_count(192 << 10);
@@ -270,6 +276,7 @@ properties! {
     // File upload and calls
 
     /// Whether to offer HTTP file upload (XEP-0363).
+    /// Existing files can be downloaded regardless.
     UPLOAD_ENABLED: Flag = "xmpp.upload.enabled", Flag::new(true);
     /// The base URL of uploaded files; if empty, the domain with the node's upload port.
     UPLOAD_URL: Text = "xmpp.upload.url", Text::OPTIONAL.checked(checks::https_url);
@@ -336,17 +343,20 @@ properties! {
     LDAP_USER_FILTER: Text = "ldap.searchFilter", LDAP_FILTER, trimmed;
     /// The attribute with the username: sAMAccountName in Active Directory.
     LDAP_USERNAME: Text = "ldap.usernameField", ldap_attribute("uid"), trimmed;
-    /// The attributes with the permanent id of an entry, separated by commas; an empty value identifies entries by name.
+    /// The attributes with the permanent id of an entry, separated by commas; an empty value identifies entries by name. The first one present is used.
     LDAP_ID: Text = "ldap.idField", Text::new("objectGUID,entryUUID,nsUniqueId");
     /// A suffix that usernames have in the directory but not in Hearth.
+    /// It is case-insensitive.
     LDAP_USERNAME_SUFFIX: Text = "ldap.usernameSuffix", Text::OPTIONAL, trimmed;
     /// The attribute with the full name, or a template such as {givenName} {sn}.
     LDAP_NAME: Text = "ldap.nameField", Text::new("cn"), trimmed;
     /// The attribute with the email address.
     LDAP_EMAIL: Text = "ldap.emailField", ldap_attribute("mail"), trimmed;
     /// A vCard template with attribute names in braces; if unset, users edit their own vCards.
+    /// It can include {jpegPhoto}.
     LDAP_VCARD: Text = "ldap.vcard-mapping", Text::OPTIONAL.checked(ldap::vcard).fail_closed(), trimmed;
     /// The filter that selects groups, such as (objectClass=group).
+    /// If unset, entries with members are groups, which leaves out the primary groups of Active Directory.
     LDAP_GROUP_FILTER: Text = "ldap.groupSearchFilter", LDAP_FILTER, trimmed;
     /// The attribute with the name of a group; an empty value disables group sync.
     LDAP_GROUP_NAME: Text = "ldap.groupNameField", ldap_attribute("cn");
@@ -363,6 +373,7 @@ properties! {
     /// Minutes between syncs of users and groups.
     LDAP_SYNC_MINUTES: Integer<u64> = "ldap.renewal.minutes", Integer::new(5, 1..=1440).clamped();
     /// Hours for which cached credentials are accepted while the directory is down.
+    /// They count from the last successful login, and 0 disables the cache.
     LDAP_OFFLINE_HOURS: Integer<u32> = "ldap.offline.hours", Integer::new(72, 0..=8760).clamped();
     /// The percentage of users or groups that one sync may remove without confirmation.
     LDAP_LEAVERS_PERCENT: Integer<u8> = "ldap.leavers.percent", Integer::new(10, 0..=100).clamped();

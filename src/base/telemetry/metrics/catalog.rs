@@ -66,9 +66,8 @@ metrics! {
     /// (request body too large), `logins` (caller rate-limited after failed logins), `hashing`
     /// (password hashing queue full), `request_time` (request timed out), `log_time` (Raft write or
     /// read timed out), `log_queue` (write waited for the disk queue), `directory` (LDAP password
-    /// check queue full), `entry_budget` (request exceeded [the budget of a log
-    /// entry](../operations/limits.md)), `memory` (work waited or was refused for lack of
-    /// [memory](../operations/limits.md#memory-for-work-in-flight)).
+    /// check queue full), `entry_budget` (request exceeded the budget of a log entry), `memory`
+    /// (work waited or was refused for lack of memory).
     BOUND_HITS_TOTAL: Counter = "hearth_bound_hits_total" [bound];
     /// Current Raft term.
     RAFT_TERM: Gauge = "hearth_raft_term";
@@ -132,8 +131,7 @@ metrics! {
     /// Time to write one snapshot.
     SNAPSHOT_SECONDS: Histogram(Durations) = "hearth_snapshot_seconds";
     /// Disk usage of the Raft log (`log`), the archive and the other tables (`tables`), the archive's
-    /// index (`index`), snapshots (`snapshots`) and uploaded files (`files`). Before store format 4,
-    /// the tables are part of `log`.
+    /// index (`index`), snapshots (`snapshots`) and uploaded files (`files`).
     DISK_BYTES: Gauge = "hearth_disk_bytes" [part];
     /// Clock skew: how far this machine's clock is ahead of cluster time, which is the median of
     /// all clocks.
