@@ -17,7 +17,6 @@ pub use codec::encoding::format_of;
 pub(crate) use codec::encoding::json as json_text;
 pub use codec::entity::{Entity, Readable, encode};
 pub use codec::format::Format;
-pub(crate) use codec::json::JsonWriter;
 pub use codec::list::Item;
 pub use codec::read::{BadBody, Limits};
 pub(crate) use codec::row::{Layout, Row, RowEncoder};

@@ -1,8 +1,6 @@
 //! Users.
 
 use std::borrow::Cow;
-use std::hint::black_box;
-use std::sync::Arc;
 
 use actix_web::http::StatusCode;
 use hearth_base::jid::Localpart;
@@ -12,7 +10,7 @@ use hearth_service::{Invalid, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::users::User as Stored;
 
-use crate::entities::{self, JsonWriter, NewUsers, Property, Users};
+use crate::entities::{self, NewUsers, Property, Users};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{CREATED, Call, DONE, Response, listing};
 
@@ -21,9 +19,6 @@ const EXISTS: &str = "UserAlreadyExistsException";
 const GET: &str = "Could not get user";
 const CREATE: &str = "Could not create new user";
 const UPDATE: &str = "Could not update user";
-
-/// About as many accounts as fill one chunk of a list.
-const PREFETCH_LEN: usize = 224;
 
 /// The local user that the path names, or the 404 of the endpoint.
 pub(crate) fn local_user(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
@@ -40,45 +35,14 @@ pub(crate) fn unknown_user(raw_name: &str) -> ApiError {
 pub(crate) async fn list(call: Call) -> Result<Response> {
     let state = call.state().await?;
     let user_filter = user_filter(&call);
-    let is_search = call.query.get("search").is_some();
-    let prefetch_len = if is_search { 0 } else { PREFETCH_LEN };
     Ok(listing::records::<Users, _>(
         call.accept,
         move |after, chunk| {
-            let mut users = state.users.after(after).fuse();
-            let mut first = Vec::with_capacity(prefetch_len);
-            first.extend(users.by_ref().take(prefetch_len));
-            prefetch(&first);
-            let users = first.into_iter().chain(users);
-            if let Some(out) = chunk.json() {
-                return listing::fill_json(out, users, |name, user, out| {
-                    if user_filter(name, user) {
-                        write_json(name, user, out);
-                    }
-                });
-            }
-            chunk.fill(users, |name, user| {
+            chunk.fill(state.users.after(after), |name, user| {
                 user_filter(name, user).then(|| entity(name, user))
             })
         },
     ))
-}
-
-/// Prefetches accounts into the CPU cache. Their strings are scattered in memory: this tight loop
-/// overlaps the cache misses, whereas the serializer would stall on each.
-fn prefetch(users: &[(&Localpart, &Arc<Stored>)]) {
-    let touch = |text: &str| black_box(text.bytes().next());
-    for (name, user) in users {
-        touch(name);
-        black_box((user.name.is_some(), user.properties.len()));
-    }
-    for (_, user) in users {
-        black_box([&user.name, &user.email].map(|text| text.as_deref().map(touch)));
-        black_box(user.properties.first().map(|(key, _)| key.len()));
-    }
-    for (key, value) in users.iter().flat_map(|(_, user)| &user.properties) {
-        black_box((touch(key), touch(value)));
-    }
 }
 
 /// The filter that the query describes.
@@ -255,13 +219,6 @@ fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
         password: None,
         properties: Some(properties(user)),
     }
-}
-
-/// Writes the JSON of [`entity`].
-fn write_json(username: &Localpart, user: &Stored, out: &mut JsonWriter) {
-    let name = user.name.as_deref().unwrap_or_default();
-    let email = user.email.as_deref();
-    entities::User::write_json_row(username, name, email, &user.properties, out);
 }
 
 /// A user's custom properties.

@@ -14,7 +14,7 @@ use hearth_service::pagination::FieldType;
 
 use super::Response;
 use super::rows::{Rows, Visitor};
-use crate::entities::{Format, Item, JsonWriter, Layout, List, ListWriter};
+use crate::entities::{Format, Item, Layout, List, ListWriter};
 
 /// A chunk is sent once it has this many bytes.
 const CHUNK_BYTES: usize = 32 * 1024;
@@ -37,49 +37,20 @@ impl<L: List> RowSink<'_, L> {
         records: impl Iterator<Item = (&'r K, V)>,
         item: impl Fn(&'r K, V) -> Option<L::Item<'r>>,
     ) -> Option<K> {
-        add_until_full(records, |key, value| {
-            item(key, value).is_none_or(|item| match self {
+        for (count, (key, value)) in records.enumerate() {
+            let has_room = item(key, value).is_none_or(|item| match self {
                 Self::Encode(writer) => {
                     writer.item(&item);
                     writer.buffered() < CHUNK_BYTES
                 }
                 Self::Visit(visit) => visit(&item),
-            })
-        })
-    }
-
-    /// The writer for [`fill_json`], if the whole list is encoded as JSON.
-    pub(crate) fn json(&mut self) -> Option<&mut JsonWriter> {
-        match self {
-            Self::Encode(writer) => writer.json(),
-            Self::Visit(_) => None,
+            });
+            if !has_room || count + 1 == MAX_RECORDS_PER_CHUNK {
+                return Some(key.clone());
+            }
         }
+        None
     }
-}
-
-/// Like [`RowSink::fill`], but `write` encodes the item of each record itself.
-pub(crate) fn fill_json<'r, K: Clone + 'r, V>(
-    out: &mut JsonWriter,
-    records: impl Iterator<Item = (&'r K, V)>,
-    write: impl Fn(&'r K, V, &mut JsonWriter),
-) -> Option<K> {
-    add_until_full(records, |key, value| {
-        write(key, value, out);
-        out.len() < CHUNK_BYTES
-    })
-}
-
-/// `add` returns whether the chunk has room for another record.
-fn add_until_full<'r, K: Clone + 'r, V>(
-    records: impl Iterator<Item = (&'r K, V)>,
-    mut add: impl FnMut(&'r K, V) -> bool,
-) -> Option<K> {
-    for (count, (key, value)) in records.enumerate() {
-        if !add(key, value) || count + 1 == MAX_RECORDS_PER_CHUNK {
-            return Some(key.clone());
-        }
-    }
-    None
 }
 
 /// A key at which a list can resume.

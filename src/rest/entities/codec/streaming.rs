@@ -59,14 +59,6 @@ impl<L: List> ListWriter<L> {
         }
     }
 
-    /// The underlying writer if the format is JSON, for callers that encode items themselves.
-    pub(crate) fn json(&mut self) -> Option<&mut JsonWriter> {
-        match &mut self.out {
-            Writer::Xml(_) => None,
-            Writer::Json(out) => Some(out),
-        }
-    }
-
     /// How many bytes [`Self::take`] would return.
     pub(crate) fn buffered(&self) -> usize {
         match &self.out {

@@ -6,7 +6,7 @@ use super::properties::Property;
 use crate::entities::codec::date::Date;
 use crate::entities::codec::describe::{entity, list, readable};
 use crate::entities::codec::entity::{Readable, read_document, read_root, read_top, read_value};
-use crate::entities::codec::json::{Json, JsonWriter, Node};
+use crate::entities::codec::json::{Json, Node};
 use crate::entities::codec::read::{BadBody, FieldError, Limits};
 use crate::entities::codec::secret::Secret;
 
@@ -24,39 +24,6 @@ entity! {
         password: Option<Secret> => element("password").unlisted(),
         /// Custom key-value pairs.
         properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
-    }
-}
-
-impl User<'_> {
-    /// Writes the same JSON as the entity with these fields, without building the entity. This
-    /// saves an allocation and most of the appends for each row of a long list.
-    pub(crate) fn write_json_row(
-        username: &str,
-        name: &str,
-        email: Option<&str>,
-        properties: &[(String, String)],
-        out: &mut JsonWriter,
-    ) {
-        out.raw(r#"{"username":""#);
-        out.string_content(username);
-        out.fragment(r#"","name":""#);
-        out.string_content(name);
-        if let Some(email) = email {
-            out.fragment(r#"","email":""#);
-            out.string_content(email);
-        }
-        out.fragment(r#"","properties":["#);
-        for (index, (key, value)) in properties.iter().enumerate() {
-            if index > 0 {
-                out.fragment(",");
-            }
-            out.fragment(r#"{"key":""#);
-            out.string_content(key);
-            out.fragment(r#"","value":""#);
-            out.string_content(value);
-            out.fragment(r#""}"#);
-        }
-        out.fragment("]}");
     }
 }
 

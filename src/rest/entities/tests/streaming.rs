@@ -1,6 +1,7 @@
 //! A list written item by item is the same bytes as the whole list at once.
 
 use super::text;
+use crate::entities::codec::json::JsonWriter;
 use crate::entities::*;
 
 fn streamed<L: List>(items: &[L::Item<'_>], format: Format) -> Vec<u8> {
@@ -32,29 +33,6 @@ fn users_stream_to_the_same_bytes() {
                 "{length}"
             );
         }
-    }
-}
-
-#[test]
-fn a_user_row_is_the_same_json_as_its_entity() {
-    let properties = [("team", "a \"b\""), ("\n", "")];
-    let properties = properties.map(|(key, value)| (key.to_owned(), value.to_owned()));
-    for (email, count) in [(None, 0), (Some(""), 1), (Some("a\\b@example.org"), 2)] {
-        let properties = &properties[..count];
-        let entities = properties.iter().map(|(key, value)| Property {
-            key: Some(key.into()),
-            value: Some(value.into()),
-        });
-        let user = User {
-            username: Some("ann".into()),
-            name: Some("Ann \u{1F600}".into()),
-            email: email.map(Into::into),
-            password: None,
-            properties: Some(entities.collect()),
-        };
-        let mut out = JsonWriter::default();
-        User::write_json_row("ann", "Ann \u{1F600}", email, properties, &mut out);
-        assert_eq!(out.into_bytes(), encode(&user, Format::Json));
     }
 }
 

@@ -58,27 +58,15 @@ impl JsonWriter {
     pub fn string(&mut self, text: &str) {
         self.separate();
         self.out.push('"');
-        self.string_content(text);
-        self.out.push('"');
-    }
-
-    /// Appends escaped text to a string that is already open.
-    pub(crate) fn string_content(&mut self, text: &str) {
         if is_plain_ascii(text.as_bytes()) {
             self.out.push_str(text);
         } else {
             append_escaped(&mut self.out, text);
         }
+        self.out.push('"');
     }
 
-    /// Continues a value that [`Self::raw`] began. Inlined, so that the copy has a constant size.
-    #[inline(always)]
-    pub(crate) fn fragment(&mut self, json: &'static str) {
-        self.out.push_str(json);
-    }
-
-    /// Writes a value that is encoded already, or the beginning of one.
-    #[inline]
+    /// Writes a value that is encoded already.
     pub(crate) fn raw(&mut self, json: &str) {
         self.separate();
         self.out.push_str(json);
