@@ -55,7 +55,7 @@ fn actors_and_plain_collections_give_the_same_state() {
     let runtime = runtime();
     let mut runner = TestRunner::new(arbitrary::config(64));
     let run = |mut proposals: Vec<Proposal>| {
-        let raise = nodes::Command::Raise(formats::NEWEST);
+        let raise = nodes::Command::RaiseFormat(formats::NEWEST);
         proposals.insert(
             0,
             Proposal {
@@ -117,12 +117,12 @@ fn later_entries_of_a_batch_see_the_appends_of_earlier_ones() {
         index: 7,
     };
     let proposals = [
-        audited(nodes::Command::Raise(formats::NEWEST).into()),
+        audited(nodes::Command::RaiseFormat(formats::NEWEST).into()),
         set("a"),
         set("b"),
         expire_audit(2),
         expire_audit(3),
-        audited(nodes::Command::Mark.into()),
+        audited(nodes::Command::PinState.into()),
         set("c"),
         audited(changes::Command::Expire(third).into()),
         set("d"),

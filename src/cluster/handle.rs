@@ -209,8 +209,11 @@ impl Cluster {
     /// that it supports.
     pub async fn announce_standalone(&self) -> Result<(), RaftCallError> {
         if self.views.load().nodes.format() < self.own.formats.1 {
-            self.write(Nodes::Raise(self.own.formats.1), Some(self.own.formats.1))
-                .await?;
+            self.write(
+                Nodes::RaiseFormat(self.own.formats.1),
+                Some(self.own.formats.1),
+            )
+            .await?;
         }
         let incarnation = self.write(self.own.up(), None).await?;
         self.incarnation.send_replace(Some(incarnation));

@@ -141,7 +141,7 @@ impl GroupManager {
             format!("updated group membership for {jid}"),
             format!("groups = {}", truncated_list(&groups)),
         );
-        let command = Command::Groups(Group::JoinOnly { jid, groups });
+        let command = Command::Groups(Group::SetMemberships { jid, groups });
         self.backend
             .execute(Request::audited(caller, text, command))
             .await

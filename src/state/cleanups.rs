@@ -123,8 +123,10 @@ fn new_names(command: &super::Command) -> Vec<&Localpart> {
             users::Command::Create(new) => new.iter().map(|user| &user.username).collect(),
             users::Command::Rename { to, .. } => vec![to],
             users::Command::RenameEntry(rename) => vec![&rename.to],
-            users::Command::Put(new) => new.accounts.iter().map(|(name, _)| name).collect(),
-            users::Command::Renew(new) => new.users.iter().map(|one| &one.username).collect(),
+            users::Command::Import(new) => new.accounts.iter().map(|(name, _)| name).collect(),
+            users::Command::SyncFromDirectory(new) => {
+                new.users.iter().map(|one| &one.username).collect()
+            }
             _ => Vec::new(),
         },
         _ => Vec::new(),

@@ -46,12 +46,12 @@ pub enum Command {
     /// repeats the command until none is left. A newer incarnation of the same node stays up.
     Down { node: Uuid, incarnation: u64 },
     /// Every node pins the state at this index, so that their checksums can be compared.
-    Mark,
+    PinState,
     /// Every member reads this format: write it from now on. The format never goes down.
-    Raise(u8),
+    RaiseFormat(u8),
     /// A complete backup of the cluster was taken.
     #[serde(serialize_with = "Since::<2>::unit")]
-    BackedUp,
+    RecordBackup,
 }
 
 /// All nodes that are up, the format that they write, and when they were backed up.
@@ -186,17 +186,19 @@ impl Collection for Nodes {
                 address,
             } => self.up(cx, node, host, address),
             Command::Down { node, incarnation } => Ok(self.down(node, incarnation)),
-            Command::Mark => Ok(Output::with_event(Event::Marked)),
-            Command::Raise(format) if cx.rules().migrates_on_raise() && format > self.format => {
+            Command::PinState => Ok(Output::with_event(Event::Marked)),
+            Command::RaiseFormat(format)
+                if cx.rules().migrates_on_raise() && format > self.format =>
+            {
                 let (from, to) = (FormatRules::of(self.format), FormatRules::of(format));
                 self.format = format;
                 Ok(Output::with_effect(Effect::FormatRaised { from, to }))
             }
-            Command::Raise(format) => {
+            Command::RaiseFormat(format) => {
                 self.format = self.format.max(format);
                 Ok(Output::default())
             }
-            Command::BackedUp => {
+            Command::RecordBackup => {
                 self.backed_up = Some(cx.at);
                 Ok(Output::default())
             }
@@ -250,9 +252,9 @@ pub mod arbitrary {
                 address: None
             }),
             (node(), 1..12u64).prop_map(|(node, incarnation)| Command::Down { node, incarnation }),
-            Just(Command::Mark),
-            Just(Command::BackedUp),
-            (1..3u8).prop_map(Command::Raise),
+            Just(Command::PinState),
+            Just(Command::RecordBackup),
+            (1..3u8).prop_map(Command::RaiseFormat),
         ]
         .boxed()
     }
@@ -371,10 +373,10 @@ mod tests {
         up(&mut nodes, 5, 2);
         up(&mut nodes, 6, 1);
         nodes
-            .execute(&at(7), Command::Raise(2), &ReadSet::default())
+            .execute(&at(7), Command::RaiseFormat(2), &ReadSet::default())
             .unwrap();
         nodes
-            .execute(&at(8), Command::Raise(1), &ReadSet::default())
+            .execute(&at(8), Command::RaiseFormat(1), &ReadSet::default())
             .unwrap();
         let mut back = Nodes::default();
         for record in nodes.records() {

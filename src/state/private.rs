@@ -28,7 +28,7 @@ pub enum Command {
     },
     /// Sets the remainder of an element whose other parts are stored as PubSub items.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Split(SplitElement),
+    SetWithItems(SplitElement),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -118,7 +118,7 @@ impl Collection for Private {
     type Command = Command;
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        let (Command::Set { username, .. } | Command::Split(SplitElement { username, .. })) =
+        let (Command::Set { username, .. } | Command::SetWithItems(SplitElement { username, .. })) =
             command;
         vec![Lookup::User(username.clone())]
     }
@@ -129,7 +129,7 @@ impl Collection for Private {
         command: Command,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let (Command::Set { username, .. } | Command::Split(SplitElement { username, .. })) =
+        let (Command::Set { username, .. } | Command::SetWithItems(SplitElement { username, .. })) =
             &command;
         if reads.user(username).is_none() {
             return Err(Refusal::UserNotFound(username.to_string()));
@@ -140,7 +140,7 @@ impl Collection for Private {
                 key,
                 element,
             } => self.set(username, key, element).map(|()| Output::default()),
-            Command::Split(new) => self.split(new),
+            Command::SetWithItems(new) => self.split(new),
         }
     }
 
@@ -193,7 +193,7 @@ pub mod arbitrary {
             }),
             (username(), "[ab]", split).prop_map(|(username, key, element)| {
                 let key = key.into();
-                Command::Split(SplitElement {
+                Command::SetWithItems(SplitElement {
                     username,
                     key,
                     element,

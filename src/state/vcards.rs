@@ -26,7 +26,7 @@ pub enum Command {
     Delete(Localpart),
     /// Sets or removes the vCard of an account, whose photo is an item of PubSub.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Split(SplitVcard),
+    SetWithItems(SplitVcard),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -113,7 +113,7 @@ impl Collection for Vcards {
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
-            Command::Set { username, .. } | Command::Split(SplitVcard { username, .. }) => {
+            Command::Set { username, .. } | Command::SetWithItems(SplitVcard { username, .. }) => {
                 vec![Lookup::User(username.clone())]
             }
             Command::Delete(_) => Vec::new(),
@@ -138,14 +138,14 @@ impl Collection for Vcards {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Set { username, .. } | Command::Split(SplitVcard { username, .. })
+            Command::Set { username, .. } | Command::SetWithItems(SplitVcard { username, .. })
                 if reads.user(&username).is_none() =>
             {
                 Err(Refusal::UserNotFound(username.to_string()))
             }
             Command::Set { username, vcard } => Ok(self.change(username, |card| card.text = vcard)),
             Command::Delete(username) => Ok(self.remove(username)),
-            Command::Split(new) => self.split(new),
+            Command::SetWithItems(new) => self.split(new),
         }
     }
 
@@ -208,8 +208,9 @@ pub mod arbitrary {
                 vcard: fill.into()
             }),
             username().prop_map(Command::Delete),
-            (username(), pubsub::arbitrary::split())
-                .prop_map(|(username, vcard)| Command::Split(SplitVcard { username, vcard })),
+            (username(), pubsub::arbitrary::split()).prop_map(|(username, vcard)| {
+                Command::SetWithItems(SplitVcard { username, vcard })
+            }),
         ]
         .boxed()
     }

@@ -1,6 +1,6 @@
 //! The leader's periodic comparison of state checksums, which feeds the `divergence` health check.
 //!
-//! A `Mark` entry makes every node pin a snapshot at one log index. Each node then hashes that
+//! A `PinState` entry makes every node pin a snapshot at one log index. Each node then hashes that
 //! immutable snapshot on a background thread, so writes continue meanwhile. All releases support
 //! this.
 

@@ -31,7 +31,7 @@ use crate::{Cluster, RaftCallError, local_node};
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The extra time allowed when it has to compute a checksum.
 const CHECKSUM_TIMEOUT: Duration = Duration::from_secs(30);
-/// The timeout for committing a `Mark` entry, and again for applying it locally.
+/// The timeout for committing a `PinState` entry, and again for applying it locally.
 const PIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn role(state: ServerState) -> &'static str {
@@ -215,11 +215,16 @@ impl Cluster {
         Some(response.warnings)
     }
 
-    /// Writes a `Mark` entry to the log, which makes every node pin a snapshot of its state at that
+    /// Writes a `PinState` entry to the log, which makes every node pin a snapshot of its state at that
     /// index.
     async fn mark(&self) -> Result<u64, RaftCallError> {
-        let payload =
-            local_node::encode(&self.group, &self.views, Uuid::new_v4(), Nodes::Mark, None)?;
+        let payload = local_node::encode(
+            &self.group,
+            &self.views,
+            Uuid::new_v4(),
+            Nodes::PinState,
+            None,
+        )?;
         self.group.write_via_leader(payload).await
     }
 

@@ -164,7 +164,7 @@ impl ArchiveManager {
         {
             return Ok(());
         }
-        let note = Command::Audit(audit::Command::Note);
+        let note = Command::Audit(audit::Command::WriteEntry);
         self.backend
             .execute(Request::audited(caller, text, note))
             .await?;

@@ -269,7 +269,7 @@ impl AuthManager {
 
     async fn replace_verifier(&self, upgrade: HashUpgrade) -> Result<(), ServiceError> {
         self.backend
-            .execute(Request::untracked(Command::Users(Users::Strengthen(
+            .execute(Request::untracked(Command::Users(Users::UpgradeHash(
                 upgrade,
             ))))
             .await

@@ -32,7 +32,8 @@ impl AuthManager {
             true => format!("made {jid} an administrator"),
             false => format!("took the rights of an administrator from {jid}"),
         };
-        let command = Command::Properties(Property::Appoint(AdminRoleChange { jid, is_admin }));
+        let command =
+            Command::Properties(Property::SetAdminRole(AdminRoleChange { jid, is_admin }));
         self.backend
             .execute(Request::audited(caller, AuditText::new(text), command))
             .await
@@ -59,7 +60,7 @@ impl AuthManager {
                 AuditText::with_details(format!("made {jid} an assistant"), describe(permissions))
             }
         };
-        let command = Command::Users(User::Entrust(Delegation { jid, permissions }));
+        let command = Command::Users(User::SetDelegation(Delegation { jid, permissions }));
         self.backend
             .execute(Request::audited(caller, text, command))
             .await

@@ -75,7 +75,7 @@ impl BackupManager {
         let audited = self.backend.execute(Request::audited(
             caller,
             text,
-            Command::Audit(audit::Command::Note),
+            Command::Audit(audit::Command::WriteEntry),
         ));
         match audited.await {
             Err(ServiceError::Unavailable(reason)) if is_local => {
@@ -113,7 +113,7 @@ impl BackupManager {
     /// # Errors
     /// The cluster is unavailable, or its store format cannot record this.
     pub async fn record_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
-        let note = Command::Nodes(Nodes::BackedUp);
+        let note = Command::Nodes(Nodes::RecordBackup);
         self.backend
             .execute(Request::privileged(caller, note))
             .await?;

@@ -247,7 +247,7 @@ impl ClusterManager {
             .execute(Request::audited(
                 caller,
                 AuditText::new(what),
-                Command::Audit(Audit::Note),
+                Command::Audit(Audit::WriteEntry),
             ))
             .await
     }

@@ -123,7 +123,7 @@ impl Exporter {
             .execute(Request::audited(
                 caller,
                 text,
-                Command::Audit(audit::Command::Note),
+                Command::Audit(audit::Command::WriteEntry),
             ))
             .await?;
         let options = ExportOptions {
@@ -147,7 +147,7 @@ impl Exporter {
             .execute(Request::audited(
                 caller,
                 text,
-                Command::Audit(audit::Command::Note),
+                Command::Audit(audit::Command::WriteEntry),
             ))
             .await?;
         let options = ExportOptions {

@@ -65,7 +65,8 @@ impl FederationManager {
         let mut count = hearth_state::federation::MAX_RETURNED;
         while !returned.is_empty() {
             let (next, later) = returned.split_at(count.min(returned.len()));
-            let command = Command::Federation(Change::Return((link.clone(), next.to_vec())));
+            let command =
+                Command::Federation(Change::ReturnToSender((link.clone(), next.to_vec())));
             match self
                 .backend
                 .execute(Request::untracked(command).until_applied())

@@ -72,7 +72,7 @@ impl ImportRun<'_> {
                 continue;
             }
             let names: Vec<String> = accounts.iter().map(|(name, _)| name.to_string()).collect();
-            let put = Users::Put(AccountImport { accounts, replaces });
+            let put = Users::Import(AccountImport { accounts, replaces });
             let refusals = self.execute_batch(Command::Users(put)).await?;
             let kept = names.into_iter().zip(refusals);
             exist.extend(kept.filter_map(|(name, reason)| reason.map(|_| name)));
@@ -131,7 +131,7 @@ impl ImportRun<'_> {
             }
             vcard4::prune_item(&self.state, item, &mut split);
             let outcome = self.planned_outcome(is_same_split(old, &split.vcard));
-            Ok((name, outcome, Command::Vcards(Vcard::Split(split))))
+            Ok((name, outcome, Command::Vcards(Vcard::SetWithItems(split))))
         };
         self.plan(documents, |one| one.username.clone(), plan).await
     }
@@ -150,7 +150,11 @@ impl ImportRun<'_> {
                         .profiles
                         .split_bookmarks(&self.state, &username, &element);
                 let outcome = self.planned_outcome(is_same_split(old, &split.element));
-                return Ok((name, outcome, Command::Private(Private::Split(split))));
+                return Ok((
+                    name,
+                    outcome,
+                    Command::Private(Private::SetWithItems(split)),
+                ));
             }
             let outcome = self.planned_outcome(old.map(|old| **old == *element));
             let set = Command::Private(Private::Set {
@@ -183,8 +187,8 @@ impl ImportRun<'_> {
             outcomes.push((one.username, outcome));
         }
         if !others.is_empty() {
-            let take_over = Command::Sessions(Sessions::TakeOver(others));
-            self.try_command(take_over).await?;
+            let last_seen_import = Command::Sessions(Sessions::ImportLastSeen(others));
+            self.try_command(last_seen_import).await?;
         }
         Ok(outcomes)
     }

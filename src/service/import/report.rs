@@ -205,7 +205,7 @@ impl Importer {
         notes: &[ReportNote],
     ) -> Result<(), ServiceError> {
         let text = AuditText::with_details(NOTES_SUMMARY, note_lines(notes));
-        let command = Command::Audit(Audit::Note);
+        let command = Command::Audit(Audit::WriteEntry);
         self.backend
             .execute(Request::audited(caller, text, command))
             .await

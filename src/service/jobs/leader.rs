@@ -71,9 +71,12 @@ impl JobManager {
                     .or_default()
                     .charge(self, &state, number)
                     .await;
-                changes.extend(wait.is_none().then_some((number, Change::GoOn(number))));
+                changes.extend(
+                    wait.is_none()
+                        .then_some((number, Change::RunNextChunk(number))),
+                );
             } else if is_expired(job, now) {
-                changes.push((number, Change::Forget(number)));
+                changes.push((number, Change::Delete(number)));
             }
         }
         drop(state);

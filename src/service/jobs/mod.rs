@@ -51,7 +51,7 @@ impl JobManager {
         let state = self.backend.read_for(caller).await?;
         let is_over = state.jobs.get(job).is_some_and(|job| job.is_finished());
         let (text, change) = match is_over {
-            true => (format!("removed job {job}"), Change::Forget(job)),
+            true => (format!("removed job {job}"), Change::Delete(job)),
             false => (format!("stopped job {job}"), Change::Stop(job)),
         };
         self.backend

@@ -200,7 +200,7 @@ impl<'s> JobUpload<'s> {
         {
             return Ok(());
         }
-        let expect = Command::Jobs(Change::Expect(ExpectedErrors { job, errors }));
+        let expect = Command::Jobs(Change::SetExpectedErrors(ExpectedErrors { job, errors }));
         self.manager
             .backend
             .execute(Request::privileged(self.caller, expect))
@@ -266,7 +266,7 @@ impl<'s> JobUpload<'s> {
         if let Some(wait) = self.pacer.charge(self.manager, &state, self.job).await {
             return Ok(Some(wait));
         }
-        let advance = Command::Jobs(Change::GoOn(self.job));
+        let advance = Command::Jobs(Change::RunNextChunk(self.job));
         self.manager
             .backend
             .execute(Request::privileged(self.caller, advance))
@@ -284,11 +284,11 @@ impl<'s> JobUpload<'s> {
         if job.is_none_or(|job| job.phase != Phase::Uploading || job.total != self.sent) {
             return;
         }
-        let forget = Command::Jobs(Change::Forget(self.job));
+        let delete = Command::Jobs(Change::Delete(self.job));
         let _ = self
             .manager
             .backend
-            .execute(Request::privileged(self.caller, forget))
+            .execute(Request::privileged(self.caller, delete))
             .await; // on failure, the leader removes it later
     }
 }

@@ -338,7 +338,7 @@ fn update_group(state: &State, change: &SyncedGroup) -> Option<ConditionalWrite>
     Some(ConditionalWrite {
         item: Item::Group(change.name.to_string()),
         text,
-        command: Command::Groups(Group::Renew(vec![change])),
+        command: Command::Groups(Group::SyncFromDirectory(vec![change])),
     })
 }
 
@@ -358,7 +358,7 @@ fn empty_groups(state: &State, missing: &[Arc<str>]) -> Option<ConditionalWrite>
             "groups have left the directory, and are empty",
             unmarked.join(", "),
         ),
-        command: Command::Groups(Group::Miss(unmarked)),
+        command: Command::Groups(Group::MarkMissing(unmarked)),
     })
 }
 

@@ -351,7 +351,9 @@ impl LdapManager {
             verifier,
         };
         self.backend
-            .execute(Request::untracked(Command::Users(User::Remember(verified))))
+            .execute(Request::untracked(Command::Users(User::CacheCredentials(
+                verified,
+            ))))
             .await
     }
 }

@@ -163,7 +163,7 @@ impl LdapManager {
                 "LDAP sync is waiting for confirmation",
                 summary.held.clone(),
             );
-            let note = Command::Audit(hearth_state::audit::Command::Note);
+            let note = Command::Audit(hearth_state::audit::Command::WriteEntry);
             self.backend
                 .execute(Request::audited(&caller, text, note))
                 .await?;
@@ -183,7 +183,7 @@ impl LdapManager {
     ) -> Result<(), ServiceError> {
         let mut user = found.user;
         self.profiles.map_vcard(&mut user, found.vcard).await?;
-        let command = User::Renew(SyncBatch {
+        let command = User::SyncFromDirectory(SyncBatch {
             users: vec![user],
             adopts_local: false,
         });
@@ -475,7 +475,7 @@ fn update_users(
     Some(ConditionalWrite {
         item,
         text: AuditText::with_details(summary, lines),
-        command: Command::Users(User::Renew(SyncBatch {
+        command: Command::Users(User::SyncFromDirectory(SyncBatch {
             users,
             adopts_local,
         })),
@@ -496,7 +496,7 @@ fn lock_users(state: &State, missing: &[Localpart]) -> Option<ConditionalWrite> 
         users.len()
     );
     let text = AuditText::with_details(summary, names.join(", "));
-    let command = Command::Users(User::Miss(users));
+    let command = Command::Users(User::MarkMissing(users));
     Some(ConditionalWrite {
         item,
         text,

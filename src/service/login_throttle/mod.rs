@@ -195,7 +195,11 @@ impl LoginThrottle {
             false => AuditText::with_details(summary, details),
         };
         self.backend
-            .execute(Request::audited(&caller, text, Command::Audit(Audit::Note)))
+            .execute(Request::audited(
+                &caller,
+                text,
+                Command::Audit(Audit::WriteEntry),
+            ))
             .await
     }
 }

@@ -333,7 +333,7 @@ impl MessageManager {
         drop(state);
         // Without the idempotency key, because a retry must continue where this request has failed.
         let text = AuditText::new(format!("cleared the messages of MUC room {jid}"));
-        let note = Request::audited(caller, text, Command::Audit(audit::Command::Note));
+        let note = Request::audited(caller, text, Command::Audit(audit::Command::WriteEntry));
         self.backend.execute(note.with_key(None)).await?;
         loop {
             if !erasures.is_empty() {

@@ -120,7 +120,7 @@ impl ProfileManager {
                 let mut split =
                     keep_directory_fields(&state, self.split_vcard(&state, username, vcard));
                 vcard4::prune_item(&state, item.as_ref(), &mut split);
-                Vcard::Split(split)
+                Vcard::SetWithItems(split)
             }
             Some(vcard) => Vcard::Set {
                 username,
@@ -167,7 +167,7 @@ impl ProfileManager {
         let vcard =
             vcard.map(|text| photo::extract(text).map_or(text.to_string(), |(rest, _)| rest));
         let split = self.split_vcard(&state, username, vcard);
-        let command = Vcard::Split(keep_directory_fields(&state, split));
+        let command = Vcard::SetWithItems(keep_directory_fields(&state, split));
         self.backend
             .execute(Request::audited(caller, text, Command::Vcards(command)))
             .await

@@ -124,7 +124,7 @@ impl ProfileManager {
             limits,
         };
         self.quotas.check_revision(&state, user, &revision)?;
-        let command = Private::Split(split(user, new.rest, revision));
+        let command = Private::SetWithItems(split(user, new.rest, revision));
         self.backend
             .execute(Request::as_node(Command::Private(command)))
             .await

@@ -306,7 +306,7 @@ impl ProfileManager {
             // The avatar stays as it is.
             Arc::make_mut(&mut split.vcard.revision).changes.clear();
             vcard4::prune_item(&state, item.as_ref(), &mut split);
-            Vcard::Split(split)
+            Vcard::SetWithItems(split)
         } else {
             Vcard::Set { username, vcard }
         };

@@ -91,7 +91,7 @@ impl ProfileManager {
         }
         let mut split = self.split_bookmarks(state, user, stored);
         split.element.expected = Some(digest(stored));
-        let command = Command::Private(Private::Split(split));
+        let command = Command::Private(Private::SetWithItems(split));
         self.backend.execute(Request::as_node(command)).await
     }
 
@@ -109,7 +109,7 @@ impl ProfileManager {
         if state.pubsub.avatar(user).is_some() {
             Arc::make_mut(&mut split.vcard.revision).changes.clear();
         }
-        let command = Command::Vcards(Vcard::Split(split));
+        let command = Command::Vcards(Vcard::SetWithItems(split));
         self.backend.execute(Request::as_node(command)).await
     }
 }

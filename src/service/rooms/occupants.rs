@@ -327,6 +327,7 @@ fn next_expiry_command(state: &State, now: Timestamp) -> Option<Chat> {
         let before = Timestamp(now.millis() - time);
         since.filter(|since| *since < before).map(|_| before)
     };
-    let away = passed(state.rooms.lost_since(), LOST_OCCUPANT_TIMEOUT_MS).map(Chat::GiveUp);
+    let away =
+        passed(state.rooms.lost_since(), LOST_OCCUPANT_TIMEOUT_MS).map(Chat::ExpireLostOccupants);
     away.or_else(|| passed(state.rooms.abandoned(), ABANDONED_ROOM_TIMEOUT_MS).map(Chat::Expire))
 }

@@ -174,7 +174,7 @@ impl SessionManager {
     /// cluster has applied the command.
     pub async fn close_session(&self, last: Activity, is_replaced: bool) {
         let command = match is_replaced {
-            true => Session::Replaced(last),
+            true => Session::CloseReplaced(last),
             false => Session::Close {
                 jid: last.jid,
                 serial: last.serial,
@@ -187,7 +187,7 @@ impl SessionManager {
     /// Ends a session that no node has enough state to resume. Its client is about to start a new
     /// one, so the occupants of its rooms are not notified yet.
     pub async fn lose_session(&self, jid: Jid, serial: u64) {
-        self.execute_until_applied(Session::Lost(SessionRef { jid, serial }))
+        self.execute_until_applied(Session::CloseUnreachable(SessionRef { jid, serial }))
             .await;
     }
 
@@ -196,7 +196,7 @@ impl SessionManager {
     /// applied the command.
     pub async fn record_acknowledged(&self, user: Localpart, messages: Vec<u64>) {
         if !messages.is_empty() {
-            let received = Session::Received(Received { user, messages });
+            let received = Session::RecordAcks(Received { user, messages });
             self.execute_until_applied(received).await;
         }
     }
@@ -250,7 +250,7 @@ impl SessionManager {
         serial: u64,
         wanted: bool,
     ) -> Result<(), ServiceError> {
-        let command = Session::Carbons {
+        let command = Session::SetCarbons {
             jid,
             serial,
             wanted,

@@ -124,7 +124,7 @@ impl Task for Dispatcher {
             .set_warning(Check::Webhooks, problems);
         let progress = self.progress(&state);
         if !progress.is_empty() {
-            let advance = Command::Webhooks(Change::Advance(progress));
+            let advance = Command::Webhooks(Change::RecordProgress(progress));
             self.manager
                 .backend
                 .execute(Request::untracked(advance))
@@ -220,7 +220,7 @@ impl Delivery {
             tag: self.webhook.tag,
             status: self.status_tx.borrow().clone(),
         };
-        let advance = Command::Webhooks(Change::Advance(vec![progress]));
+        let advance = Command::Webhooks(Change::RecordProgress(vec![progress]));
         self.manager
             .backend
             .execute(Request::untracked(advance))

@@ -235,7 +235,7 @@ fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
         Command::Messages(messages::Command::Post(_) | messages::Command::Remove(_)) => Area::Chat,
         Command::Files(files::Command::Add(_)) if rules.uploads_through_api() => Area::Chat,
         Command::LoginTokens(_) => Area::Logins,
-        Command::Users(users::Command::Entrust(_)) | Command::Keys(_) => Area::Keys,
+        Command::Users(users::Command::SetDelegation(_)) | Command::Keys(_) => Area::Keys,
         Command::Users(_)
         | Command::Identities(_)
         | Command::Cleanups(_)
@@ -270,13 +270,13 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
             new.iter().map(|user| user.username.clone()).collect()
         }
         Command::Users(users::Command::Rename { from, to, .. }) => vec![from.clone(), to.clone()],
-        Command::Users(users::Command::Entrust(trust)) => {
+        Command::Users(users::Command::SetDelegation(trust)) => {
             cx.username(&trust.jid).into_iter().collect()
         }
         Command::Users(
             users::Command::Update { username: name, .. }
             | users::Command::Delete(name)
-            | users::Command::Strengthen(users::HashUpgrade { username: name, .. }),
+            | users::Command::UpgradeHash(users::HashUpgrade { username: name, .. }),
         )
         | Command::Identities(identities::Command::Unbind(name))
         | Command::Lockouts(lockouts::Command::Lock(name) | lockouts::Command::Unlock(name)) => {
@@ -293,21 +293,21 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
 
 /// The groups that a command names.
 fn groups(command: &Command) -> impl Iterator<Item = &String> {
-    use groups::Command::{Create, Delete, Join, JoinOnly, Leave, Update};
+    use groups::Command::{Create, Delete, Join, Leave, SetMemberships, Update};
     let named = match command {
         Command::Groups(Create { name, .. } | Update { name, .. } | Delete(name)) => {
             std::slice::from_ref(name)
         }
-        Command::Groups(Join { groups, .. } | JoinOnly { groups, .. } | Leave { groups, .. }) => {
-            groups
-        }
+        Command::Groups(
+            Join { groups, .. } | SetMemberships { groups, .. } | Leave { groups, .. },
+        ) => groups,
         _ => &[],
     };
     named.iter()
 }
 
 fn is_guarded(command: &Command, rules: FormatRules) -> bool {
-    use properties::Command::{Appoint, Delete, Edit, Seed, Set, Update};
+    use properties::Command::{Delete, Edit, Seed, Set, SetAdminRole, Update};
     let command = match command {
         Command::Properties(command) => command,
         Command::Certificates(_)
@@ -318,8 +318,8 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
         // Nodes fetch the signing keys from the issuer that such a key names.
         Command::Keys(keys::Command::CreateForJwt(_)) => return true,
         Command::Identities(command) => return !matches!(command, identities::Command::Unbind(_)),
-        // `Put` can set any account's password.
-        command => return matches!(command, Command::Users(users::Command::Put(_))),
+        // `Import` can set any account's password.
+        command => return matches!(command, Command::Users(users::Command::Import(_))),
     };
     match command {
         Set { key, .. } | Update { key, .. } => {
@@ -333,7 +333,7 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
         Edit(edits) => edits
             .iter()
             .any(|edit| guarded(rules).any(|guarded| is_below(&edit.key, guarded))),
-        Seed(_) | Appoint(_) => true,
+        Seed(_) | SetAdminRole(_) => true,
     }
 }
 
@@ -379,7 +379,7 @@ fn only_chats(command: &Command, rules: FormatRules) -> bool {
 /// The permissions that the command grants.
 fn granted_permissions(command: &Command) -> Option<&Permissions> {
     match command {
-        Command::Users(users::Command::Entrust(trust)) => trust.permissions.as_ref(),
+        Command::Users(users::Command::SetDelegation(trust)) => trust.permissions.as_ref(),
         Command::Keys(
             keys::Command::Create { permissions, .. } | keys::Command::Update { permissions, .. },
         ) => Some(permissions),

@@ -22,7 +22,7 @@ pub(crate) fn lookups(command: &Command) -> Vec<Lookup> {
     }
     if let Command::Groups(command) = command {
         lookups.extend(groups(command).map(|name| Lookup::Group(name.clone())));
-        if let Groups::JoinOnly { jid, .. } = command {
+        if let Groups::SetMemberships { jid, .. } = command {
             lookups.push(Lookup::GroupsOf(jid.clone()));
         }
     }
@@ -59,7 +59,7 @@ fn account(command: &Command) -> Option<&Localpart> {
         | Command::Vcards(
             Vcards::Set { username, .. }
             | Vcards::Delete(username)
-            | Vcards::Split(SplitVcard { username, .. }),
+            | Vcards::SetWithItems(SplitVcard { username, .. }),
         )
         | Command::Lockouts(Lockouts::Unlock(username)) => Some(username),
         Command::PubSub(command) => command.avatar_owner(),
@@ -71,7 +71,9 @@ fn is_owned(command: &Command, user: &User, entry: &Entry) -> bool {
     match command {
         Command::Users(Users::Update { changes, .. }) => changes_owned_fields(changes, user),
         Command::Users(Users::Delete(_)) => entry.missing_since.is_none(),
-        Command::Vcards(Vcards::Split(new)) if new.vcard.keeps_rest() => entry.photo.is_some(),
+        Command::Vcards(Vcards::SetWithItems(new)) if new.vcard.keeps_rest() => {
+            entry.photo.is_some()
+        }
         Command::Vcards(_) => entry.has_vcard,
         Command::PubSub(_) => entry.photo.is_some(),
         Command::Lockouts(_) => entry.is_locked(),
@@ -96,10 +98,11 @@ fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
         Groups::Update { name, .. } | Groups::Delete(name) => Box::new(std::iter::once(name)),
         Groups::Join { groups, .. }
         | Groups::Leave { groups, .. }
-        | Groups::JoinOnly { groups, .. } => Box::new(groups.iter()),
-        Groups::Create { .. } | Groups::Renew(_) | Groups::Miss(_) | Groups::RenameEntry(_) => {
-            Box::new(std::iter::empty())
-        }
+        | Groups::SetMemberships { groups, .. } => Box::new(groups.iter()),
+        Groups::Create { .. }
+        | Groups::SyncFromDirectory(_)
+        | Groups::MarkMissing(_)
+        | Groups::RenameEntry(_) => Box::new(std::iter::empty()),
     }
 }
 
@@ -110,7 +113,9 @@ fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
         let is_owned = match command {
             Groups::Update { definition, .. } => changes_owned_definition(definition, group),
             Groups::Delete(_) => entry.missing_since.is_none(),
-            Groups::Join { jid, .. } | Groups::JoinOnly { jid, .. } => group.role(jid).is_none(),
+            Groups::Join { jid, .. } | Groups::SetMemberships { jid, .. } => {
+                group.role(jid).is_none()
+            }
             Groups::Leave { jid, .. } => group.role(jid).is_some(),
             _ => false,
         };
@@ -118,7 +123,7 @@ fn group_owner<'f>(command: &Groups, reads: &'f ReadSet) -> Option<&'f str> {
     };
     let found = named.find(|group| is_owned(group).is_some());
     let found = found.or_else(|| {
-        let Groups::JoinOnly { jid, groups } = command else {
+        let Groups::SetMemberships { jid, groups } = command else {
             return None;
         };
         let all = reads.groups_of(jid).iter();
@@ -181,7 +186,10 @@ mod tests {
             users,
             adopts_local: adopts,
         };
-        world.apply(Users::Renew(user_sync)).outcome.unwrap();
+        world
+            .apply(Users::SyncFromDirectory(user_sync))
+            .outcome
+            .unwrap();
     }
 
     fn world() -> World {
@@ -207,7 +215,10 @@ mod tests {
             joined: vec![BareJid::parse("mira@example.org").unwrap()],
             left: Vec::new(),
         };
-        world.apply(Groups::Renew(vec![crew])).outcome.unwrap();
+        world
+            .apply(Groups::SyncFromDirectory(vec![crew]))
+            .outcome
+            .unwrap();
         world
     }
 
@@ -259,7 +270,7 @@ mod tests {
                 jid: jid.clone(),
                 groups: groups.clone(),
             },
-            Groups::JoinOnly {
+            Groups::SetMemberships {
                 jid,
                 groups: Vec::new(),
             },
@@ -367,7 +378,7 @@ mod tests {
     fn a_user_who_leaves_the_directory_is_locked_and_can_be_deleted() {
         let mut world = world();
         world
-            .apply(Users::Miss(vec![name("mira")]))
+            .apply(Users::MarkMissing(vec![name("mira")]))
             .outcome
             .unwrap();
         assert!(world.state.lockouts.contains("mira"));
@@ -379,7 +390,7 @@ mod tests {
             "the user is back in the directory"
         );
         world
-            .apply(Users::Miss(vec![name("mira")]))
+            .apply(Users::MarkMissing(vec![name("mira")]))
             .outcome
             .unwrap();
         world.apply(Users::Delete(name("mira"))).outcome.unwrap();
@@ -391,7 +402,7 @@ mod tests {
         let mut world = world();
         let credentials = Verifier::dummy(7000);
         let verified = |password: &str| {
-            Users::Remember(VerifiedPassword {
+            Users::CacheCredentials(VerifiedPassword {
                 username: name("mira"),
                 password_changed: password.into(),
                 verifier: Some(Verifier::dummy(7000)),

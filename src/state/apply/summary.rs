@@ -86,13 +86,13 @@ fn sender(command: &Command) -> Option<String> {
         )
         | Command::Private(private::Command::Set { username, .. })
         | Command::Logins(logins::Command::Begin { username, .. }) => username,
-        Command::Vcards(vcards::Command::Split(split)) => &split.username,
-        Command::Private(private::Command::Split(split)) => &split.username,
+        Command::Vcards(vcards::Command::SetWithItems(split)) => &split.username,
+        Command::Private(private::Command::SetWithItems(split)) => &split.username,
         Command::Devices(devices::Command::LogIn(visit)) => &visit.user,
         Command::Devices(devices::Command::End(ending)) => &ending.user,
         Command::Files(files::Command::Add(upload)) => &upload.file.owner.name(),
         Command::Jobs(jobs::Command::Begin(job)) => &job.issuer.name,
-        Command::Jobs(jobs::Command::Start(job) | jobs::Command::GoOn(job)) => {
+        Command::Jobs(jobs::Command::Start(job) | jobs::Command::RunNextChunk(job)) => {
             return Some(format!("job {job}"));
         }
         _ => return None,
@@ -108,10 +108,10 @@ fn session_owner(command: &sessions::Command) -> Option<&dyn fmt::Display> {
         | Sessions::Detach { jid, .. }
         | Sessions::Resume { jid, .. }
         | Sessions::Close { jid, .. }
-        | Sessions::Carbons { jid, .. } => Some(jid),
-        Sessions::Replace(session) | Sessions::Lost(session) => Some(&session.jid),
-        Sessions::Replaced(activity) => Some(&activity.jid),
-        Sessions::Received(received) => Some(&received.user),
+        | Sessions::SetCarbons { jid, .. } => Some(jid),
+        Sessions::Replace(session) | Sessions::CloseUnreachable(session) => Some(&session.jid),
+        Sessions::CloseReplaced(activity) => Some(&activity.jid),
+        Sessions::RecordAcks(received) => Some(&received.user),
         Sessions::Move(moved) => Some(&moved.session.jid),
         _ => None,
     }

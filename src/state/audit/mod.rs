@@ -129,7 +129,7 @@ fn hash(
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Changes nothing, so that only the proposal's audit entry is written, as for a failed login.
-    Note,
+    WriteEntry,
     /// Expires all entries up to this one. The newest entry always stays.
     #[serde(serialize_with = "Since::<2>::variant")]
     Expire(Link),
@@ -265,7 +265,7 @@ impl Collection for Audit {
 
     fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
-            Command::Note => {}
+            Command::WriteEntry => {}
             Command::Expire(upto) => self.expire(upto),
             Command::BeginImport(import) => self.begin(import),
             Command::EndImport(import) => self.end(&import),
@@ -319,7 +319,7 @@ pub mod arbitrary {
             let hash = [7; 32];
             Command::Expire(Link { id, hash })
         });
-        prop_oneof![Just(Command::Note), expire].boxed()
+        prop_oneof![Just(Command::WriteEntry), expire].boxed()
     }
 }
 

@@ -309,7 +309,7 @@ mod tests {
         let proposal = Proposal {
             id: None,
             audit: Some(entry),
-            ..arbitrary::command(Command::Note.into())
+            ..arbitrary::command(Command::WriteEntry.into())
         };
         let applied = world.state.apply(world.state.index + 1, proposal.into());
         Entry::decode(&applied.table[0].value).unwrap()

@@ -36,9 +36,11 @@ pub(super) fn users(command: &users::Command, size: usize, domain: &Domain, stat
             let contacts = state.rosters.of(from).map(|(jid, _)| weight(jid));
             Cost::work(PER_REFERENCE * contacts.sum::<usize>())
         }
-        Put(_) | Renew(_) | Miss(_) => Cost::bulk(size),
+        Import(_) | SyncFromDirectory(_) | MarkMissing(_) => Cost::bulk(size),
         // What a deleted account leaves behind is removed in slices: see `state::cleanups`.
-        Delete(_) | Update { .. } | Strengthen(_) | Entrust(_) | Remember(_) => Cost::default(),
+        Delete(_) | Update { .. } | UpgradeHash(_) | SetDelegation(_) | CacheCredentials(_) => {
+            Cost::default()
+        }
     }
 }
 
@@ -60,10 +62,10 @@ pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> C
             let search = state.rooms.len() / 10 + state.sessions.len();
             members(&rename.from) * 2 + Cost::work(PER_REFERENCE * rooms + search)
         }
-        Miss(names) => each(names.len()) + names.iter().map(|name| members(name)).sum(),
+        MarkMissing(names) => each(names.len()) + names.iter().map(|name| members(name)).sum(),
         Join { groups, .. } | Leave { groups, .. } => each(groups.len()),
-        JoinOnly { jid, groups } => each(groups.len() + state.groups.of(jid).count()),
-        Renew(groups) => each(groups.len()) + Cost::bulk(size),
+        SetMemberships { jid, groups } => each(groups.len() + state.groups.of(jid).count()),
+        SyncFromDirectory(groups) => each(groups.len()) + Cost::bulk(size),
         Create { .. } => Cost::bulk(size),
     }
 }

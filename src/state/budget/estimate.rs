@@ -39,17 +39,17 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
         Command::Messages(command) => messages::cost(command, size, state),
         Command::PubSub(command) => pubsub::cost(command, size, state),
         Command::Sessions(command) => sessions(command, state),
-        Command::Federation(federation::Command::Return((_, returned))) => {
+        Command::Federation(federation::Command::ReturnToSender((_, returned))) => {
             let errors = returned.iter().filter_map(|(_, error)| error.as_ref());
             let sessions = |to: &hearth_base::jid::Jid| messages::sessions_of(&to.bare, state);
             errors
                 .map(|error| messages::from_server(error.stanza.len() + super::sizes::ENVELOPE_BYTES, sessions(&error.to)))
                 .sum()
         }
-        Command::Vcards(vcards::Command::Split(new)) => {
+        Command::Vcards(vcards::Command::SetWithItems(new)) => {
             pubsub::account_revision(&new.username, &new.vcard.revision, state)
         }
-        Command::Private(private::Command::Split(new)) => {
+        Command::Private(private::Command::SetWithItems(new)) => {
             pubsub::account_revision(&new.username, &new.element.revision, state)
         }
         Command::Properties(
@@ -100,14 +100,14 @@ fn sessions(command: &sessions::Command, state: &State) -> Cost {
         | Detach { .. }
         | Resume { .. }
         | Close { .. }
-        | Carbons { .. }
+        | SetCarbons { .. }
         | Kick { .. }
         | Touch(_)
         | Replace(_)
-        | Replaced(_)
-        | Received(_)
+        | CloseReplaced(_)
+        | RecordAcks(_)
         | Move(_)
-        | Lost(_)
-        | TakeOver(_) => Cost::default(),
+        | CloseUnreachable(_)
+        | ImportLastSeen(_) => Cost::default(),
     }
 }

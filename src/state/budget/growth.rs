@@ -35,7 +35,7 @@ pub fn adds_data(command: &Command) -> bool {
             | groups::Command::Join { .. },
         )
         | Command::Messages(messages::Command::Restore(_))
-        | Command::Private(private::Command::Set { .. } | private::Command::Split(_))
+        | Command::Private(private::Command::Set { .. } | private::Command::SetWithItems(_))
         | Command::PubSub(
             pubsub::Command::Create(_) | pubsub::Command::Publish(_) | pubsub::Command::Restore(_),
         )
@@ -51,8 +51,8 @@ pub fn adds_data(command: &Command) -> bool {
             | rosters::Command::Set { .. }
             | rosters::Command::Replace(_),
         )
-        | Command::Users(users::Command::Create(_) | users::Command::Put(_))
-        | Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Split(_)) => true,
+        | Command::Users(users::Command::Create(_) | users::Command::Import(_))
+        | Command::Vcards(vcards::Command::Set { .. } | vcards::Command::SetWithItems(_)) => true,
         _ => false,
     }
 }

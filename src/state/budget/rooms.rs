@@ -79,7 +79,7 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         | Command::Leave { .. }
         | Command::Evict(_)
         | Command::Expire(_)
-        | Command::GiveUp(_) => Cost::default(),
+        | Command::ExpireLostOccupants(_) => Cost::default(),
     }
 }
 

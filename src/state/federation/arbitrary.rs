@@ -102,7 +102,7 @@ pub fn command() -> BoxedStrategy<crate::Command> {
         3 => (1..4_u64).prop_map(|incarnation| Command::AddGateway(Gateway { node: NODE, incarnation })),
         1 => Just(Command::RemoveGateway(NODE)),
         1 => (1..9_u64).prop_map(|last| Command::Confirm((link(), last))),
-        1 => (1..9_u64).prop_map(move |id| Command::Return((link(), returned(id)))),
+        1 => (1..9_u64).prop_map(move |id| Command::ReturnToSender((link(), returned(id)))),
         1 => prop::sample::select(vec![failed, LinkState::Idle]).prop_map(|state| Command::SetStatus((link(), state))),
         1 => directed().prop_map(Command::AddDirected),
         1 => directed().prop_map(Command::RemoveDirected),

@@ -83,7 +83,7 @@ pub enum Command {
     Confirm((LinkId, u64)),
     /// Removes queued stanzas by id, and delivers the error message for each that was still queued.
     #[serde(serialize_with = "Since::<3>::variant")]
-    Return((LinkId, Vec<(u64, Option<Message>)>)),
+    ReturnToSender((LinkId, Vec<(u64, Option<Message>)>)),
     #[serde(serialize_with = "Since::<3>::variant")]
     SetStatus((LinkId, LinkState)),
     /// Records a recipient of directed presence.
@@ -261,7 +261,9 @@ impl Collection for Federation {
             Command::DeleteRule(domain) => return self.delete_rule(&domain),
             Command::AddGateway(new) => return Ok(self.set_gateway(new.node, Some(new))),
             Command::RemoveGateway(node) => return Ok(self.set_gateway(node, None)),
-            Command::Return((link, returned)) => return self.return_stanzas(&link, returned),
+            Command::ReturnToSender((link, returned)) => {
+                return self.return_stanzas(&link, returned);
+            }
             Command::Bounce((link, errors)) => return self.bounce(cx, &link, errors),
             Command::Confirm((link, last)) => self.queues.confirm(&link, last),
             Command::SetStatus((link, state)) => self.set_status(cx, link, state),

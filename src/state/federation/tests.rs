@@ -161,7 +161,7 @@ fn a_returned_message_causes_one_error_even_for_a_sender_who_is_offline() {
     for _ in 0..2 {
         let returned = vec![(1, error(jid(ANN), "<message type='error'/>".into()))];
         world
-            .apply(Command::Return((link(), returned)))
+            .apply(Command::ReturnToSender((link(), returned)))
             .outcome
             .unwrap();
     }
@@ -191,7 +191,7 @@ fn messages_of_a_deleted_user_stay_queued_and_are_not_returned_to_a_namesake() {
 
     let returned = vec![(1, error(jid(ANN), "<message type='error'/>".into()))];
     world
-        .apply(Command::Return((link(), returned)))
+        .apply(Command::ReturnToSender((link(), returned)))
         .outcome
         .unwrap();
     assert_eq!(queued(&world), [2, 3].map(Item::Message));
@@ -215,7 +215,7 @@ fn a_renamed_sender_keeps_the_limit_and_gets_the_errors() {
 
     let returned = vec![(1, error(jid(ANN), "<message type='error'/>".into()))];
     world
-        .apply(Command::Return((link(), returned)))
+        .apply(Command::ReturnToSender((link(), returned)))
         .outcome
         .unwrap();
     assert_eq!(

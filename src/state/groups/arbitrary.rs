@@ -71,9 +71,9 @@ pub fn command() -> BoxedStrategy<Command> {
         name().prop_map(Command::Delete),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Join { jid, groups }),
         (jid(), groups()).prop_map(|(jid, groups)| Command::Leave { jid, groups }),
-        (jid(), groups()).prop_map(|(jid, groups)| Command::JoinOnly { jid, groups }),
-        vec(synced_group(), 0..3).prop_map(Command::Renew),
-        vec(name().prop_map(Into::into), 0..3).prop_map(Command::Miss),
+        (jid(), groups()).prop_map(|(jid, groups)| Command::SetMemberships { jid, groups }),
+        vec(synced_group(), 0..3).prop_map(Command::SyncFromDirectory),
+        vec(name().prop_map(Into::into), 0..3).prop_map(Command::MarkMissing),
         (name(), name()).prop_map(|(from, to)| Command::RenameEntry(GroupRename {
             id: [1; 16],
             from: from.into(),

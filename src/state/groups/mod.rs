@@ -149,17 +149,17 @@ pub enum Command {
         groups: Vec<String>,
     },
     /// Like [`Command::Join`], and removes a member from all other groups.
-    JoinOnly {
+    SetMemberships {
         jid: BareJid,
         groups: Vec<String>,
     },
     /// Applies changes to groups from a directory sync.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Renew(Vec<SyncedGroup>),
+    SyncFromDirectory(Vec<SyncedGroup>),
     /// Empties groups that are missing from the directory. Replies with the number of newly missing
     /// groups.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Miss(Vec<Arc<str>>),
+    MarkMissing(Vec<Arc<str>>),
     /// Renames the group that is bound to a directory entry, with everything that refers to it.
     #[serde(serialize_with = "Since::<3>::variant")]
     RenameEntry(GroupRename),
@@ -282,9 +282,9 @@ impl Collection for Groups {
             Command::Delete(name) => self.delete(&name),
             Command::Join { jid, groups } => self.join(&jid, &groups),
             Command::Leave { jid, groups } => self.leave(&jid, &groups),
-            Command::JoinOnly { jid, groups } => self.join_only(&jid, &groups),
-            Command::Renew(renewed) => Ok(self.sync(renewed)),
-            Command::Miss(names) => Ok(self.mark_missing(cx, &names)),
+            Command::SetMemberships { jid, groups } => self.join_only(&jid, &groups),
+            Command::SyncFromDirectory(renewed) => Ok(self.sync(renewed)),
+            Command::MarkMissing(names) => Ok(self.mark_missing(cx, &names)),
             Command::RenameEntry(rename) => self.rename_entry(rename),
         }
     }

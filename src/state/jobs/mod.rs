@@ -77,16 +77,16 @@ pub enum Command {
     Start(u64),
     /// Executes the next chunk of a job. The leader repeats this until none is left.
     #[serde(serialize_with = "Since::<2>::variant")]
-    GoOn(u64),
+    RunNextChunk(u64),
     /// Stops a job and discards its remaining lines.
     #[serde(serialize_with = "Since::<2>::variant")]
     Stop(u64),
     /// Deletes a finished job and its results.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Forget(u64),
+    Delete(u64),
     /// Stores the errors to report for lines that are expected to be refused.
     #[serde(serialize_with = "Since::<3>::variant")]
-    Expect(ExpectedErrors),
+    SetExpectedErrors(ExpectedErrors),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -106,7 +106,7 @@ enum Record {
     Job(u64, Arc<Job>),
     Chunk((u64, u64), Chunk),
     Failure((u64, u64), Arc<Failure>),
-    /// Only [`Command::Expect`] creates these, so they do not occur before format 3.
+    /// Only [`Command::SetExpectedErrors`] creates these, so they do not occur before format 3.
     Expected((u64, u64), Arc<ExpectedError>),
 }
 
@@ -327,11 +327,11 @@ impl Collection for Jobs {
         match command {
             Command::Begin(new) => self.begin(cx, new),
             Command::Add(new) => self.add(cx, new),
-            Command::Expect(new) => self.expect_errors(new),
+            Command::SetExpectedErrors(new) => self.expect_errors(new),
             Command::Start(job) => self.start(cx, job),
-            Command::GoOn(job) => self.execute_next(job),
+            Command::RunNextChunk(job) => self.execute_next(job),
             Command::Stop(job) => self.stop(cx, job),
-            Command::Forget(job) => {
+            Command::Delete(job) => {
                 self.remove(job);
                 Ok(Output::default())
             }

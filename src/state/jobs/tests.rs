@@ -64,7 +64,7 @@ fn each_line_is_executed_once_however_often_the_job_is_advanced() {
         Authority::Full,
     );
     let step = |world: &mut World| {
-        world.apply(Command::GoOn(job)).outcome.unwrap();
+        world.apply(Command::RunNextChunk(job)).outcome.unwrap();
         status(world, job)
     };
     assert_eq!(step(&mut world), (Phase::Running, 2, 0));
@@ -90,7 +90,7 @@ fn each_line_is_executed_once_however_often_the_job_is_advanced() {
 fn a_failure_can_stop_a_job() {
     let mut world = World::with_users(&["ann"]);
     let job = begin(&mut world, &["ann", "bob", "dan"], true, Authority::Full);
-    world.apply(Command::GoOn(job)).outcome.unwrap();
+    world.apply(Command::RunNextChunk(job)).outcome.unwrap();
     assert_eq!(status(&world, job), (Phase::Stopped, 1, 1));
     assert_eq!(
         (world.state.users.len(), world.state.jobs.pending_bytes),
@@ -113,10 +113,10 @@ fn a_job_stops_when_its_api_key_is_deleted() {
     world.apply(create).outcome.unwrap();
     let authority = Authority::Key("portal".into());
     let job = begin(&mut world, &["ann", "bob", "dan"], false, authority);
-    world.apply(Command::GoOn(job)).outcome.unwrap();
+    world.apply(Command::RunNextChunk(job)).outcome.unwrap();
     assert_eq!(status(&world, job), (Phase::Running, 2, 0));
     world.apply(Key::Delete("portal".into())).outcome.unwrap();
-    world.apply(Command::GoOn(job)).outcome.unwrap();
+    world.apply(Command::RunNextChunk(job)).outcome.unwrap();
     assert_eq!(status(&world, job), (Phase::Stopped, 3, 1));
     assert!(!world.state.users.contains("dan"));
 }

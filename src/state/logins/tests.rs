@@ -61,7 +61,7 @@ fn a_delegated_administrators_login_depends_on_their_permissions_not_the_admin_l
     let mut world = World::with_users(&["ann", "bob"]);
     let set_permissions = |world: &mut World, permissions| {
         let jid = BareJid::parse("ann@example.org").unwrap();
-        let set_permissions = users::Command::Entrust(users::Delegation { jid, permissions });
+        let set_permissions = users::Command::SetDelegation(users::Delegation { jid, permissions });
         world.apply(set_permissions).outcome.unwrap();
     };
     set_permissions(&mut world, Some(Permissions::default()));

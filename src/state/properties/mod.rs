@@ -139,7 +139,7 @@ pub enum Command {
     Seed(Vec<(String, String)>),
     /// Grants or revokes the administrator role.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Appoint(AdminRoleChange),
+    SetAdminRole(AdminRoleChange),
     /// Changes several properties at once, if all of them have the expected values.
     #[serde(serialize_with = "Since::<3>::variant")]
     Edit(Vec<Edit>),
@@ -327,7 +327,7 @@ impl Properties {
                 Err(Refusal::PropertyNotFound(key))
             }
             Command::Delete { key, refill, .. } => Ok(self.delete(&key, refill)),
-            Command::Appoint(role_change) => self.set_admin_role(cx, &role_change),
+            Command::SetAdminRole(role_change) => self.set_admin_role(cx, &role_change),
             Command::Edit(edits) => self.edit(edits),
             Command::Seed(mut defaults) => {
                 if cx.rules().hides_cluster_key() {

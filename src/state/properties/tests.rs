@@ -246,7 +246,7 @@ fn adding_an_administrator_keeps_the_default_one() {
     let mut properties = Properties::default();
     let mut set_admin = |name: &str, is_admin| {
         let jid = BareJid::parse(&format!("{name}@example.org")).unwrap();
-        let command = Command::Appoint(AdminRoleChange { jid, is_admin });
+        let command = Command::SetAdminRole(AdminRoleChange { jid, is_admin });
         execute(&mut properties, command).unwrap();
         properties.value(ADMINS).unwrap_or_default().to_owned()
     };

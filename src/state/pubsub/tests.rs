@@ -265,7 +265,7 @@ fn a_legacy_protocol_does_not_overwrite_concurrent_changes() {
             revision: revision.into(),
         },
     };
-    let applied = world.apply(crate::private::Command::Split(element));
+    let applied = world.apply(crate::private::Command::SetWithItems(element));
     assert_eq!(node_changes(&applied).len(), 2);
     assert_eq!(ids(&world, &address), ["two", "three"]);
 }

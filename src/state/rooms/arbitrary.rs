@@ -142,7 +142,7 @@ pub fn command() -> BoxedStrategy<Command> {
             address, nicks: vec![nick], role, reason: None,
         }),
         1 => (0..2_000_000_000_000_i64).prop_map(|before| Command::Expire(Timestamp(before))),
-        1 => (0..2_000_000_000_000_i64).prop_map(|before| Command::GiveUp(Timestamp(before))),
+        1 => (0..2_000_000_000_000_i64).prop_map(|before| Command::ExpireLostOccupants(Timestamp(before))),
         1 => (definition(), user(), nick()).prop_map(|(definition, user, nick)| {
             let subject = Some((Timestamp(7), Some(nick.clone())));
             let past = Some(ImportedRoomState { subject, nicks: vec![(user, nick)] });

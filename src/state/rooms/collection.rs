@@ -103,7 +103,7 @@ impl Rooms {
                 reason,
             } => self.set_roles(cx, reads, &address, &nicks, (role, reason)),
             Command::Retire(addresses) => self.retire(addresses),
-            Command::GiveUp(before) => Ok(self.expire_lost(before)),
+            Command::ExpireLostOccupants(before) => Ok(self.expire_lost(before)),
             Command::SetVcard(new) => self.set_vcard(reads, new),
             Command::Decline(decline) => self.decline(cx, reads, &decline),
         }
@@ -168,7 +168,7 @@ impl Collection for Rooms {
                 .lookups(cx)
                 .chain([service(&decline.address)])
                 .collect(),
-            Command::Expire(_) | Command::Retire(_) | Command::GiveUp(_) => Vec::new(),
+            Command::Expire(_) | Command::Retire(_) | Command::ExpireLostOccupants(_) => Vec::new(),
         };
         lookups.extend(command.quota_question(cx));
         lookups

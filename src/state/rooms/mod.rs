@@ -150,7 +150,7 @@ pub enum Command {
     /// Announces the departure of occupants who were lost with their node before this time and have
     /// not rejoined.
     #[serde(serialize_with = "Since::<2>::variant")]
-    GiveUp(Timestamp),
+    ExpireLostOccupants(Timestamp),
     /// An owner replaces or removes the room's vCard.
     #[serde(serialize_with = "Since::<2>::variant")]
     SetVcard(NewVcard),

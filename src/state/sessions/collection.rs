@@ -34,7 +34,7 @@ impl Collection for Sessions {
             Command::Open(new) => new.lookups(cx),
             Command::OpenGuest(new) => new.session.lookups(cx),
             Command::Move(to) => vec![Lookup::IsUp(to.node, to.incarnation)],
-            Command::TakeOver(others) => {
+            Command::ImportLastSeen(others) => {
                 let user = |one: &LastSeen| Lookup::User(one.user.clone());
                 others.iter().map(user).collect()
             }
@@ -170,10 +170,10 @@ impl Sessions {
                 let replaced = Event::SessionReplaced(Arc::clone(session));
                 return Ok(Output::with_event(replaced));
             }
-            Command::Replaced(last) => {
+            Command::CloseReplaced(last) => {
                 return Ok(self.close(cx, &last, EndReason::Conflict));
             }
-            Command::Carbons {
+            Command::SetCarbons {
                 jid,
                 serial,
                 wanted,
@@ -194,13 +194,13 @@ impl Sessions {
             Command::Announce(Announcement { subject, text }) => {
                 return Ok(self.broadcast(Some(subject), text));
             }
-            Command::Received(received) => return Ok(self.received(received)),
+            Command::RecordAcks(received) => return Ok(self.received(received)),
             Command::Move(to) => return self.relocate(cx, &to, reads),
-            Command::Lost(SessionRef { jid, serial }) => {
+            Command::CloseUnreachable(SessionRef { jid, serial }) => {
                 let lost = Arc::clone(self.current(&jid, serial)?);
                 return Ok(self.end(vec![lost], EndReason::NodeGone));
             }
-            Command::TakeOver(others) => self.import_last_seen(others, reads),
+            Command::ImportLastSeen(others) => self.import_last_seen(others, reads),
         }
         Ok(Output::default())
     }

@@ -37,7 +37,7 @@ pub enum Command {
         confirmed: u64,
     },
     /// Enables or disables message carbons (XEP-0280).
-    Carbons { jid: Jid, serial: u64, wanted: bool },
+    SetCarbons { jid: Jid, serial: u64, wanted: bool },
     /// Closes all sessions of a user, or the one with this resource. Replies with their number.
     Kick {
         username: Localpart,
@@ -53,23 +53,23 @@ pub enum Command {
     Replace(SessionRef),
     /// Closes a session that is replaced by a new one, and records its final activity.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Replaced(Activity),
+    CloseReplaced(Activity),
     /// Like [`Command::Broadcast`], with a subject.
     #[serde(serialize_with = "Since::<2>::variant")]
     Announce(Announcement),
     /// Records acknowledgements from a client whose session was closed from elsewhere. Only its
     /// node knew about them.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Received(Received),
+    RecordAcks(Received),
     /// Moves the session to another node.
     #[serde(serialize_with = "Since::<2>::variant")]
     Move(Move),
     /// The session's node does not respond. The session ends as if the node were down.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Lost(SessionRef),
+    CloseUnreachable(SessionRef),
     /// Imports last-seen times from another server.
     #[serde(serialize_with = "Since::<2>::variant")]
-    TakeOver(Vec<LastSeen>),
+    ImportLastSeen(Vec<LastSeen>),
     /// Like [`Command::Open`], within the limits on guests.
     #[serde(serialize_with = "Since::<3>::variant")]
     OpenGuest(Box<NewGuest>),

@@ -479,7 +479,7 @@ fn last_seen_is_when_the_last_client_disconnected() {
     let seen = |world: &World, user| world.state.sessions.last_seen(user).map(|at| at.0);
     let import_last_seen = |at| {
         let (user, at) = (name("ann"), Timestamp(at));
-        Command::TakeOver(vec![LastSeen { user, at }])
+        Command::ImportLastSeen(vec![LastSeen { user, at }])
     };
     assert_eq!(seen(&world, "ann"), None);
     world.apply(import_last_seen(5));

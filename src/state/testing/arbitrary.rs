@@ -395,21 +395,21 @@ fn user() -> impl Strategy<Value = users::Command> {
             .prop_map(|(from, to, changes)| users::Command::Rename { raw_username: to.to_string(), from, to, changes }),
         1 => names().prop_map(users::Command::Delete),
         1 => (names(), verifier(), verifier()).prop_map(|(username, old, new)| {
-            users::Command::Strengthen(users::HashUpgrade { username, old, new })
+            users::Command::UpgradeHash(users::HashUpgrade { username, old, new })
         }),
         1 => (prop::collection::vec(account(), 1..3), any::<bool>())
-            .prop_map(|(accounts, replaces)| users::Command::Put(users::AccountImport { accounts, replaces })),
+            .prop_map(|(accounts, replaces)| users::Command::Import(users::AccountImport { accounts, replaces })),
         1 => (names(), prop::option::of(permissions())).prop_map(|(username, permissions)| {
             let jid = BareJid::new(Some(&username), &Domain::parse("example.org").unwrap());
-            users::Command::Entrust(users::Delegation { jid, permissions  })
+            users::Command::SetDelegation(users::Delegation { jid, permissions  })
         }),
         1 => (prop::collection::vec(directory_user(), 1..3), any::<bool>())
-            .prop_map(|(users, adopts)| users::Command::Renew(users::SyncBatch { users , adopts_local: adopts })),
+            .prop_map(|(users, adopts)| users::Command::SyncFromDirectory(users::SyncBatch { users , adopts_local: adopts })),
         1 => (names(), names(), 0..2_u8)
             .prop_map(|(from, to, id)| users::Command::RenameEntry(users::EntryRename { id: [id; 16], from, to })),
-        1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::Miss),
+        1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::MarkMissing),
         1 => (names(), prop::option::of(verifier())).prop_map(|(username, verifier)| {
-            users::Command::Remember(users::VerifiedPassword { username, password_changed: "1".into(), verifier, outdated: None })
+            users::Command::CacheCredentials(users::VerifiedPassword { username, password_changed: "1".into(), verifier, outdated: None })
         }),
     ]
 }
@@ -485,16 +485,16 @@ fn job() -> impl Strategy<Value = jobs::Command> {
         };
         let refusal = crate::Refusal::UserNotFound("ann".into());
         let errors = vec![(line, jobs::ExpectedError { refusal, error })];
-        jobs::Command::Expect(jobs::ExpectedErrors { job, errors })
+        jobs::Command::SetExpectedErrors(jobs::ExpectedErrors { job, errors })
     });
     prop_oneof![
         1 => expect,
         3 => begin,
         3 => add,
         2 => (1..9_u64).prop_map(jobs::Command::Start),
-        3 => (1..9_u64).prop_map(jobs::Command::GoOn),
+        3 => (1..9_u64).prop_map(jobs::Command::RunNextChunk),
         1 => (1..9_u64).prop_map(jobs::Command::Stop),
-        1 => (1..9_u64).prop_map(jobs::Command::Forget),
+        1 => (1..9_u64).prop_map(jobs::Command::Delete),
     ]
 }
 

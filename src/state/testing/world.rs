@@ -82,7 +82,7 @@ impl World {
         let index = self.state.index + 1;
         let proposal = Proposal {
             audit: Some(entry),
-            ..arbitrary::command(Command::Audit(audit::Command::Note))
+            ..arbitrary::command(Command::Audit(audit::Command::WriteEntry))
         };
         self.state.apply(index, proposal.into())
     }

@@ -51,7 +51,7 @@ pub(super) fn create(name: &str, permissions: Permissions) -> Keys {
 
 pub(super) fn delegate(username: &str, permissions: Option<Permissions>) -> Users {
     let jid = BareJid::parse(&format!("{username}@example.org")).unwrap();
-    Users::Entrust(Delegation { jid, permissions })
+    Users::SetDelegation(Delegation { jid, permissions })
 }
 
 /// Ann is an administrator and Bob is not. The key `root` and the delegated administrator Zed have
@@ -124,7 +124,7 @@ fn rename(from: &str, to: &str) -> Command {
 fn grant_admin(username: &str) -> Command {
     let jid = BareJid::parse(&format!("{username}@example.org")).unwrap();
     let is_admin = true;
-    Properties::Appoint(AdminRoleChange { jid, is_admin }).into()
+    Properties::SetAdminRole(AdminRoleChange { jid, is_admin }).into()
 }
 
 #[test]
@@ -422,7 +422,7 @@ fn admin_group_members_are_administrators_and_keys_cannot_add_any() {
     world.apply(Groups::Leave { jid, groups }).outcome.unwrap();
     world.apply(join("kim")).outcome.unwrap();
     assert!(!is_admin(&world, "bob") && is_admin(&world, "kim"));
-    let refused = world.apply(Properties::Appoint(AdminRoleChange {
+    let refused = world.apply(Properties::SetAdminRole(AdminRoleChange {
         jid: BareJid::parse("kim@example.org").unwrap(),
         is_admin: false,
     }));

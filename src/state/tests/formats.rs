@@ -72,7 +72,7 @@ fn a_tag_does_not_match_if_the_format_of_the_entry_cannot_represent_the_item() {
         permissions: Some(crate::permissions::Permissions::default()),
     };
     world
-        .apply(users::Command::Entrust(delegation))
+        .apply(users::Command::SetDelegation(delegation))
         .outcome
         .unwrap();
     let (key, item) = (TagKey::new("secret"), Item::User(name("ann")));
@@ -119,7 +119,7 @@ fn settings_that_were_unguarded_are_dropped_by_the_raise_that_reaches_or_passes_
                 value: "true".into(),
             };
             apply(&mut state, from, set);
-            apply(&mut state, to, nodes::Command::Raise(to));
+            apply(&mut state, to, nodes::Command::RaiseFormat(to));
             let is_dropped = state.properties.value(key).is_none();
             assert_eq!(is_dropped, from < 3 && to >= 3, "{key}, {from} to {to}");
         }
@@ -130,7 +130,7 @@ fn settings_that_were_unguarded_are_dropped_by_the_raise_that_reaches_or_passes_
 fn a_raise_expires_an_empty_feed_only_if_it_starts_the_feed_or_is_to_format_3() {
     for (from, to) in raises() {
         let mut state = empty_with_format(from);
-        apply(&mut state, to, nodes::Command::Raise(to));
+        apply(&mut state, to, nodes::Command::RaiseFormat(to));
         let has_expired = state.changes != crate::changes::Changes::default();
         assert_eq!(has_expired, from == 1 || to == 3, "{from} to {to}");
     }
@@ -140,7 +140,7 @@ fn a_raise_expires_an_empty_feed_only_if_it_starts_the_feed_or_is_to_format_3() 
 fn the_golden_states_can_be_raised_to_the_newest_format() {
     for mut state in super::golden::released_states() {
         let users = state.users.len();
-        apply(&mut state, NEWEST, nodes::Command::Raise(NEWEST));
+        apply(&mut state, NEWEST, nodes::Command::RaiseFormat(NEWEST));
         let restored = restored(&state);
         assert_eq!(
             (restored.nodes.format(), restored.users.len()),

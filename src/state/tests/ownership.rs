@@ -105,7 +105,7 @@ fn upgraded(commands: Vec<Command>) -> World {
     for (index, command) in (1..).zip(
         commands
             .into_iter()
-            .chain([nodes::Command::Raise(4).into()]),
+            .chain([nodes::Command::RaiseFormat(4).into()]),
     ) {
         let mut entry = LogEntry {
             format: 3,

@@ -136,23 +136,23 @@ pub enum Command {
     /// Hash upgrade: replaces the credentials with stronger ones for the same password. Does
     /// nothing if they have changed in the meantime.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Strengthen(HashUpgrade),
+    UpgradeHash(HashUpgrade),
     /// Imports accounts from another server, with their credentials and timestamps. Each may be
     /// refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Put(AccountImport),
+    Import(AccountImport),
     /// Grants or revokes the permissions of a delegated administrator.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Entrust(Delegation),
+    SetDelegation(Delegation),
     /// Syncs users from the LDAP directory.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Renew(SyncBatch),
+    SyncFromDirectory(SyncBatch),
     /// Marks users as missing from the directory. Replies with how many of them this locks.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Miss(Vec<Localpart>),
+    MarkMissing(Vec<Localpart>),
     /// Records a password that the directory has verified.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Remember(VerifiedPassword),
+    CacheCredentials(VerifiedPassword),
     /// Renames an account because its directory entry has a new username.
     #[serde(serialize_with = "Since::<3>::variant")]
     RenameEntry(EntryRename),
@@ -407,7 +407,7 @@ impl Collection for Users {
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
         match command {
-            Command::Entrust(trust) => vec![Lookup::IsAdmin(trust.jid.clone())],
+            Command::SetDelegation(trust) => vec![Lookup::IsAdmin(trust.jid.clone())],
             Command::Create(_) => vec![Lookup::Welcome],
             _ => Vec::new(),
         }
@@ -463,15 +463,15 @@ impl Collection for Users {
                 changes,
             } => self.rename(cx, from, to, raw_username, changes),
             Command::Delete(username) => self.delete(username),
-            Command::Strengthen(upgrade) => {
+            Command::UpgradeHash(upgrade) => {
                 self.upgrade_hash(upgrade);
                 Ok(Output::default())
             }
-            Command::Put(import) => Ok(self.import(cx, import)),
-            Command::Entrust(trust) => self.delegate(cx, trust, reads),
-            Command::Renew(user_sync) => Ok(self.sync(cx, user_sync)),
-            Command::Miss(usernames) => Ok(self.mark_missing(cx, usernames)),
-            Command::Remember(verified) => Ok(self.cache_credentials(cx, verified)),
+            Command::Import(import) => Ok(self.import(cx, import)),
+            Command::SetDelegation(trust) => self.delegate(cx, trust, reads),
+            Command::SyncFromDirectory(user_sync) => Ok(self.sync(cx, user_sync)),
+            Command::MarkMissing(usernames) => Ok(self.mark_missing(cx, usernames)),
+            Command::CacheCredentials(verified) => Ok(self.cache_credentials(cx, verified)),
             Command::RenameEntry(rename) => self.rename_entry(cx, rename),
         }
     }

@@ -17,7 +17,7 @@ fn weak(byte: u8) -> Verifier {
 
 fn upgrade_hash(old: Verifier, new: Verifier) -> Command {
     let username = name("ann");
-    Command::Strengthen(HashUpgrade { username, old, new })
+    Command::UpgradeHash(HashUpgrade { username, old, new })
 }
 
 #[test]

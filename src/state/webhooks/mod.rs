@@ -200,7 +200,7 @@ pub enum Command {
     Delete(WebhookRef),
     /// Delivery progress, reported by the leader at most once a second.
     #[serde(serialize_with = "Since::<2>::variant")]
-    Advance(Vec<Progress>),
+    RecordProgress(Vec<Progress>),
     /// An administrator becomes the owner. Deliveries continue from where they stopped.
     #[serde(serialize_with = "Since::<4>::variant")]
     TakeOver((u64, Issuer)),
@@ -345,7 +345,7 @@ impl Collection for Webhooks {
                 self.change(&target, |_| {})?;
                 self.by_id.remove(&target.id);
             }
-            Command::Advance(all) => all.into_iter().for_each(|one| self.advance(one)),
+            Command::RecordProgress(all) => all.into_iter().for_each(|one| self.advance(one)),
             Command::TakeOver((id, issuer)) => {
                 let target = WebhookRef {
                     id,
@@ -464,7 +464,7 @@ pub mod arbitrary {
             1 => target().prop_map(move |target| Command::Rotate { target, key: key(), until: Timestamp(9) }),
             1 => target().prop_map(Command::Delete),
             1 => (1..40_u64).prop_map(|id| Command::TakeOver((id, Issuer { name: "root".into(), authority: Authority::Full }))),
-            1 => prop::collection::vec(progress, 1..3).prop_map(Command::Advance),
+            1 => prop::collection::vec(progress, 1..3).prop_map(Command::RecordProgress),
         ]
         .boxed()
     }
@@ -515,7 +515,7 @@ mod tests {
         let mut advance = |tag, index| {
             let status = DeliveryStatus::at(at(index));
             let progress = Progress { id, tag, status };
-            world.apply(Command::Advance(vec![progress]));
+            world.apply(Command::RecordProgress(vec![progress]));
             world.state.webhooks.get(id).unwrap().status.position.index
         };
         assert_eq!([advance(id, 20), advance(id, 15)], [20, 20]);
@@ -532,7 +532,7 @@ mod tests {
             tag: id,
             status: DeliveryStatus::at(at(30)),
         };
-        world.apply(Command::Advance(vec![late]));
+        world.apply(Command::RecordProgress(vec![late]));
         assert_eq!(
             world.state.webhooks.get(id).unwrap().status.position.index,
             5

@@ -288,7 +288,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             &self.group,
             &self.views,
             Uuid::new_v4(),
-            Nodes::Raise(format),
+            Nodes::RaiseFormat(format),
             Some(format),
         );
         let payload = payload.map_err(|error| temporary(format!("{error:?}")))?;

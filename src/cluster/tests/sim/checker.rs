@@ -408,7 +408,7 @@ impl History {
             (Command::Nodes(Nodes::Down { node, incarnation }), _) => {
                 self.down(index, id, (node, incarnation), &record.up)
             }
-            (Command::Nodes(Nodes::Raise(_)), _) => self.count("raises"),
+            (Command::Nodes(Nodes::RaiseFormat(_)), _) => self.count("raises"),
             _ => {}
         }
         self.check_sessions(state);

@@ -129,7 +129,7 @@ impl ArchiveManager {
             ..criteria.clone()
         };
         let text = AuditText::with_details("started a compliance search", redacted.describe());
-        let request = Request::audited(caller, text, Command::Audit(audit::Command::Note));
+        let request = Request::audited(caller, text, Command::Audit(audit::Command::WriteEntry));
         // With a repeated idempotency key, a caller could search newer messages without a new entry.
         self.backend.execute(request.with_key(None)).await
     }

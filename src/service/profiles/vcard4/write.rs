@@ -198,7 +198,7 @@ pub(super) fn legacy_write(
         revision: revision.into(),
     };
     let username = user.clone();
-    Ok(Command::Vcards(Vcard::Split(SplitVcard {
+    Ok(Command::Vcards(Vcard::SetWithItems(SplitVcard {
         username,
         vcard,
     })))

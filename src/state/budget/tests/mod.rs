@@ -363,7 +363,7 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
     world.apply(jobs::Command::Start(job));
     let mut progress = Vec::new();
     while !world.state.jobs.get(job).unwrap().is_finished() {
-        world.apply(jobs::Command::GoOn(job));
+        world.apply(jobs::Command::RunNextChunk(job));
         assert_snapshots(&world.state);
         let job = Arc::clone(world.state.jobs.get(job).unwrap());
         progress.push((job.done, job.failed));

@@ -136,7 +136,7 @@ fn enabling_again_replaces_and_the_oldest_makes_room() {
 #[test]
 fn the_loss_of_its_node_wakes_a_device_and_a_lockout_forgets_it() {
     let (mut world, _, serial) = with_phone();
-    let lost = Session::Lost(SessionRef {
+    let lost = Session::CloseUnreachable(SessionRef {
         jid: jid(PHONE),
         serial,
     });

@@ -91,7 +91,7 @@ fn a_client_with_a_carbon_copy_gets_no_redelivery() {
     let (mut world, ann) = world();
     let [laptop, phone] = ["bob@example.org/laptop", "bob@example.org/phone"];
     let [asleep, awake] = [laptop, phone].map(|text| log_in(&mut world, text).0);
-    let carbons = Session::Carbons {
+    let carbons = Session::SetCarbons {
         jid: jid(phone),
         serial: awake,
         wanted: true,
@@ -115,7 +115,7 @@ fn an_offline_message_is_not_carbon_copied_to_a_client_that_is_logging_in() {
     let (mut world, ann) = world();
     let phone = "bob@example.org/phone";
     let serial = open(&mut world, phone);
-    world.apply(Session::Carbons {
+    world.apply(Session::SetCarbons {
         jid: jid(phone),
         serial,
         wanted: true,
@@ -145,7 +145,7 @@ fn a_replaced_sessions_unacknowledged_messages_go_to_its_successor() {
     };
     let applied = world.apply(Session::Replace(named));
     assert!(matches!(&applied.events[..], [Event::SessionReplaced(old)] if old.serial == serial));
-    world.apply(Session::Replaced(Activity {
+    world.apply(Session::CloseReplaced(Activity {
         jid: jid(phone),
         serial,
         active: Timestamp(0),
@@ -170,7 +170,7 @@ fn a_kicked_sessions_acknowledged_messages_are_not_redelivered() {
         other => panic!("{other:?}"),
     };
     let user = name("bob");
-    world.apply(Session::Received(Received { user, messages }));
+    world.apply(Session::RecordAcks(Received { user, messages }));
     assert_eq!(log_in(&mut world, phone).1, [2]);
 }
 

@@ -275,7 +275,10 @@ fn only_lost_occupants_who_do_not_rejoin_are_announced() {
     assert_eq!(fixture.execute(enter("fay", "eve")).unwrap_err(), taken);
     fixture.execute(enter("bob", "bob")).unwrap();
     let later = Timestamp(since.0 + 1);
-    let emitted = fixture.execute(Command::GiveUp(later)).unwrap().events;
+    let emitted = fixture
+        .execute(Command::ExpireLostOccupants(later))
+        .unwrap()
+        .events;
     let left = |event: &Event| match event {
         Event::Room {
             event: RoomEvent::Left(one, reason),

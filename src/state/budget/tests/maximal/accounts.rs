@@ -11,9 +11,10 @@ pub(super) fn setup(input: Input) -> Vec<Command> {
     let blocked = (ONLINE..ONLINE + input.count).map(client).collect();
     vec![
         replace_roster("u0", input),
-        users::Command::Renew(directory_users("synced", input)).into(),
-        groups::Command::Renew(input.list(|number| directory_group(number, input, 1))).into(),
-        groups::Command::Renew(vec![directory_group(0, input, input.count)]).into(),
+        users::Command::SyncFromDirectory(directory_users("synced", input)).into(),
+        groups::Command::SyncFromDirectory(input.list(|number| directory_group(number, input, 1)))
+            .into(),
+        groups::Command::SyncFromDirectory(vec![directory_group(0, input, input.count)]).into(),
         Command::from(blocks::Command::Block {
             username: name("u3"),
             jids: blocked,
@@ -94,16 +95,16 @@ fn user_builders() -> Vec<Builder> {
             };
             let accounts = input.list(|number| (numbered("u", number), user.clone()));
             let replaces = true;
-            users::Command::Put(users::AccountImport { accounts, replaces }).into()
+            users::Command::Import(users::AccountImport { accounts, replaces }).into()
         },
         |input| {
             let (jid, permissions) = (user(0), Some(permissions(input)));
-            users::Command::Entrust(users::Delegation { jid, permissions }).into()
+            users::Command::SetDelegation(users::Delegation { jid, permissions }).into()
         },
-        |input| users::Command::Renew(directory_users("u", input)).into(),
-        |input| users::Command::Miss(input.list(|number| numbered("synced", number))).into(),
+        |input| users::Command::SyncFromDirectory(directory_users("u", input)).into(),
+        |input| users::Command::MarkMissing(input.list(|number| numbered("synced", number))).into(),
         |input| {
-            Command::from(users::Command::Remember(users::VerifiedPassword {
+            Command::from(users::Command::CacheCredentials(users::VerifiedPassword {
                 username: name("synced0"),
                 password_changed: input.text(),
                 verifier: None,
@@ -166,15 +167,22 @@ fn group_builders() -> Vec<Builder> {
         },
         |input| {
             let (jid, groups) = (user(6), group_names(input));
-            groups::Command::JoinOnly { jid, groups }.into()
+            groups::Command::SetMemberships { jid, groups }.into()
         },
         |input| {
             let (jid, groups) = (user(6), input.list(|_| "all".to_owned()));
             groups::Command::Leave { jid, groups }.into()
         },
-        |input| groups::Command::Renew(input.list(|one| directory_group(one, input, 1))).into(),
-        |input| groups::Command::Renew(vec![directory_group(0, input, input.count)]).into(),
-        |input| groups::Command::Miss(input.list(|one| format!("synced{one}").into())).into(),
+        |input| {
+            groups::Command::SyncFromDirectory(input.list(|one| directory_group(one, input, 1)))
+                .into()
+        },
+        |input| {
+            groups::Command::SyncFromDirectory(vec![directory_group(0, input, input.count)]).into()
+        },
+        |input| {
+            groups::Command::MarkMissing(input.list(|one| format!("synced{one}").into())).into()
+        },
     ]
 }
 
@@ -282,7 +290,7 @@ fn data_builders() -> Vec<Builder> {
         },
         |input| {
             let (username, vcard) = (name("u0"), split(input, pubsub::config::AVATAR_DATA));
-            vcards::Command::Split(vcards::SplitVcard { username, vcard }).into()
+            vcards::Command::SetWithItems(vcards::SplitVcard { username, vcard }).into()
         },
         |input| {
             Command::from(private::Command::Set {
@@ -292,7 +300,7 @@ fn data_builders() -> Vec<Builder> {
             })
         },
         |input| {
-            Command::from(private::Command::Split(private::SplitElement {
+            Command::from(private::Command::SetWithItems(private::SplitElement {
                 username: name("u0"),
                 key: "storage:bookmarks storage".into(),
                 element: split(input, pubsub::config::BOOKMARKS),

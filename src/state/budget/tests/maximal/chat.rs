@@ -184,14 +184,14 @@ fn session_builders() -> Vec<Builder> {
         },
         |input| {
             let (user, messages) = (name("u1"), input.list(|number| number as u64 + 1));
-            sessions::Command::Received(sessions::Received { user, messages }).into()
+            sessions::Command::RecordAcks(sessions::Received { user, messages }).into()
         },
         |input| {
             let seen = |jid: BareJid| sessions::LastSeen {
                 user: jid.local_user(&crate::testing::domain()).unwrap(),
                 at: Timestamp(1),
             };
-            sessions::Command::TakeOver(input.others().map(seen).collect()).into()
+            sessions::Command::ImportLastSeen(input.others().map(seen).collect()).into()
         },
     ]
 }

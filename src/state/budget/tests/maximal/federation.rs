@@ -16,7 +16,7 @@ pub(super) fn builders() -> Vec<Builder> {
             let text: String = input.share();
             let returned =
                 input.list(|at| (at as u64, error(user(0).into(), text.as_str().into())));
-            federation::Command::Return((link(), returned)).into()
+            federation::Command::ReturnToSender((link(), returned)).into()
         },
         |input| {
             let text: String = input.share();

@@ -31,7 +31,7 @@ const SETUP_COUNT: usize = 250;
 const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
 
 /// Commands without a list or free text, which change one small record. Random commands cover them.
-const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::EndImport \
+const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Audit::EndImport \
     Blocks::UnblockAll Certificates::Delete Changes::Expire Cleanups::Continue Devices::End \
     Components::Create Components::SetSecret Components::Delete Components::Connect \
     Components::Disconnect Components::Dequeue Components::AddDirected \
@@ -39,14 +39,14 @@ const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::En
     Federation::SetRule Federation::DeleteRule Federation::AddGateway Federation::RemoveGateway \
     Federation::Confirm Federation::SetStatus Federation::AddDirected Federation::RemoveDirected \
     Rooms::Evict Identities::LogOut Identities::Unbind \
-    Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
+    Jobs::Begin Jobs::Start Jobs::RunNextChunk Jobs::Stop Jobs::Delete Keys::Rotate Keys::Delete Keys::Touch \
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
     Messages::Purge Messages::UnlistBefore CommunicationRules::Update CommunicationRules::Delete SharedBookmarks::Delete \
-    Nodes::Mark Nodes::Raise Nodes::BackedUp Properties::Appoint PubSub::Unsubscribe \
-    Rooms::Revoke Rooms::Expire Rooms::GiveUp Rosters::Remove \
-    Sessions::Open Sessions::Detach Sessions::Resume Sessions::Carbons Sessions::Replace \
-    Sessions::Replaced Sessions::Move Sessions::Lost \
-    Users::Strengthen Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \
+    Nodes::PinState Nodes::RaiseFormat Nodes::RecordBackup Properties::SetAdminRole PubSub::Unsubscribe \
+    Rooms::Revoke Rooms::Expire Rooms::ExpireLostOccupants Rosters::Remove \
+    Sessions::Open Sessions::Detach Sessions::Resume Sessions::SetCarbons Sessions::Replace \
+    Sessions::CloseReplaced Sessions::Move Sessions::CloseUnreachable \
+    Users::UpgradeHash Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \
     Audit::EraseDetails Cleanups::ContinueRevocation Components::ConfirmCancellations Keys::DeleteWithIssued \
     Rooms::Decline Webhooks::TakeOver Components::AllowUpload";
 

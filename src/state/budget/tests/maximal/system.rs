@@ -137,7 +137,7 @@ fn expect_errors(input: Input) -> Command {
         },
     };
     let errors = input.list(|number| (number as u64 + 1, expected.clone()));
-    jobs::Command::Expect(jobs::ExpectedErrors { job: JOB, errors }).into()
+    jobs::Command::SetExpectedErrors(jobs::ExpectedErrors { job: JOB, errors }).into()
 }
 
 pub(super) fn builders() -> Vec<Builder> {
@@ -233,7 +233,7 @@ pub(super) fn builders() -> Vec<Builder> {
                     ..webhooks::DeliveryStatus::at(position())
                 },
             };
-            webhooks::Command::Advance(input.list(progress)).into()
+            webhooks::Command::RecordProgress(input.list(progress)).into()
         },
         add_lines,
         expect_errors,
