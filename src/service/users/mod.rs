@@ -2,9 +2,7 @@
 //!
 //! ```text
 //! lookup            substring search for users
-//! vcards            vCards (XEP-0054)
 //! private_storage   private XML storage (XEP-0049)
-//! deletion          finishes the deletion of large accounts
 //! erasure           erases an account with its data and messages (GDPR)
 //! ```
 
