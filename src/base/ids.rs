@@ -9,7 +9,7 @@ use uuid::{Builder, Uuid};
 
 /// The operating system's random number generator failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the operating system gave no random bytes: {0}")]
+#[error("cannot get random bytes from the operating system: {0}")]
 pub struct NoRandomness(getrandom::Error);
 
 /// The length of a generated secret, in characters.

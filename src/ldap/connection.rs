@@ -317,13 +317,13 @@ mod tests {
                 "ldap.example.org",
                 2999,
                 true,
-                "its certificate is for another name",
+                "its certificate does not match the host name",
             ),
             (
                 "localhost",
                 2999,
                 false,
-                "its certificate was issued by nobody whom this node trusts",
+                "its certificate is not signed by a trusted CA",
             ),
         ] {
             assert_eq!(connect_result(name, year, is_trusted).await, expected);

@@ -22,9 +22,9 @@ pub enum LdapError {
     Certificate(CertificateProblem),
     #[error("no TLS: {0}")]
     Tls(String),
-    #[error("what it answers is no LDAP")]
+    #[error("the response is not valid LDAP")]
     Malformed,
-    #[error("an answer is too large")]
+    #[error("a response is too large")]
     TooLarge,
     #[error("not a search filter: {0}")]
     Filter(String),
@@ -73,9 +73,9 @@ pub enum CertificateProblem {
     Expired,
     #[error("is not valid yet")]
     NotYetValid,
-    #[error("is for another name")]
+    #[error("does not match the host name")]
     NameMismatch,
-    #[error("was issued by nobody whom this node trusts")]
+    #[error("is not signed by a trusted CA")]
     UnknownIssuer,
     #[error("is a CA certificate (basicConstraints CA:TRUE), not a server certificate")]
     CaCertificate,

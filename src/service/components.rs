@@ -199,7 +199,9 @@ impl ComponentManager {
             .await?
         {
             Reply::Number(serial) => Ok(serial),
-            other => Err(ServiceError::Internal(format!("{other:?} is no serial"))),
+            other => Err(ServiceError::Internal(format!(
+                "expected a serial number, got {other:?}"
+            ))),
         }
     }
 

@@ -63,7 +63,7 @@ pub enum Unroutable {
     Denied(Domain),
     #[error("{0} is allowed for push notifications only")]
     PushOnly(Domain),
-    #[error("{0} takes no such stanza")]
+    #[error("{0} does not accept this kind of stanza")]
     Service(Domain),
     #[error(transparent)]
     Full(Refusal),

@@ -66,7 +66,7 @@ impl From<Unavailable> for ServiceError {
 pub enum Invalid {
     #[error("{0} is missing")]
     Missing(&'static str),
-    #[error("not a legal username: {0}")]
+    #[error("not a valid username: {0}")]
     Username(String),
     /// The password is missing or blank. The string is the account name.
     #[error("no password for {0}")]
@@ -74,13 +74,13 @@ pub enum Invalid {
     #[error("the password of {of} has fewer than {min} characters")]
     ShortPassword { min: usize, of: String },
     /// A property key is empty or too long. The string is the account name.
-    #[error("bad property of {0}")]
+    #[error("invalid property of {0}")]
     Property(String),
     /// A request contains the same name twice.
-    #[error("named twice: {0}")]
+    #[error("duplicate name: {0}")]
     Duplicate(String),
     /// The value is the mask that hides the real one. The string is the property key.
-    #[error("the mask of {0} is not its value")]
+    #[error("{0} cannot be set to the mask that hides its value; send the real value")]
     Masked(String),
     #[error("{what} is longer than {max} characters")]
     TooLong {
@@ -101,9 +101,9 @@ pub enum Invalid {
     },
     #[error("not a JID: {0}")]
     Jid(String),
-    #[error("not a legal name of a chat service: {0}")]
+    #[error("not a valid chat service name: {0}")]
     ServiceName(String),
-    #[error("not a legal name of a chat room: {0}")]
+    #[error("not a valid chat room name: {0}")]
     RoomName(String),
     /// Not a role in a chat room.
     #[error("not a role: {0}")]

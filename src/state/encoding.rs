@@ -21,7 +21,7 @@ pub enum DecodeError {
     Format(u8),
     /// Some members of the cluster do not know this format yet.
     #[error(
-        "it needs storage format {0}, which is written once all nodes run a release that knows it"
+        "it needs storage format {0}, which is written once all nodes run a release that supports it"
     )]
     NeedsFormat(u8),
     #[error("not a valid record: {0}")]

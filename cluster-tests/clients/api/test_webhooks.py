@@ -97,6 +97,6 @@ def test_an_address_inside_is_refused_unless_it_is_allowed(receiver):
     node.api("POST", "/users", json={"username": "ann", "password": "p"})
     shown = lambda: node.api("GET", f"/webhooks/{made['id']}", own=True).json()  # noqa: E731
     eventually(lambda: shown()["lastError"], "the webhook")
-    assert "127.0.0.1 is no public address" in shown()["lastError"]
+    assert "127.0.0.1 is neither a public address" in shown()["lastError"]
     assert receiver.deliveries == []
     assert node.stop() == 0

@@ -101,7 +101,7 @@ fn a_write_with_a_stale_etag_changes_nothing() {
         write(&client, ("If-Match", &old), second).assert_error(
             412,
             "PreconditionFailedException",
-            "The resource is not what the condition of the request expects",
+            "The resource does not match the precondition of the request",
             &format!("/plugins/restapi/v1{}", second.1),
         );
         assert_eq!(new, tag(&client, path), "{path}");

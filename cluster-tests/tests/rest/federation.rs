@@ -187,7 +187,12 @@ fn a_check_fails_at_the_configuration_unless_the_node_is_a_gateway() {
     );
     let body = Some(json!({ "domain": "partner.example" }));
     let dry_run = own(&node, "POST", "/federation/checks?dryRun=true", body);
-    dry_run.assert_error(400, ILLEGAL, "This cannot be tried", "dryRun");
+    dry_run.assert_error(
+        400,
+        ILLEGAL,
+        "This endpoint does not support dry runs",
+        "dryRun",
+    );
 }
 
 #[test]

@@ -337,7 +337,8 @@ fn secrets_are_masked_and_the_mask_is_refused_as_a_value() {
         listed.contains(r#"{"key":"plugin.restapi.secret","value":"***"}"#)
             && !listed.contains(SECRET)
     );
-    let refusal = "the mask of plugin.restapi.secret is not its value";
+    let refusal =
+        "plugin.restapi.secret cannot be set to the mask that hides its value; send the real value";
     client
         .body("POST", PATH, &json("plugin.restapi.secret", "***"))
         .assert_error(

@@ -396,7 +396,7 @@ fn bad_rooms_are_refused() {
     let unnamed = "Could not create the channel: roomName is missing";
     illegal(post(&client, "{}"), unnamed, "");
     illegal(post(&client, "<chatRoom/>"), unnamed, "");
-    let bad_name = "Could not create the channel: not a legal name of a chat room: a b";
+    let bad_name = "Could not create the channel: not a valid chat room name: a b";
     illegal(post(&client, r#"{"roomName":"a b"}"#), bad_name, "a b");
     illegal(
         post(&client, "<chatRoom><roomName>a b</roomName></chatRoom>"),
@@ -405,7 +405,7 @@ fn bad_rooms_are_refused() {
     );
     illegal(
         post(&client, r#"{"roomName":""}"#),
-        "Could not create the channel: not a legal name of a chat room: ",
+        "Could not create the channel: not a valid chat room name: ",
         "",
     );
     let role = "Could not create the channel: not a role: Owner";
@@ -640,7 +640,7 @@ fn many_rooms_are_created_in_one_request() {
     let client = node.client();
     let body = r#"{"chatRooms":[{"roomName":"Tea"},{"roomName":"mug","owners":["a@x.org","b@x.org"],"admins":["a@x.org"],"members":["b@x.org"]},{"roomName":"a b"},{},{"roomName":"pot","broadcastPresenceRoles":["x"]},{"roomName":"tea","naturalName":"Again"},{"roomName":"jug","members":["@x"]}]}"#;
     client.clone().json().body("POST", "/chatrooms/bulk", body).assert_body(
-        r#"{"success":[{"roomName":"tea","resultType":"Success","message":"Room was successfully created"},{"roomName":"tea","resultType":"Success","message":"Room was successfully created"}],"failure":[{"roomName":"mug","resultType":"Failure","message":"Room creation failed due to ConflictException: The requested room defines duplicate affiliations for the following entities: a@x.org, b@x.org"},{"roomName":"a b","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: not a legal name of a chat room: a b"},{"resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: roomName is missing"},{"roomName":"pot","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: not a role: x"},{"roomName":"jug","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: Unable to parse value as jid: @x"}],"other":[]}"#,
+        r#"{"success":[{"roomName":"tea","resultType":"Success","message":"Room was successfully created"},{"roomName":"tea","resultType":"Success","message":"Room was successfully created"}],"failure":[{"roomName":"mug","resultType":"Failure","message":"Room creation failed due to ConflictException: The requested room defines duplicate affiliations for the following entities: a@x.org, b@x.org"},{"roomName":"a b","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: not a valid chat room name: a b"},{"resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: roomName is missing"},{"roomName":"pot","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: not a role: x"},{"roomName":"jug","resultType":"Failure","message":"Room creation failed due to IllegalArgumentException: Unable to parse value as jid: @x"}],"other":[]}"#,
     );
     assert_eq!(room(&client, "tea")["naturalName"], "Again");
     let response = client.body(

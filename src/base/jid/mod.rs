@@ -25,7 +25,7 @@ pub enum BadJid {
     #[error("the name before the @ is empty")]
     EmptyLocalpart,
     /// A character that Nodeprep prohibits, or a mixture of writing directions.
-    #[error("the name holds a character that is not allowed in a JID")]
+    #[error("the name contains a character that is not allowed in a JID")]
     ForbiddenInLocalpart,
     /// More than [`prep::MAX_PART_BYTES`] after preparation.
     #[error("the name is longer than 1023 bytes")]
@@ -34,13 +34,13 @@ pub enum BadJid {
     #[error("the domain is empty")]
     EmptyDomain,
     /// Neither a domain name (UTS 46, lengths of RFC 1035) nor an IP address.
-    #[error("the domain is not a legal domain name")]
+    #[error("the domain is not a valid domain name")]
     IllegalDomain,
     /// Nothing after the `/`.
     #[error("the resource after the / is empty")]
     EmptyResource,
     /// A character that Resourceprep prohibits.
-    #[error("the resource holds a character that is not allowed in a JID")]
+    #[error("the resource contains a character that is not allowed in a JID")]
     ForbiddenInResource,
     /// More than [`prep::MAX_PART_BYTES`] after preparation.
     #[error("the resource is longer than 1023 bytes")]

@@ -33,13 +33,13 @@ pub struct Credential {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadCredential {
     /// The salt is empty or longer than 64 bytes.
-    #[error("a salt has 1 to 64 bytes")]
+    #[error("the salt must be 1 to 64 bytes long")]
     Salt,
     /// The iteration count is zero or more than a million.
-    #[error("the iterations are 1 to 1000000")]
+    #[error("the iteration count must be from 1 to 1000000")]
     Iterations,
     /// The key length matches no supported hash.
-    #[error("each key has 20 bytes (SHA-1) or 32 bytes (SHA-256)")]
+    #[error("each key must have 20 bytes (SHA-1) or 32 bytes (SHA-256)")]
     Keys,
 }
 

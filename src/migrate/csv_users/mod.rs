@@ -35,7 +35,7 @@ const MAX_USERS: usize = 1_000_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CsvError {
     #[error(
-        "no column has user names or mail addresses: the first line has to name the columns, such as username, name, email, groups"
+        "no column has usernames or email addresses: the first line must name the columns, such as username, name, email, groups"
     )]
     NoColumns,
     #[error(
@@ -66,7 +66,7 @@ pub enum CsvError {
         "line {0} has more cells than there are columns: a cell with a separator in it must be in quotes"
     )]
     TooLong(u64),
-    #[error("the list has more than {MAX_USERS} people")]
+    #[error("the list has more than {MAX_USERS} users")]
     TooMany,
     #[error("{0}")]
     Broken(String),

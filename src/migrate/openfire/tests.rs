@@ -190,7 +190,7 @@ fn one_invalid_value_does_not_block_other_data() {
         &report,
         &[
             "Lobby@conference: differs from another room",
-            "no spaces@conference: not a legal name",
+            "no spaces@conference: not a valid chat room name",
             "Bob@example.org/x of ann: a duplicate roster item",
             "news of pubsub: an item without an id",
         ],

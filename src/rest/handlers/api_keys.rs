@@ -83,14 +83,17 @@ pub(crate) async fn create(call: Call) -> Result<Response> {
 pub(crate) async fn update(call: Call) -> Result<Response> {
     let (body, name): (ApiKeyRequest, _) = (call.read_json()?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
-        return Err(ApiError::illegal("A key keeps its name", name));
+        return Err(ApiError::illegal(
+            "The name of an API key cannot be changed",
+            name,
+        ));
     }
     if body.jwt.is_some()
         && let Some(key) = call.state().await?.keys.get(name)
         && body.jwt != jwt_claims(key)
     {
         return Err(ApiError::illegal(
-            "A key keeps its issuer, subject and audience",
+            "The issuer, subject and audience of an API key cannot be changed",
             name,
         ));
     }

@@ -128,7 +128,8 @@ fn time(call: &Call, name: &str) -> Result<Option<Timestamp>> {
     let parse = |text: &str| match DateTime::parse_from_rfc3339(text) {
         Ok(time) => Ok(Timestamp(time.timestamp_millis())),
         Err(_) => {
-            let message = format!("{name} is a time with a zone, such as 2026-03-01T09:00:00Z");
+            let message =
+                format!("{name} must be a time with a zone, such as 2026-03-01T09:00:00Z");
             Err(ApiError::illegal(message, text))
         }
     };

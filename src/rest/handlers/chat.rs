@@ -24,7 +24,12 @@ pub(crate) async fn send(call: Call) -> Result<Response> {
     let to = match (&body.to, &body.group) {
         (Some(to), None) => Destination::Address(to),
         (None, Some(group)) => Destination::Group(group),
-        _ => return Err(ApiError::illegal("A message has either to or group", "")),
+        _ => {
+            return Err(ApiError::illegal(
+                "A message must have either to or group",
+                "",
+            ));
+        }
     };
     let message = OutgoingMessage {
         to,

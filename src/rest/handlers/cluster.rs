@@ -53,8 +53,8 @@ pub(crate) async fn transfer(call: Call) -> Result<Response> {
 /// `POST /hearth/v1/cluster/compact`
 pub(crate) async fn compact(call: Call) -> Result<Response> {
     let index = call.query.get("index").map(str::parse).transpose();
-    let index =
-        index.map_err(|_| ApiError::illegal("index is the number of a log entry", &call.path))?;
+    let index = index
+        .map_err(|_| ApiError::illegal("index must be the number of a log entry", &call.path))?;
     let compaction = call.service.cluster.compact(&call.caller, index).await?;
     let set_aside = compaction
         .set_aside

@@ -51,11 +51,14 @@ pub(crate) fn rules(query: &Query) -> Result<CsvImportOptions> {
         Some("lock") => AbsentUserPolicy::Lock,
         Some("delete") => AbsentUserPolicy::Delete,
         Some(other) => {
-            return Err(ApiError::illegal("absent is stay, lock or delete", other));
+            return Err(ApiError::illegal(
+                "absent must be stay, lock or delete",
+                other,
+            ));
         }
     };
     let number = |text: &str| {
-        let bad = |_| ApiError::illegal("most is a number", text);
+        let bad = |_| ApiError::illegal("most must be a number", text);
         text.parse().map_err(bad)
     };
     let most = query.get("most").map(number).transpose()?;

@@ -227,7 +227,7 @@ fn not_found_error(error: &ServiceError) -> Option<ApiError> {
 fn group_full(name: &str) -> ApiError {
     ApiError::conflict(
         "NotAllowedException",
-        "The group holds as many people as it may",
+        "The group has reached its member limit",
         name,
     )
 }

@@ -27,12 +27,14 @@ fn import(call: &Call) -> Result<Import> {
     let text = |name| call.query.get(name).unwrap_or_default();
     let id = HEXLOWER_PERMISSIVE.decode(text("id").as_bytes()).ok();
     let id = id.and_then(|id| id.try_into().ok());
-    let id = id.ok_or_else(|| ApiError::illegal("id is a SHA-256 in hexadecimal", text("id")))?;
+    let id = id
+        .ok_or_else(|| ApiError::illegal("id must be a SHA-256 hash in hexadecimal", text("id")))?;
     let before = match text("before") {
         "" => Some(0),
         number => number.parse().ok(),
     };
-    let before = before.ok_or_else(|| ApiError::illegal("before is a number", text("before")))?;
+    let before =
+        before.ok_or_else(|| ApiError::illegal("before must be a number", text("before")))?;
     Ok(Import {
         id,
         replaces: call.query.flag("replace"),
@@ -46,7 +48,7 @@ fn lines(call: &Call) -> Result<Vec<Line>> {
     let read = |(number, line): (usize, &[u8])| {
         let bad = |error| ApiError::illegal(format!("Line {number}: {error}"), &call.path);
         if number > LINES_MAX {
-            let message = format!("A request has at most {LINES_MAX} lines");
+            let message = format!("A request can have at most {LINES_MAX} lines");
             return Err(ApiError::illegal(message, &call.path));
         }
         serde_json::from_slice(line).map_err(bad)

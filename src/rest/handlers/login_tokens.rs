@@ -66,7 +66,8 @@ pub(crate) async fn revoke_all(call: Call) -> Result<Response> {
 pub(crate) async fn revoke_one(call: Call) -> Result<Response> {
     let raw_id = call.param(1);
     let id = raw_id.parse();
-    let id = id.map_err(|_| ApiError::illegal("The id of a login token is a number", raw_id))?;
+    let id =
+        id.map_err(|_| ApiError::illegal("The id of a login token must be a number", raw_id))?;
     revoke(&call, Some(id)).await
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn parse(
         Value::Null => None,
         other => {
             let read = other.as_str().and_then(date);
-            let message = "expires is a date, such as 2027-03-01T00:00:00Z, or null";
+            let message = "expires must be a date, such as 2027-03-01T00:00:00Z, or null";
             let read = read.ok_or_else(|| ApiError::illegal(message, name))?;
             Some(Timestamp(read.timestamp_millis()))
         }

@@ -141,7 +141,7 @@ fn roster_full(error: &ServiceError) -> Option<ApiError> {
     match error {
         ServiceError::Refused(Refusal::RosterFull(owner)) => Some(ApiError::conflict(
             "NotAllowedException",
-            "The roster holds as many contacts as it may",
+            "The roster has reached its contact limit",
             &**owner,
         )),
         _ => None,

@@ -32,7 +32,7 @@ fn resembles_dry_run(name: &str) -> bool {
 }
 
 fn invalid_parameter(name: &str) -> ApiError {
-    ApiError::illegal("Write dryRun=true or dryRun=false", name)
+    ApiError::illegal("dryRun must be true or false", name)
 }
 
 #[cfg(test)]

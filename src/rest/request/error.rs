@@ -135,7 +135,7 @@ impl From<ServiceError> for ApiError {
             ServiceError::Refused(Refusal::PreconditionFailed) => Self::new(
                 StatusCode::PRECONDITION_FAILED,
                 "PreconditionFailedException",
-                "The resource is not what the condition of the request expects",
+                "The resource does not match the precondition of the request",
                 "",
             ),
             ServiceError::Refused(
@@ -153,7 +153,7 @@ impl From<ServiceError> for ApiError {
             },
             // The write may have been applied: the client should check rather than repeat it.
             ServiceError::Refused(Refusal::TooLate) => {
-                unavailable("The request took too long and may have been carried out")
+                unavailable("The request took too long and may have been applied")
             }
             ServiceError::Refused(refusal) => {
                 Self::conflict("NotAllowedException", refusal.to_string(), "")
@@ -168,7 +168,7 @@ impl From<ServiceError> for ApiError {
                 if let Some(left_out) = LIMIT.due() {
                     tracing::warn!(%reason, left_out, "responded with 503: the cluster is unavailable");
                 }
-                unavailable("The cluster cannot answer now")
+                unavailable("The cluster is temporarily unavailable")
             }
             ServiceError::Temporary(reason) => unavailable(reason),
             ServiceError::DiskFull => unavailable(ServiceError::DiskFull.to_string()),

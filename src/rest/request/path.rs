@@ -93,7 +93,10 @@ impl Query {
         match self.get(name) {
             None | Some("false") => Ok(false),
             Some("true") => Ok(true),
-            Some(other) => Err(ApiError::illegal(format!("{name} is true or false"), other)),
+            Some(other) => Err(ApiError::illegal(
+                format!("{name} must be true or false"),
+                other,
+            )),
         }
     }
 
@@ -111,7 +114,7 @@ impl Query {
         let number = text.parse().ok().filter(|number| range.contains(number));
         number.ok_or_else(|| {
             let (min, max) = (range.start(), range.end());
-            ApiError::illegal(format!("{name} is a number from {min} to {max}"), text)
+            ApiError::illegal(format!("{name} must be a number from {min} to {max}"), text)
         })
     }
 

@@ -20,7 +20,7 @@ pub(crate) fn applies(endpoint: &Endpoint, query: &Query) -> Result<bool> {
         return Ok(false);
     }
     if !endpoint.supports_dry_run {
-        let message = "This cannot be tried";
+        let message = "This endpoint does not support dry runs";
         return Err(ApiError::illegal(message, DRY_RUN));
     }
     Ok(true)

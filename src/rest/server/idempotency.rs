@@ -27,7 +27,7 @@ pub(crate) fn key(
     };
     if value.is_empty() || value.len() > MAX_KEY_BYTES {
         return Err(ApiError::illegal(
-            format!("An Idempotency-Key has 1 to {MAX_KEY_BYTES} bytes"),
+            format!("An Idempotency-Key must have 1 to {MAX_KEY_BYTES} bytes"),
             "Idempotency-Key",
         ));
     }

@@ -90,14 +90,17 @@ impl Request for &JobLine {
 
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
         if !endpoint.supports_dry_run || !matches!(endpoint.gives, ResponseKind::Nothing) {
-            let message = "Only writes that answer with a status alone can be in a job";
+            let message = "A job can contain only writes that return no response body";
             return Err(ApiError::illegal(message, &self.path));
         }
         let content = match (endpoint.takes, &self.body) {
             (RequestKind::Nothing, _) | (_, Value::Null) => None,
             (RequestKind::Vcard, Value::String(_)) => Some(Format::Xml),
             (RequestKind::Vcard, _) => {
-                return Err(ApiError::illegal("A vCard is a text in XML", &self.path));
+                return Err(ApiError::illegal(
+                    "A vCard must be a string of XML",
+                    &self.path,
+                ));
             }
             _ => Some(Format::Json),
         };

@@ -72,7 +72,8 @@ pub(crate) fn rate_limit_error(
     let policy = format!(r#""key";q={requests};w={seconds}"#);
     let remaining = format!(r#""key";r=0;t={wait}"#);
     ApiError {
-        message: format!("The API key has {requests} requests in {seconds} seconds").into(),
+        message: format!("The API key is limited to {requests} requests in {seconds} seconds")
+            .into(),
         headers: [("ratelimit-policy", policy), ("ratelimit", remaining)].into(),
         ..ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(wait)
     }

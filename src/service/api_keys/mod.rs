@@ -119,7 +119,7 @@ impl ApiKeyManager {
             if std::mem::replace(&mut permissions.account, account)
                 .is_some_and(|wanted| Some(wanted) != key.permissions.account)
             {
-                return Err(Invalid::Key("a key keeps its account").into());
+                return Err(Invalid::Key("the account of an API key cannot be changed").into());
             }
         }
         check(&permissions)?;
@@ -148,7 +148,7 @@ impl ApiKeyManager {
         overlap: Duration,
     ) -> Result<Secret, ServiceError> {
         if overlap > OVERLAP_MAX {
-            return Err(Invalid::Key("overlap is at most 30 days").into());
+            return Err(Invalid::Key("overlap must be at most 30 days").into());
         }
         let secret = self.new_key_secret(caller, name)?;
         let overlap = i64::try_from(overlap.as_millis()).unwrap_or_default();
@@ -231,7 +231,8 @@ fn delegated_admin(caller: &Caller) -> Option<Localpart> {
 fn check_name(name: &str) -> Result<(), Invalid> {
     let is_legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     if name.is_empty() || name.len() > NAME_MAX || name == "self" || !name.chars().all(is_legal) {
-        let rule = "a name has 1 to 32 characters: small letters, digits and -; self is no name";
+        let rule =
+            "the name must have 1 to 32 lowercase letters, digits or hyphens, and cannot be self";
         return Err(Invalid::Key(rule));
     }
     Ok(())
@@ -245,10 +246,10 @@ fn check_jwt(jwt: &JwtBinding) -> Result<(), Invalid> {
         .into_iter()
         .all(is_claim)
     {
-        let rule =
-            "issuer, subject and audience each have 1 to 255 bytes, without control characters";
+        let rule = "issuer, subject and audience must each have 1 to 255 bytes, without control characters";
         return Err(Invalid::Key(rule));
     }
-    checks::issuer(&jwt.issuer)
-        .map_err(|_| Invalid::Key("the issuer is an https:// URL without credentials or a query"))
+    checks::issuer(&jwt.issuer).map_err(|_| {
+        Invalid::Key("the issuer must be an https:// URL without credentials or a query")
+    })
 }

@@ -139,7 +139,7 @@ pub type ArchiveBound = (u64, Timestamp);
 pub enum ArchiveError {
     #[error("a message that the query names is not in the archive")]
     Unknown,
-    #[error("too many messages would have to be read; ask for a shorter time")]
+    #[error("too many messages would have to be read; narrow the time range")]
     TooMany,
     #[error("this node is still indexing the message archive; try again later")]
     IndexNotReady,

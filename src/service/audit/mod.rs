@@ -49,7 +49,7 @@ pub struct Query {
 
 #[derive(Debug, thiserror::Error)]
 pub enum AuditError {
-    #[error("more than {MAX_EXAMINED} entries would have to be read; ask for a shorter time")]
+    #[error("more than {MAX_EXAMINED} entries would have to be read; narrow the time range")]
     TooMany,
     /// The disk failed, or the log is damaged.
     #[error("the audit log cannot be read: {0}")]

@@ -53,7 +53,7 @@ impl AuthManager {
         let text = match &permissions {
             None => AuditText::new(format!("took the rights of an assistant from {jid}")),
             Some(permissions) if permissions.rate.is_some() => {
-                return Err(Invalid::Key("only an API key has a rate").into());
+                return Err(Invalid::Key("only an API key can have a rate limit").into());
             }
             Some(permissions) => {
                 check(permissions)?;
@@ -103,19 +103,19 @@ pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
         return invalid("a key for one account can have only the scopes of chat and archive");
     }
     if permissions.is_expired(Timestamp::now()) {
-        return invalid("expires lies in the past");
+        return invalid("expires is in the past");
     }
     if !AddressList::parse(&permissions.addresses)
         .invalid_entries()
         .is_empty()
     {
-        return invalid("addresses are IP addresses and ranges, such as 10.0.0.0/8");
+        return invalid("addresses must be IP addresses or ranges, such as 10.0.0.0/8");
     }
     let Some(rate) = permissions.rate else {
         return Ok(());
     };
     if rate.requests == 0 || !(1..=WINDOW_MAX).contains(&rate.seconds) {
-        return invalid("a rate has at least one request in 1 to 86400 seconds");
+        return invalid("a rate limit must allow at least one request in 1 to 86400 seconds");
     }
     // Such a key could create more keys, each with a rate limit of its own.
     let write_keys = Scope {

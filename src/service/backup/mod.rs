@@ -46,7 +46,8 @@ pub fn is_queued_stanza(record: &Record) -> bool {
 
 /// The error for a node that is at its limit of concurrent backups.
 pub(crate) fn too_many_backups() -> ServiceError {
-    let reason = "This node makes as many backups as it can. Ask another one, or later";
+    let reason =
+        "This node is at its limit of concurrent backups. Use another node, or try again later";
     ServiceError::Temporary(reason.into())
 }
 

@@ -159,7 +159,11 @@ impl FederationManager {
                 .await
             {
                 Ok(Reply::Each(refusals)) => refusals,
-                Ok(other) => return Err(ServiceError::Internal(format!("{other:?} is no list"))),
+                Ok(other) => {
+                    return Err(ServiceError::Internal(format!(
+                        "expected a list, got {other:?}"
+                    )));
+                }
                 Err(ServiceError::Refused(refusal)) => vec![Some(refusal); count],
                 // A recipient has logged in since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => {

@@ -183,7 +183,7 @@ fn element(text: &str, max_bytes: usize, what: &'static str) -> Checked<Element>
         )));
     }
     let read = Element::stored(text);
-    read.map_err(|_| invalid(format!("{what} is no XML")))
+    read.map_err(|_| invalid(format!("{what} is not well-formed XML")))
 }
 
 /// Parses the vCard of a user or a room.
@@ -191,7 +191,7 @@ pub fn vcard_element(text: &str) -> Checked<Element> {
     let vcard = element(text.trim(), VCARD_MAX, "the vCard")?;
     match vcard.is("vCard", ns::VCARD) {
         true => Ok(vcard),
-        false => Err(invalid("the vCard is another element")),
+        false => Err(invalid("the root element is not a vCard")),
     }
 }
 
@@ -440,7 +440,7 @@ const ADDRESSES_NS: &str = "http://jabber.org/protocol/address";
 pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
     let (from, to) = (jid(&message.from)?, jid(&message.to)?);
     let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
-    let mut stanza = stanza.ok_or_else(|| invalid("the message is no XML"))?;
+    let mut stanza = stanza.ok_or_else(|| invalid("the message is not well-formed XML"))?;
     let is_ours = |by: Option<&str>| {
         by.is_none_or(|by| by == server.as_str() || by.ends_with(&format!(".{server}")))
     };

@@ -247,7 +247,7 @@ impl Importer {
             return Err(Invalid::Import(reason).into());
         }
         if beginning.messages > 0 && !state.messages.can_restore(&import.id) {
-            let reason = "the archive has other messages already, and takes no older ones: leave out the parts messages and history";
+            let reason = "the archive already contains other messages, so older ones cannot be imported: leave out the parts messages and history";
             return Err(Invalid::Import(reason.into()).into());
         }
         let summary = format!("{}{}", history::BEGIN_SUMMARY, beginning.source);

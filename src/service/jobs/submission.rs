@@ -121,7 +121,7 @@ impl<'s> JobUpload<'s> {
             .execute(Request::privileged(self.caller, Command::Jobs(change)).with_key(key));
         committed.await.map_err(|error| match error {
             ServiceError::Refused(Refusal::JobNotFound(_)) => ServiceError::Temporary(
-                "The job was discarded before it had arrived; send it again".into(),
+                "The job was discarded before its upload was complete; send it again".into(),
             ),
             error => error,
         })

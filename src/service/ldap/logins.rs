@@ -112,7 +112,8 @@ impl LdapManager {
         let permit = self.directory.permits.acquire().await;
         let _permit = permit.map_err(ServiceError::internal)?;
         if self.directory.backing_off() {
-            let reason = "the directory has not answered a moment ago";
+            let reason =
+                "a recent request to the directory failed; waiting before the next attempt";
             return Ok(Err(DirectoryError::Setting(reason.into())));
         }
         let settings = match Settings::read(state) {

@@ -175,7 +175,7 @@ impl From<DirectoryError> for ServiceError {
 
 /// The error for a directory that is not configured.
 fn not_configured() -> DirectoryError {
-    let reason = "no directory is set: ldap.host has to name its servers";
+    let reason = "no directory is configured: set ldap.host to its servers";
     DirectoryError::Setting(reason.into())
 }
 

@@ -125,12 +125,13 @@ impl Settings {
             return Ok(None);
         };
         if !state.rules().has_ldap() {
-            let message = "some nodes run a release that knows no directory; hearth cluster status names them";
+            let message =
+                "some nodes run a release without LDAP support; hearth cluster status names them";
             return Err(invalid_setting(message));
         }
         let username = field(state, &properties::LDAP_USERNAME);
         let base = properties::LDAP_BASE_DN.get(state).ok_or_else(|| {
-            invalid_setting("ldap.baseDN is missing: set it to the name below which people are, such as ou=People,dc=example,dc=org")
+            invalid_setting("ldap.baseDN is missing: set it to the DN that contains the users, such as ou=People,dc=example,dc=org")
         })?;
         let alternate = properties::LDAP_ALTERNATE_BASE_DN.get(state);
         let password = Secret::new(
@@ -210,7 +211,7 @@ fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<Strin
     match is_filter(&filter.replace("{0}", "x")) {
         true => Ok(filter),
         false => Err(invalid_setting(format!(
-            "{key} is no filter: {}; an example is (objectClass=person)",
+            "{key} is not a valid filter: {}; an example is (objectClass=person)",
             custom.as_ref().unwrap_or(&filter)
         ))),
     }
@@ -231,7 +232,7 @@ fn groups(state: &State) -> Result<Option<GroupSettings>, DirectoryError> {
     };
     if !is_filter(&filter) {
         return Err(invalid_setting(format!(
-            "ldap.groupMemberField is no name of an attribute: {member}"
+            "ldap.groupMemberField is not a valid attribute name: {member}"
         )));
     }
     Ok(Some(GroupSettings {
@@ -286,7 +287,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
         None => default_port,
         Some(port) => port
             .parse()
-            .map_err(|_| invalid_setting(format!("ldap.port is no port: {port}")))?,
+            .map_err(|_| invalid_setting(format!("ldap.port is not a valid port: {port}")))?,
     };
     let timeout = |property: &Property<Integer<i64>>| {
         let millis = Some(property.get(state)).filter(|millis| *millis > 0);
@@ -302,7 +303,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, DirectoryError> {
             && !properties::LDAP_ALLOW_PLAINTEXT.get(state)
         {
             return Err(invalid_setting(format!(
-                "passwords would go to {host} without protection: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636; to accept the risk instead, set ldap.allowPlaintext to true"
+                "passwords would be sent to {host} unencrypted: set ldap.startTlsEnabled to true, or ldap.sslEnabled for LDAPS, usually on port 636; to accept the risk instead, set ldap.allowPlaintext to true"
             )));
         }
         Ok(Server {

@@ -126,7 +126,7 @@ pub(crate) fn check_format(state: &State) -> Result<(), ServiceError> {
     match state.rules().has_single_sign_on() {
         true => Ok(()),
         false => Err(ServiceError::Temporary(format!(
-            "OpenID Connect needs store format {}, which is written once all nodes run a release that knows it",
+            "OpenID Connect needs store format {}, which is written once all nodes run a release that supports it",
             FormatRules::first_format(FormatRules::has_single_sign_on)
         ))),
     }

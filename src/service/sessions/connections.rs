@@ -98,7 +98,9 @@ impl SessionManager {
             .await?
         {
             Reply::Number(serial) => Ok(serial),
-            other => Err(ServiceError::Internal(format!("{other:?} is no serial"))),
+            other => Err(ServiceError::Internal(format!(
+                "expected a serial number, got {other:?}"
+            ))),
         }
     }
 

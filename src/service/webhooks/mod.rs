@@ -149,7 +149,7 @@ impl WebhookManager {
         overlap: Duration,
     ) -> Result<Secret, ServiceError> {
         if overlap > OVERLAP_MAX {
-            return Err(Invalid::Webhook("overlap is at most 30 days").into());
+            return Err(Invalid::Webhook("overlap must be at most 30 days").into());
         }
         let seed = self.backend.secret_bytes(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));

@@ -58,7 +58,7 @@ impl Resolver for FilteringResolver {
         match found.iter().find(|found| !self.allows(found.ip())) {
             Some(found) => {
                 let message = format!(
-                    "{} is no public address, and not in webhooks.allow",
+                    "{} is neither a public address nor in webhooks.allow",
                     found.ip()
                 );
                 Err(ureq::Error::Other(message.into()))

@@ -16,9 +16,9 @@ pub enum Refusal {
     #[error("the request id was used with another request")]
     RequestMismatch,
     /// The request may have been executed before, but its outcome is forgotten.
-    #[error("the request comes too late to be executed")]
+    #[error("the request is too old to be retried safely")]
     TooLate,
-    #[error("the precondition is false")]
+    #[error("the precondition failed")]
     PreconditionFailed,
     #[error("there are too many {0}")]
     TooMany(String),
@@ -28,7 +28,7 @@ pub enum Refusal {
     AdministratorsOnly,
     #[error("the API key was deleted or has expired")]
     KeyRevoked,
-    #[error("nobody can give more rights than he has")]
+    #[error("the caller cannot grant permissions beyond their own")]
     ExceedsOwnPermissions,
     #[error("no such API key: {0}")]
     KeyNotFound(String),
@@ -91,9 +91,9 @@ pub enum Refusal {
     /// The first owner may not create rooms, or the name is retired.
     #[error("not allowed to create chat room {0}")]
     RoomForbidden(String),
-    #[error("affiliations given twice: {0:?}")]
+    #[error("duplicate affiliations: {0:?}")]
     AffiliatesTwice(Vec<String>),
-    #[error("not a user and not a group: {0}")]
+    #[error("neither a user nor a group: {0}")]
     NotAnEntity(String),
     #[error("the room would have no owner")]
     LastOwner,
@@ -126,11 +126,11 @@ pub enum Refusal {
     OwnBan,
 
     /// Migrated messages would be ordered after newer ones.
-    #[error("the archive has other messages already")]
+    #[error("the archive already contains other messages")]
     #[serde(serialize_with = "Since::<2>::unit")]
     ArchiveInUse,
     /// The messages that precede these have not been imported.
-    #[error("messages are missing before these")]
+    #[error("the preceding messages have not been imported")]
     #[serde(serialize_with = "Since::<2>::unit")]
     MessagesMissing,
     /// A PubSub request failed.
@@ -141,17 +141,17 @@ pub enum Refusal {
     #[error("the caller lacks the scope {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     LacksScope(Scope),
-    #[error("the rights of the assistant were taken away or have ended")]
+    #[error("the delegated administrator's permissions were revoked or have expired")]
     #[serde(serialize_with = "Since::<2>::unit")]
     DelegationRevoked,
-    #[error("can do everything as an administrator: {0}")]
+    #[error("an administrator already has every permission: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     IsAdministrator(String),
     /// The text is the distinguished name of the entry.
-    #[error("this comes from the company's directory; change it there: {0}")]
+    #[error("this is managed in the LDAP directory; change it there: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     InDirectory(String),
-    #[error("is an administrator by the group {0}; take the user out of it")]
+    #[error("the user is an administrator through the group {0}; remove them from that group")]
     #[serde(serialize_with = "Since::<2>::variant")]
     AdministratorByGroup(String),
     #[error("there is no such webhook: {0}")]

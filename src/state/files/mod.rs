@@ -133,7 +133,7 @@ pub struct Limits {
 pub enum FileRefusal {
     #[error("another file has this address")]
     AlreadyExists,
-    #[error("there is no room for more files")]
+    #[error("the file storage is full")]
     Full,
     /// The daily quota has room again at this time.
     #[error("the daily upload quota is exceeded")]

@@ -157,7 +157,7 @@ impl<'s> Stream<'s> {
             let mut has_progressed = before != (task.window.cursor, task.window.ready.len());
             for unit in task.window.take_ready(|unit| unit.size() > self.max_bytes) {
                 let text = format!(
-                    "{} takes no stanza above {} bytes",
+                    "{} does not accept stanzas larger than {} bytes",
                     self.link.remote, self.max_bytes
                 );
                 task.give_up(

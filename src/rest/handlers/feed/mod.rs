@@ -134,6 +134,6 @@ pub(crate) fn position(text: &str) -> Result<Option<Position>> {
     if text.is_empty() {
         return Ok(None);
     }
-    let bad = |_| ApiError::illegal("This is no position in the changes", text);
+    let bad = |_| ApiError::illegal("This is not a valid change feed cursor", text);
     text.parse().map(Some).map_err(bad)
 }

@@ -46,7 +46,9 @@ pub(crate) async fn open(call: Call, topic: Topic) -> Result<Response> {
     let last = live.and_then(|live| live.last_event.as_deref());
     let after = call.query.get("after").unwrap_or_default();
     let requested = last.filter(|last| !last.is_empty()).unwrap_or(after);
-    let full = || ServiceError::Temporary("Too many clients of this node read the changes".into());
+    let full = || {
+        ServiceError::Temporary("Too many clients are reading the change feed on this node".into())
+    };
     let permit = call.service.feed.stream().ok_or_else(full)?;
     let refused = |error| match error {
         FollowError::Service(error) => ApiError::from(error),

@@ -29,7 +29,7 @@ pub(crate) fn requested_kinds(call: &Call) -> Result<Vec<Kind>> {
     let rules = call.service.local().rules();
     if let Some(kind) = kinds.iter().find(|kind| !kind.is_reported(rules)) {
         let reason = format!(
-            "The feed has {} events from storage format {} on, which is written once all nodes run a release that knows it",
+            "The feed has {} events from storage format {} on, which is written once all nodes run a release that supports it",
             kind.name(),
             kind.first_format()
         );
@@ -46,7 +46,7 @@ pub(crate) fn kinds(types: &str) -> Result<Vec<Kind>> {
     let kind = |name: &str| {
         Kind::from_name(name).ok_or_else(|| {
             let known = Kind::ALL.map(|(_, name, _)| name).join(", ");
-            ApiError::illegal(format!("types has some of these: {known}"), name)
+            ApiError::illegal(format!("types must be one or more of: {known}"), name)
         })
     };
     types.split(',').map(str::trim).map(kind).collect()

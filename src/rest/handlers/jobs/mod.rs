@@ -32,7 +32,7 @@ pub(crate) async fn create(mut call: Call) -> Result<Response> {
         None | Some("stop") => true,
         Some("continue") => false,
         Some(other) => {
-            let message = "onError is stop or continue";
+            let message = "onError must be stop or continue";
             return Err(ApiError::illegal(message, other));
         }
     };

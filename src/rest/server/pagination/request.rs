@@ -52,10 +52,7 @@ impl PageRequest {
         let sort = text("sort").map(Sort::parse);
         let has_own_limit = endpoint.query.iter().any(|own| own.name == "limit");
         if sort.is_some() && has_own_limit {
-            return Err(bad(
-                "sort",
-                "This list has one order: the newest come first",
-            ));
+            return Err(bad("sort", "This list is always sorted newest first"));
         }
         let filter = text("filter").map_or_else(|| Ok(Filter::default()), Filter::parse);
         let fields = text("fields")
@@ -63,7 +60,7 @@ impl PageRequest {
             .flat_map(|fields| fields.split(','));
         let digest = digest(&call.path, query);
         Ok(Some(Self {
-            limit: limit.ok_or_else(|| bad("limit", "limit is a number from 1 to 1000"))?,
+            limit: limit.ok_or_else(|| bad("limit", "limit must be a number from 1 to 1000"))?,
             cursor: text("after")
                 .map(|token| cursor(token, &digest))
                 .transpose()?,
@@ -79,12 +76,15 @@ impl PageRequest {
 
 fn cursor(token: &str, digest: &str) -> Result<Cursor> {
     let cursor = Cursor::read(token).ok_or_else(|| {
-        ApiError::illegal("after comes from the Link header of the page before", token)
+        ApiError::illegal(
+            "after must come from the Link header of the previous page",
+            token,
+        )
     })?;
     match cursor.digest == digest {
         true => Ok(cursor),
         false => {
-            let message = "The other parameters must be those of the page before";
+            let message = "The other parameters must match those of the previous page";
             Err(ApiError::illegal(message, "after"))
         }
     }

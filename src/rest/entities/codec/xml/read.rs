@@ -58,7 +58,7 @@ pub(crate) fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Document<'a>
     let text = encoding::xml(bytes)?;
     if let Some((at, _)) = text.char_indices().find(|&(_, c)| !is_allowed(c)) {
         return Err(
-            FieldError::new("The body holds a character that XML forbids", at).within(&text),
+            FieldError::new("The body contains a character that XML forbids", at).within(&text),
         );
     }
     let mut tree = Tree::new(limits);
