@@ -1,4 +1,4 @@
-"""Follows "Crash loop" in docs/operations/troubleshooting.md.
+"""Follows docs/operations/crash-loop.md.
 
 `released/2/crash-loop` holds the data directories of three nodes that release 9f64f86 left unstartable: one stanza with 3,000
 invitations became an entry that needs more than 1 GiB. To write them again:

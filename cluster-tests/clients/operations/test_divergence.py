@@ -1,4 +1,4 @@
-"""Follows "Diverged nodes" in docs/operations/troubleshooting.md."""
+"""Follows docs/operations/divergence.md."""
 
 import hashlib
 import os
