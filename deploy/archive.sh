@@ -13,7 +13,7 @@ staging=$(mktemp -d)
 trap 'rm -rf "$staging"' EXIT
 
 install -D -m 755 "$image/hearth" "$staging/$name/hearth"
-install -m 644 "$image"/usr/share/doc/hearth/{LICENSE,THIRD-PARTY-NOTICES} CHANGELOG.md "$staging/$name"
+install -m 644 "$image"/usr/share/doc/hearth/{LICENSE,THIRD-PARTY-NOTICES} CHANGELOG.md docs/operations/upgrading.md "$staging/$name"
 
 mkdir -p "$out"
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}

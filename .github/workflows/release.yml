@@ -97,4 +97,4 @@ jobs:
         run: |
           sha256sum hearth* >SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Hearth ${GITHUB_REF_NAME#v}" \
-            --notes 'See CHANGELOG.md for the changes and the upgrade notes.' hearth* SHA256SUMS
+            --notes 'See CHANGELOG.md for the changes. Before you upgrade, read docs/operations/upgrading.md.' hearth* SHA256SUMS
