@@ -17,7 +17,7 @@ from harness.paths import ROOT
 from harness.rest import create_user
 from harness.waiting import TIMEOUT, eventually
 
-MANUAL = ROOT / "docs/guides/api.md"
+MANUAL = ROOT / "docs/guides/change-feed.md"
 
 
 class Gateway(http.server.ThreadingHTTPServer):

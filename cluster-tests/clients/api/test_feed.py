@@ -11,7 +11,7 @@ from harness.paths import ROOT
 from harness.rest import create_user
 from harness.xmpp.client import Raw, wait_for_pubsub
 
-MANUAL = ROOT / "docs/guides/api.md"
+MANUAL = ROOT / "docs/guides/change-feed.md"
 OWN = "/hearth/v1"
 
 
@@ -200,7 +200,7 @@ def test_the_manual_has_the_url_of_every_kind_of_subject(start):
 
     subjects = {event["subject"] for event in feed.read()}
     [node_id] = [subject.removeprefix("nodes/") for subject in subjects if subject.startswith("nodes/")]
-    table = MANUAL.read_text().split("### Reading the item of an event")[1].split("###")[0].replace("{nodeId}", node_id)
+    table = MANUAL.read_text().split("## Reading the item of an event")[1].split("##")[0].replace("{nodeId}", node_id)
     urls = dict(re.findall(r"^\| `([^`]+)` \| `([^`]+)` \|", table, re.MULTILINE))
     kinds = call(node, "GET", f"{OWN}/changes?types=none").json()["message"].split(": ")[1].split(", ")
     assert sorted(subject.split("/")[0] for subject in urls) == sorted(kinds)

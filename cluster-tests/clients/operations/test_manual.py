@@ -28,7 +28,7 @@ from harness.xmpp.device import Device
 PAGES = {str(page.relative_to(ROOT)): page.read_text("utf-8") for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]}
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 # tests/rest/documentation.rs runs the curl blocks of these pages, and also compares their output.
-CURL_PAGES = ("README.md", "docs/guides/api.md")
+CURL_PAGES = ("README.md", *(f"docs/guides/{name}.md" for name in ("api", "api-keys", "api-writes", "api-lists", "jobs", "change-feed")))
 
 # The start of a command, as a regular expression: why it is not run here, and the test in cluster-tests that covers it, if any.
 NOT_RUN = {
@@ -144,8 +144,7 @@ def run_on_terminal(script, node, home):
 
 
 def prepare_users(node, home):
-    """The accounts, groups, device and PEP nodes that users.md refers to."""
-    create_user(node, "tobias")
+    """The groups, device and PEP nodes that users.md and profiles.md refer to."""
     for group in ("everyone", "helpdesk", "sales", "support"):
         assert node.api("POST", "/groups", json={"name": group, "description": ""}).status_code == 201
     phone = Device("mira")
@@ -178,6 +177,17 @@ def prepare_mira(node, home):
     create_user(node, "mira")
 
 
+def prepare_tobias(node, home):
+    create_user(node, "tobias")
+
+
+def prepare_chat(node, home):
+    for user in ("ann", "helpdesk"):
+        create_user(node, user)
+    assert node.api("POST", "/chatrooms", json={"roomName": "support", "persistent": True, "logEnabled": True}).ok
+    assert node.api("POST", "/messages", own=True, json={"to": "ann", "from": "helpdesk", "body": "Your order has shipped."}).ok
+
+
 def prepare_school(node, home):
     for user, group in (("ann", "Pupils"), ("bob", "Pupils"), ("tom", "Teachers")):
         create_user(node, user)
@@ -187,6 +197,12 @@ def prepare_school(node, home):
 
 # What a page assumes to exist.
 SETUP = {
+    "docs/guides/administrators.md": [prepare_mira, prepare_tobias],
+    "docs/guides/chat-history.md": [prepare_chat],
+    "docs/guides/login-tokens.md": [prepare_chat],
+    "docs/guides/message-feed.md": [prepare_chat],
+    "docs/guides/personal-data.md": [prepare_mira, prepare_tobias],
+    "docs/guides/profiles.md": [prepare_mira, prepare_users],
     "docs/guides/bookmarks.md": [prepare_school],
     "docs/guides/communication-rules.md": [prepare_school],
     "docs/operations/files.md": [prepare_backup],
@@ -199,9 +215,12 @@ SETUP = {
 }
 # These pages change accounts or access, so each gets its own node. The others share one.
 ISOLATED = {
+    "docs/getting-started/first-start.md",
     "docs/getting-started/tutorial.md",
     "docs/operations/troubleshooting.md",
-    *(f"docs/guides/{name}.md" for name in ("chat", "command-line", "ldap", "migration", "push", "sso", "users")),
+    *(f"docs/guides/{name}.md" for name in ("administrators", "api-keys", "csv-import", "personal-data", "profiles", "users")),
+    *(f"docs/guides/{name}.md" for name in ("chat", "chat-history", "login-tokens", "message-feed")),
+    *(f"docs/guides/{name}.md" for name in ("command-line", "ldap", "migration", "push", "sso")),
 }
 
 
@@ -300,10 +319,7 @@ def test_the_manual_uses_the_current_names_of_commands_and_options():
     checked, unknown = 0, []
     for page, text in PAGES.items():
         inline = [code for code in re.findall("`([^`]+)`", BLOCK.sub("", text)) if re.search(r"(^|\s)hearth\s", code)]
-        # A row of the command table lists the subcommands in its second column.
-        rows = re.findall(r"^\| `(hearth [a-z ]+)` \| ((?:`[a-z-]+` ?)+)", text.partition("## Aliases")[0], re.MULTILINE)
-        listed = [f"{command} {name.strip('`')}" for command, names in rows for name in names.split()]
-        for command in [*examples(page), *inline, *listed]:
+        for command in [*examples(page), *inline]:
             for words in simple_commands(command):
                 if match := re.match(r"(sudo -u \S+ |xargs -r )?hearth (.*)", shlex.join(words)):
                     checked += 1

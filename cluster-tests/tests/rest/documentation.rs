@@ -9,6 +9,16 @@ use serde_json::{Map, Value, json};
 /// Printed after each command.
 const END: &str = "@end@";
 
+/// The pages of the API guide. They run in one shell, because the first defines `$api`.
+const API_GUIDE: &[&str] = &[
+    "docs/guides/api.md",
+    "docs/guides/api-keys.md",
+    "docs/guides/api-writes.md",
+    "docs/guides/api-lists.md",
+    "docs/guides/jobs.md",
+    "docs/guides/change-feed.md",
+];
+
 /// The commands in the blocks of a document that have `curl` in them, each with what it prints.
 fn commands(text: &str) -> Vec<(&str, &str)> {
     let blocks = text.split("```console\n").skip(1);
@@ -38,9 +48,13 @@ fn the_commands_in_the_documentation_print_what_it_says() {
         return skip("there is no curl here");
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    for (name, min_commands) in [("README.md", 3), ("docs/guides/api.md", 10)] {
+    for (pages, min_commands) in [(["README.md"].as_slice(), 3), (API_GUIDE, 10)] {
+        let name = pages.join(", ");
         let node = Node::start();
-        let text = std::fs::read_to_string(repository.join(name)).unwrap();
+        let text: String = pages
+            .iter()
+            .map(|page| std::fs::read_to_string(repository.join(page)).unwrap())
+            .collect();
         let text = text
             .replace("127.0.0.1:9090", &node.address)
             .replace("correct-horse", PASSWORD);
