@@ -80,7 +80,7 @@ down: ## Stop the containers and keep their data
 WITH_MAKE = MAKE='$(MAKE)'
 SUITES = @$(WITH_MAKE) .ci/suites $(TARGET)/test-output/$@
 
-lint: ## Check formatting, clippy, rustdoc, licences, and the Python and shell files
+lint: ## Check formatting, clippy, rustdoc, licences, the Python and shell files, and the manual
 	$(SUITES) lint
 
 # A directory of their own has a lock of its own, so the lints can run beside a build.
@@ -101,7 +101,7 @@ deny:
 	$(CARGO) deny --workspace --locked check licenses bans sources
 
 ruff: venv
-	$(CLIENTS)/bin/ruff check --no-cache --quiet cluster-tests deploy docs/tutorial
+	$(CLIENTS)/bin/ruff check --no-cache --quiet cluster-tests deploy docs
 
 shellcheck:
 	grep -rIlE --exclude-dir={node_modules,target} --exclude='*.'{md,py,rs} '^#!.*[/ ](ba)?sh$$' .ci cluster-tests deploy | xargs shellcheck
@@ -111,8 +111,11 @@ fix: ## Apply formatting and automatic lint fixes
 	$(CARGO) clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 	$(CARGO) fmt --all
 
-docs: ## Regenerate the table of metrics in the manual
+docs: server ## Regenerate the reference pages of the manual
 	HEARTH_WRITE_DOCS=1 $(CARGO_TEST) --package cluster-tests --test architecture manual::
+
+book: ## Build the manual as a site in target/book, and check its links (mdBook)
+	$(PYTHON) docs/book.py . $(TARGET)/book
 
 proto: ## Generate the Rust code for the protobuf messages in proto/
 	$(CARGO) run --package generate-proto
@@ -136,7 +139,7 @@ test-one: ## Build what has changed and run one test, file or directory (T)
 
 # A variable in the environment must not make the tests start another binary than the one that was just built.
 WITH_SERVER := test-one crate-tests smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
-WITH_SERVER += soak power-cut damage pictures fuzz-api collector-test
+WITH_SERVER += soak power-cut damage pictures fuzz-api collector-test docs
 $(WITH_SERVER): export HEARTH_BIN := $(SERVER)
 $(WITH_SERVER): export TEST_KEY_CACHE := $(TARGET)/test-keys
 
@@ -160,8 +163,7 @@ black-box-extended: server
 simulation:
 	$(CARGO_TEST) --package hearth-cluster --lib -- --ignored $(SIMULATION)
 
-# Two of these are measurements, whose figures need a release build. Here they only have to keep working.
-rust-slow: export HEARTH_LOG_MIB ?= 32
+# One of these is a measurement, whose figures need a release build. Here it only has to keep working.
 rust-slow: export HEARTH_ARCHIVE_MESSAGES ?= 20000
 rust-slow: server
 	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow)

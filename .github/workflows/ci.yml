@@ -55,6 +55,14 @@ jobs:
         with:
           key: ${{ matrix.target }}
       - run: make ${{ matrix.target }}
+      - if: matrix.target == 'lint'
+        uses: actions/upload-artifact@v4
+        with:
+          name: manual
+          path: target/book
+          # The manual may link to files in .ci and .github.
+          include-hidden-files: true
+          if-no-files-found: error
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

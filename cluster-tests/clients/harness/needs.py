@@ -85,6 +85,7 @@ NEEDS = {
         ("kubectl", "etcd", "kube-apiserver", "kube-controller-manager"), advice="install kubectl, etcd, kube-apiserver and kube-controller-manager"
     ),
     "libfaketime": Need(files=("/usr/lib/*/faketime/libfaketimeMT.so.1",), packages="libfaketime"),
+    "mdbook": Need(("mdbook",), advice="install mdBook"),
     "ngircd": Need(("ngircd",), packages="ngircd"),
     "npm": Need(("node", "npm"), packages="nodejs npm"),
     "otelcol": Need(probe=find_collector, advice="`make collector-test` builds the OpenTelemetry Collector"),

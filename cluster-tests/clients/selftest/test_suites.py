@@ -9,7 +9,7 @@ from harness.paths import ROOT
 
 QUICK = {"server", "smoke", "crate-tests", "black-box"}
 EXTENDED = {"server", "clients", "black-box-extended", "simulation", "release-binary", "upgrade-test", "stress-short"}
-LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "shellcheck"}
+LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "shellcheck", "book"}
 # A stand-in for make that records its target, reports as pytest and cargo do, and fails for the targets in FAILING.
 MAKE = r"""#!/usr/bin/env bash
 echo "$2" >>"$(dirname "$0")/ran"
