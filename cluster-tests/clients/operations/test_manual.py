@@ -81,6 +81,9 @@ def examples(page):
     for language, block in BLOCK.findall(PAGES[page]):
         if language == "console" and page in CURL_PAGES and "curl" in block:
             continue
+        # These are the usage lines of --help, not examples.
+        if language == "text" and page == "docs/reference/commands.md":
+            continue
         # In a block of any other kind, a line that starts like an example is one.
         prompt = {"console": "[$#] ", "sh": "", "bash": ""}.get(language, r"(?:\$ )?(?=hearth |curl )")
         for command in re.findall(rf"^ *{prompt}(\S.*)", block.replace("\\\n", ""), re.MULTILINE):
