@@ -125,7 +125,7 @@ fn errors_name_file_line_and_key_on_one_line() {
         ),
         (
             "domain = \"a b\"",
-            "h.toml:1: domain: the domain is not a legal domain name",
+            "h.toml:1: domain: the domain is not a valid domain name",
         ),
         (
             "[store]\nengine = \"sled\"",
