@@ -51,11 +51,11 @@ pub(crate) fn of_connection(
 
 /// The `exporter_master_secret` of one TLS 1.3 connection. The unbuffered API of rustls does not
 /// export keying material, and reveals this secret only to a [`KeyLog`].
-pub(crate) struct ExporterSecret(OnceLock<OkmBlock>);
+pub struct ExporterSecret(OnceLock<OkmBlock>);
 
 impl ExporterSecret {
     /// Receives the secret of the handshake that uses `config`, which must be the only one.
-    pub(crate) fn capture(config: &mut ServerConfig) -> Arc<Self> {
+    pub fn capture(config: &mut ServerConfig) -> Arc<Self> {
         let secret = Arc::new(Self(OnceLock::new()));
         config.key_log = Arc::<Self>::clone(&secret);
         secret
@@ -63,7 +63,7 @@ impl ExporterSecret {
 
     /// `tls-exporter` (RFC 9266 §2, RFC 8446 §7.5). Before TLS 1.3 it is only safe with the
     /// extended master secret, and rustls does not report whether that was negotiated.
-    pub(crate) fn binding(&self, suite: Option<SupportedCipherSuite>) -> Option<Vec<u8>> {
+    pub fn binding(&self, suite: Option<SupportedCipherSuite>) -> Option<Vec<u8>> {
         let (secret, suite) = (self.0.get()?, suite?.tls13()?);
         let derived = expand_label(suite, secret, EXPORTER_LABEL, secret.as_ref().len())?;
         let binding = expand_label(suite, &derived, b"exporter", EXPORTER_LENGTH)?;

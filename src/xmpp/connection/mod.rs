@@ -13,12 +13,12 @@
 pub(crate) mod admission;
 pub(crate) mod bosh;
 pub(crate) mod channel;
-pub(crate) mod channel_binding;
+pub mod channel_binding;
 pub(crate) mod intake;
 pub mod proxy_protocol;
 pub(crate) mod rate_limit;
 pub(crate) mod tls;
-mod tls_stream;
+pub mod tls_stream;
 pub(crate) mod transport;
 
 use std::net::IpAddr;

@@ -52,7 +52,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
     ///
     /// # Errors
     /// The handshake fails, or the client disconnects.
-    pub(super) async fn accept(socket: S, config: Arc<ServerConfig>) -> io::Result<Box<Self>> {
+    pub async fn accept(socket: S, config: Arc<ServerConfig>) -> io::Result<Box<Self>> {
         let mut stream = Box::new(Self {
             socket,
             tls: UnbufferedServerConnection::new(config).map_err(io::Error::other)?,
@@ -69,8 +69,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Ok(stream)
     }
 
-    pub(super) fn cipher_suite(&self) -> Option<SupportedCipherSuite> {
+    pub fn cipher_suite(&self) -> Option<SupportedCipherSuite> {
         self.tls.negotiated_cipher_suite()
+    }
+
+    /// The bytes allocated for incoming records, plaintext and outgoing records.
+    pub fn buffer_capacities(&self) -> [usize; 3] {
+        [&self.incoming, &self.plaintext, &self.outgoing].map(Vec::capacity)
     }
 
     /// Reads from the socket once, and processes the records that are then complete.
@@ -85,9 +90,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
             return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into()));
         }
         self.incoming.extend_from_slice(buffer.filled());
+        let queued = self.outgoing.len();
         let processed = self.process(Output::Nothing);
-        if processed.is_err() {
-            let _ = self.poll_send(cx); // the alert is best effort
+        if self.outgoing.len() > queued {
+            // The client may be waiting for an alert, such as the refusal to renegotiate.
+            // Whatever the socket does not take now is left for the next write or flush.
+            let _ = self.poll_send(cx);
         }
         Poll::Ready(processed)
     }
@@ -171,7 +179,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for TlsStream<S> {
     ) -> Poll<io::Result<()>> {
         let stream = self.get_mut();
         while stream.plaintext.is_empty() && !stream.is_peer_closed {
-            ready!(stream.poll_receive(cx))?;
+            let received = ready!(stream.poll_receive(cx));
+            // Data that precedes an alert or a damaged record is read first. The next read fails.
+            if stream.plaintext.is_empty() {
+                received?;
+            }
         }
         let count = stream.plaintext.len().min(buffer.remaining());
         buffer.put_slice(&stream.plaintext[..count]);
@@ -201,7 +213,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for TlsStream<S> {
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let stream = self.get_mut();
-        stream.process(Output::CloseNotify)?; // rustls sends it only once
+        if !stream.has_failed {
+            stream.process(Output::CloseNotify)?; // rustls sends it only once
+        }
         ready!(stream.poll_send(cx))?;
         Pin::new(&mut stream.socket).poll_shutdown(cx)
     }
@@ -330,6 +344,11 @@ pub(super) mod tests {
         assert_eq!(received, sent);
     }
 
+    async fn send_damaged_record(client: &mut Client) {
+        let record = [&[23_u8, 3, 3, 0, 40][..], &[0; 40]].concat();
+        client.get_mut().0.write_all(&record).await.unwrap();
+    }
+
     #[tokio::test]
     async fn data_of_any_size_arrives_and_leaves_no_buffer_behind() {
         for version in VERSIONS {
@@ -338,8 +357,7 @@ pub(super) mod tests {
                 transfer(&mut client, &mut server, size).await;
                 transfer(&mut server, &mut client, size).await;
                 assert!(server.read_u8().now_or_never().is_none());
-                let buffers = [&server.incoming, &server.plaintext, &server.outgoing];
-                assert_eq!(buffers.map(Vec::capacity), [0; 3]);
+                assert_eq!(server.buffer_capacities(), [0; 3]);
             }
         }
     }
@@ -397,14 +415,38 @@ pub(super) mod tests {
     async fn a_damaged_record_is_answered_with_an_alert_and_ends_the_connection() {
         for version in VERSIONS {
             let (mut client, mut server) = connected(version).await;
-            let record = [&[23_u8, 3, 3, 0, 40][..], &[0; 40]].concat();
-            client.get_mut().0.write_all(&record).await.unwrap();
+            send_damaged_record(&mut client).await;
             assert!(server.read_u8().await.is_err());
             let alert = client.read_u8().await.unwrap_err().to_string();
             assert!(alert.contains("BadRecordMac"), "{alert}");
             assert!(server.read_u8().await.is_err());
             assert!(server.write_all(b"late").await.is_err());
         }
+    }
+
+    #[tokio::test]
+    async fn data_that_precedes_a_damaged_record_is_read_before_the_error() {
+        for version in VERSIONS {
+            let (mut client, mut server) = connected(version).await;
+            client.write_all(b"last").await.unwrap();
+            send_damaged_record(&mut client).await;
+            let mut received = Vec::new();
+            assert!(server.read_to_end(&mut received).await.is_err());
+            assert_eq!(received, b"last");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_shutdown_sends_the_alert_that_a_full_socket_did_not_take() {
+        let (mut client, mut server) = connected(&version::TLS13).await;
+        server.write_all(&[0; 5000]).await.unwrap();
+        send_damaged_record(&mut client).await;
+        assert!(server.read_u8().await.is_err());
+        let mut received = Vec::new();
+        let shutdown = async { server.shutdown().await.unwrap() };
+        let ((), read) = tokio::join!(shutdown, client.read_to_end(&mut received));
+        let alert = read.unwrap_err().to_string();
+        assert!(alert.contains("BadRecordMac"), "{alert}");
     }
 
     #[tokio::test]
