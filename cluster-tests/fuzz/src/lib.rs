@@ -14,6 +14,7 @@ mod paths;
 mod proposals;
 mod proxy_protocol;
 mod streams;
+mod tls;
 
 pub use proposals::seeds;
 
@@ -36,6 +37,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("hsqldb", dumps::hsqldb),
     ("csv", csv::any),
     ("proxy", proxy_protocol::any),
+    ("tls", tls::any),
 ];
 
 /// The names and contents of the files in `seeds/<target>`, sorted by name.

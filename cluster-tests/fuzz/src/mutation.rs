@@ -113,3 +113,9 @@ fn the_csv_reader_survives_mutations() {
 fn the_proxy_header_parser_survives_mutations() {
     run("proxy");
 }
+
+#[test]
+#[ignore = "long"]
+fn the_tls_stream_survives_mutations() {
+    run("tls");
+}
