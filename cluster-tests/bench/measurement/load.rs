@@ -138,6 +138,12 @@ impl Generator for Load {
     }
 }
 
+impl Generator for &mut dyn Generator {
+    fn slice(&mut self, span: Duration) -> Slice {
+        (**self).slice(span)
+    }
+}
+
 /// Runs the loads alternately and returns a summary of each.
 pub fn interleave<const N: usize>(mut loads: [impl Generator; N], rounds: usize) -> [Summary; N] {
     for load in &mut loads {

@@ -6,18 +6,7 @@
 //!
 //! Usage: `bench [BENCHMARK…] [--users N] [--rounds N] [--entries N] [--sessions N] [--messages N]`
 //!
-//! - Default: `get`, `lists`, `pagination`, `write`, `create`, `million`, `backup`, `xmpp`,
-//!   `logins`.
-//! - Change feed: `changes`.
-//! - XMPP clients: `publish`, `files`, `entries`.
-//! - Migration and bulk loading: `import`, `directory`, `jobs`.
-//! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
-//! - Capacity by cluster size and by data size: `capacity-nodes`, `capacity-data`.
-//! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`, `bosh`.
-//! - The chat API of a cluster: `chat`, `chat-search`, `conversations`.
-//! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
-//! - The cost of request tracing and the metrics history: `tracing`.
-//! - Every one of them: `all`.
+//! docs/design/benchmarks.md says what each benchmark measures. The name `all` selects every one.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod cluster;
@@ -36,10 +25,64 @@ use crate::cluster::failover::Failure;
 use crate::plan::Plan;
 use crate::support::contenders;
 
+/// A name, and the function that adds its rows to the table.
+type Benchmark = (&'static str, fn(&Plan, &mut Table));
+
+/// The benchmarks that run if none is named.
+const DEFAULT: &[Benchmark] = &[
+    ("get", node::reads::measure),
+    ("lists", node::lists::measure),
+    ("pagination", node::pagination::measure),
+    ("write", node::writes::measure),
+    ("create", node::user_creation::measure),
+    ("million", node::million_users::measure),
+    ("backup", node::backup::measure),
+    ("xmpp", |_, table| xmpp::messaging::measure(table)),
+    ("logins", |_, table| xmpp::logins::measure(table)),
+];
+
+const OTHERS: &[Benchmark] = &[
+    ("releases", releases::measure),
+    ("tracing", tracing::measure),
+    ("entries", |_, table| xmpp::entry_budget::measure(table)),
+    ("files", xmpp::file_transfer::measure),
+    ("publish", |_, table| xmpp::pubsub::measure(table)),
+    ("changes", |_, table| node::change_feed::measure(table)),
+    ("directory", node::ldap::measure),
+    ("import", node::import::measure),
+    ("jobs", node::jobs::measure),
+    ("talk", |_, table| xmpp::messaging::measure_latency(table)),
+    ("bosh", xmpp::bosh::measure),
+    ("phones", |_, table| xmpp::mobile::measure(table)),
+    ("leaving", |plan, table| {
+        cluster::shutdown::measure(plan.sessions, table)
+    }),
+    ("talk-rooms", |_, table| xmpp::muc::measure_latency(table)),
+    ("chat", cluster::chat::measure),
+    ("chat-search", cluster::chat::measure_search),
+    ("conversations", cluster::chat::measure_conversations),
+    ("cluster", cluster::etcd::measure),
+    ("kills", |_, table| {
+        cluster::failover::measure(Failure::Killed, table)
+    }),
+    ("freezes", |_, table| {
+        cluster::failover::measure(Failure::Frozen, table)
+    }),
+    ("crowd", |plan, table| {
+        cluster::failover::measure_many_sessions(plan.sessions, table)
+    }),
+    ("steady", |_, table| {
+        cluster::failover::measure_leader_stability(table)
+    }),
+    ("catch-up", cluster::catch_up::measure),
+    ("capacity-nodes", cluster::capacity::measure_nodes),
+    ("capacity-data", cluster::capacity::measure_data),
+];
+
 fn main() {
+    let mut selected: Vec<&Benchmark> = Vec::new();
     let mut args = std::env::args().skip(1);
     let mut plan = Plan {
-        only: Vec::new(),
         users: 1_000_000,
         rounds: 7,
         entries: 1_000_000,
@@ -60,121 +103,32 @@ fn main() {
             "--sessions" => plan.sessions = number(),
             "--messages" => plan.messages = number(),
             option if option.starts_with('-') => panic!("unknown option {option}"),
-            _ => plan.only.push(arg),
+            "all" => selected.extend(all()),
+            name => selected.push(named(name)),
         }
     }
     if std::env::var_os("HEARTH_BIN").is_none() {
         build();
     }
-    run(&plan);
-}
-
-/// Measures and prints.
-fn run(plan: &Plan) {
+    if selected.is_empty() {
+        selected.extend(DEFAULT);
+    }
     let mut table = Table::default();
-    if plan.wants("get") {
-        node::reads::measure(plan, &mut table);
-    }
-    if plan.wants("lists") {
-        node::lists::measure(plan, &mut table);
-    }
-    if plan.wants("pagination") {
-        node::pagination::measure(plan, &mut table);
-    }
-    if plan.wants("write") {
-        node::writes::measure(plan, &mut table);
-    }
-    if plan.wants("create") {
-        node::user_creation::measure(plan, &mut table);
-    }
-    if plan.wants("million") {
-        node::million_users::measure(plan, &mut table);
-    }
-    if plan.wants("backup") {
-        node::backup::measure(plan, &mut table);
-    }
-    if plan.wants("xmpp") {
-        xmpp::messaging::measure(&mut table);
-    }
-    if plan.wants("logins") {
-        xmpp::logins::measure(&mut table);
-    }
-    if plan.selects_explicitly("releases") {
-        releases::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("tracing") {
-        tracing::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("entries") {
-        xmpp::entry_budget::measure(&mut table);
-    }
-    if plan.selects_explicitly("files") {
-        xmpp::file_transfer::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("publish") {
-        xmpp::pubsub::measure(&mut table);
-    }
-    if plan.selects_explicitly("changes") {
-        node::change_feed::measure(&mut table);
-    }
-    if plan.selects_explicitly("directory") {
-        node::ldap::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("import") {
-        node::import::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("jobs") {
-        node::jobs::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("talk") {
-        xmpp::messaging::measure_latency(&mut table);
-    }
-    if plan.selects_explicitly("bosh") {
-        xmpp::bosh::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("phones") {
-        xmpp::mobile::measure(&mut table);
-    }
-    if plan.selects_explicitly("leaving") {
-        cluster::shutdown::measure(plan.sessions, &mut table);
-    }
-    if plan.selects_explicitly("talk-rooms") {
-        xmpp::muc::measure_latency(&mut table);
-    }
-    if plan.selects_explicitly("chat") {
-        cluster::chat::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("chat-search") {
-        cluster::chat::measure_search(plan, &mut table);
-    }
-    if plan.selects_explicitly("conversations") {
-        cluster::chat::measure_conversations(plan, &mut table);
-    }
-    if plan.selects_explicitly("cluster") {
-        cluster::etcd::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("kills") {
-        cluster::failover::measure(Failure::Killed, &mut table);
-    }
-    if plan.selects_explicitly("freezes") {
-        cluster::failover::measure(Failure::Frozen, &mut table);
-    }
-    if plan.selects_explicitly("crowd") {
-        cluster::failover::measure_many_sessions(plan.sessions, &mut table);
-    }
-    if plan.selects_explicitly("steady") {
-        cluster::failover::measure_leader_stability(&mut table);
-    }
-    if plan.selects_explicitly("catch-up") {
-        cluster::catch_up::measure(plan, &mut table);
-    }
-    if plan.selects_explicitly("capacity-nodes") {
-        cluster::capacity::measure_nodes(plan, &mut table);
-    }
-    if plan.selects_explicitly("capacity-data") {
-        cluster::capacity::measure_data(plan, &mut table);
+    for (_, measure) in selected {
+        measure(&plan, &mut table);
     }
     println!("\n{table}");
+}
+
+fn all() -> impl Iterator<Item = &'static Benchmark> {
+    DEFAULT.iter().chain(OTHERS)
+}
+
+fn named(name: &str) -> &'static Benchmark {
+    all().find(|(known, _)| *known == name).unwrap_or_else(|| {
+        let names: Vec<&str> = all().map(|(name, _)| *name).collect();
+        panic!("unknown benchmark {name}; choose from {}", names.join(", "))
+    })
 }
 
 /// Builds the `hearth` binary next to this one from the current sources.

@@ -1,10 +1,8 @@
-//! The benchmarks and sizes that the command line selects.
+//! The sizes that the command line selects.
 
-/// What to measure.
+/// How much to measure.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
-    /// The benchmarks to run, by name. Empty means the default single-node set.
-    pub only: Vec<String>,
     /// Users in the large directory.
     pub users: usize,
     /// Slices per contender.
@@ -15,14 +13,4 @@ pub(crate) struct Plan {
     pub sessions: usize,
     /// Messages in a large archive.
     pub messages: usize,
-}
-
-impl Plan {
-    pub(crate) fn wants(&self, name: &str) -> bool {
-        self.only.is_empty() || self.selects_explicitly(name)
-    }
-
-    pub(crate) fn selects_explicitly(&self, name: &str) -> bool {
-        self.only.iter().any(|only| only == name || only == "all")
-    }
 }

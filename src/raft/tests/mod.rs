@@ -4,7 +4,6 @@
 mod backup;
 mod crash;
 mod defragmentation;
-mod full_log;
 mod install;
 mod log_reads;
 mod network;

@@ -12,24 +12,24 @@ use std::time::Duration;
 
 use cluster_tests::node::{Node, SECRET};
 use measurement::load::{Generator, interleave};
-use measurement::stats::Slice;
+use measurement::stats::{Slice, Summary};
 use measurement::table::{Table, Target};
 use measurement::usage::Usage;
 use serde_json::Value;
 
+use super::floor::Floor;
 use crate::plan::Plan;
 use crate::support::cluster::{BenchCluster, free_address, wait_for};
 use crate::support::contenders::Contender;
 use crate::support::scratch_dir;
 
-/// The target for Hearth's rate over etcd's, and for etcd's CPU time over Hearth's.
-const TARGET: Target = Target::AtLeast(1.5);
-/// The operation, the number of concurrent callers and the target of each workload.
-const WORKLOADS: [(&str, usize, Target); 4] = [
-    ("write", 1, Target::None),
-    ("write", 64, TARGET),
-    ("write", 256, TARGET),
-    ("read", 64, TARGET),
+/// The operation and the number of concurrent callers of each workload, and its targets: Hearth's rate
+/// over etcd's, and etcd's CPU time over Hearth's.
+const WORKLOADS: [(&str, usize, [f64; 2]); 4] = [
+    ("write", 1, [1.0, 1.0]),
+    ("write", 64, [1.5, 2.0]),
+    ("write", 256, [1.5, 2.0]),
+    ("read", 64, [1.5, 2.0]),
 ];
 
 /// Compares durable writes and linearizable reads.
@@ -44,7 +44,8 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let name = format!("etcd {}", etcd_version(&tools));
     let hearth_pids: Vec<u32> = three.running().map(Node::pid).collect();
     let etcd_pids: Vec<u32> = members.iter().map(|member| member.server().1).collect();
-    for (operation, callers, target) in WORKLOADS {
+    for (operation, callers, targets) in WORKLOADS {
+        let [rate_target, cpu_target] = targets.map(Target::AtLeast);
         let follower = three.node(three.leader_and_follower().1);
         let systems = [
             ("hearth", &follower.address, &hearth_pids),
@@ -53,13 +54,69 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
         let loads = systems.map(|(system, address, pids)| {
             LoadProcess::start(&tools, system, operation, address, pids, callers)
         });
-        let [hearth, etcd] = interleave(loads, plan.rounds);
+        let [hearth, etcd] = if callers == 1 {
+            interleave_with_floor(loads, scratch.path(), plan, table)
+        } else {
+            interleave(loads, plan.rounds)
+        };
         let what = format!("{operation} through a follower, {callers} callers");
         let row = format!("{what}: rate, Hearth / etcd");
-        table.versus(&row, hearth, (&name, etcd), hearth.rate / etcd.rate, target);
+        table.versus(
+            &row,
+            hearth,
+            (&name, etcd),
+            hearth.rate / etcd.rate,
+            rate_target,
+        );
         let row = format!("{what}: CPU time of all nodes per operation, etcd / Hearth");
-        table.versus(&row, hearth, (&name, etcd), etcd.cpu / hearth.cpu, target);
+        table.versus(
+            &row,
+            hearth,
+            (&name, etcd),
+            etcd.cpu / hearth.cpu,
+            cpu_target,
+        );
     }
+}
+
+/// Gives the [`Floor`] its turns between those of Hearth and etcd, and reports the latencies of all.
+fn interleave_with_floor(
+    [mut hearth, mut etcd]: [LoadProcess; 2],
+    dir: &Path,
+    plan: &Plan,
+    table: &mut Table,
+) -> [Summary; 2] {
+    let [mut sync, mut round_trip, mut write] = [
+        Floor::sync(dir),
+        Floor::round_trip(),
+        Floor::replicated_write(dir),
+    ]
+    .map(|floor| floor.expect("files and loopback connections"));
+    let loads: [&mut dyn Generator; 5] = [
+        &mut hearth,
+        &mut etcd,
+        &mut sync,
+        &mut round_trip,
+        &mut write,
+    ];
+    let [hearth, etcd, sync, round_trip, write] = interleave(loads, plan.rounds);
+    for (what, floor) in [("one sync", sync), ("two hops", round_trip)] {
+        table.figure(
+            &format!("floor: p50 of {what}"),
+            f64::from(floor.p50),
+            " µs",
+            Target::None,
+        );
+    }
+    let ratio = f64::from(hearth.p50) / f64::from(write.p50);
+    table.versus(
+        "p50 of a write through a follower, Hearth / floor",
+        hearth,
+        ("floor", write),
+        ratio,
+        Target::None,
+    );
+    [hearth, etcd]
 }
 
 /// Starts three members with etcd's default settings and their data in `dir`.

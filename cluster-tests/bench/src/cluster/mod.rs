@@ -5,4 +5,5 @@ pub(crate) mod catch_up;
 pub(crate) mod chat;
 pub(crate) mod etcd;
 pub(crate) mod failover;
+mod floor;
 pub(crate) mod shutdown;

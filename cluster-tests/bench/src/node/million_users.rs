@@ -65,24 +65,14 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let small = Node::start_on(&few);
     writes::prepare(&small);
     writes::prepare(&large);
-    for connections in [1, 64] {
-        let loads = [&large, &small]
-            .map(|node| Load::open(node.server(), connections, writes::property(0)));
-        let [a, b] = interleave(loads, plan.rounds);
-        let what = format!("{users} users: p50 of a write, {connections} connections");
-        table.versus(
-            &what,
-            a,
-            (&format!("{FEW} users"), b),
-            f64::from(a.p50) / f64::from(b.p50),
-            Target::AtMost(1.2),
-        );
-    }
-    table.figure(
-        &format!("{users} users: resident memory after the writes"),
-        mebibytes(large.pid(), "VmRSS"),
-        " MiB",
-        Target::None,
+    let loads = [&large, &small].map(|node| Load::open(node.server(), 64, writes::property(0)));
+    let [a, b] = interleave(loads, plan.rounds);
+    table.versus(
+        &format!("{users} users: p50 of a write, 64 connections"),
+        a,
+        (&format!("{FEW} users"), b),
+        f64::from(a.p50) / f64::from(b.p50),
+        Target::AtMost(1.2),
     );
 }
 
@@ -91,7 +81,6 @@ fn console(node: &Node, users: usize, table: &mut Table) {
     let mut browser = Browser::logged_in(node);
     for (what, page) in [
         ("first page", "users"),
-        ("a page in the middle", "users?after=user0500000"),
         ("a search by name prefix", "users?find=user04"),
     ] {
         browser.page(page);

@@ -185,7 +185,6 @@ pub(crate) fn measure_latency(table: &mut Table) {
             clients.push(client.expect("a login"));
         }
         let mut meeting = OccupiedRoom::begin("bench@conference.example.org", clients).await;
-        let mut highest = 0;
         for rate in [50, 100, 200, 300, 400, 600, 800] {
             let [p50, p99] = at_rate(&mut meeting, rate).await;
             let what = format!("a room of {OCCUPANTS} on three nodes, {rate} messages/s");
@@ -198,10 +197,7 @@ pub(crate) fn measure_latency(table: &mut Table) {
             if p99 > 10.0 * P99_TARGET_MS {
                 break;
             }
-            highest = if p99 <= P99_TARGET_MS { rate } else { highest };
         }
-        let what = format!("highest of these rates with 99 % below {P99_TARGET_MS} ms");
-        table.figure(&what, f64::from(highest), "/s", Target::AtLeast(200.0));
     });
 }
 

@@ -1,4 +1,4 @@
-//! Measures text search and the conversation list of one user in a large archive.
+//! Measures text search for one user in a large archive.
 //!
 //! Group messages fill the archive, because one small log entry stores hundreds of copies, while an
 //! import parses and replicates every message. Each is followed by one message of the user, so those
@@ -42,19 +42,14 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let key = ApiKey::create(leader);
     let clients: Vec<Client> = cluster.running().map(|node| key.client(node)).collect();
 
-    let since = Instant::now();
     fill(&key.client(leader), group_size);
     clients.iter().for_each(await_index);
     let total = USER_MESSAGES * (group_size + 1);
-    let what = format!("three nodes: store and index {total} messages");
-    table.figure(&what, since.elapsed().as_secs_f64(), " s", Target::None);
-
     let what = format!("search in {USER_MESSAGES} of {total} messages");
     report(
         plan,
         &format!("{what}, right after the load"),
         &clients,
-        search,
         table,
     );
     cluster.await_idle();
@@ -63,11 +58,8 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
         plan,
         &format!("{what}, idle, after evicting the page cache"),
         &clients,
-        search,
         table,
     );
-    let what = format!("list {CONTACTS} conversations of that user");
-    report(plan, &what, &clients, list_conversations, table);
 }
 
 /// The account numbers of a group's members.
@@ -139,38 +131,25 @@ fn await_index(client: &Client) {
 }
 
 /// Reports the first request at each node, and the median of later ones.
-fn report(plan: &Plan, what: &str, clients: &[Client], run: fn(&Client) -> f64, table: &mut Table) {
+fn report(plan: &Plan, what: &str, clients: &[Client], table: &mut Table) {
     let target = Target::AtMost(200.0);
     for (index, client) in clients.iter().enumerate() {
         let row = format!("{what}: first request at node {index}");
-        table.figure(&row, run(client), " ms", target);
+        table.figure(&row, search(client), " ms", target);
     }
-    let later = (0..plan.rounds).flat_map(|_| clients.iter().map(run));
+    let later = (0..plan.rounds).flat_map(|_| clients.iter().map(search));
     let row = format!("{what}: median of later requests");
     table.figure(&row, median(later.collect()), " ms", target);
 }
 
 /// Searches all of the user's messages. Returns the time in milliseconds.
 fn search(client: &Client) -> f64 {
-    let (page, millis) = timed_get(client, &format!("messages?text={NEEDLE}"));
-    assert_eq!(page["messages"].as_array().map(Vec::len), Some(1), "{page}");
-    assert!(page["next"].is_null(), "the search is incomplete: {page}");
-    millis
-}
-
-/// Lists all of the user's conversations. Returns the time in milliseconds.
-fn list_conversations(client: &Client) -> f64 {
-    let (page, millis) = timed_get(client, &format!("conversations?limit={CONTACTS}"));
-    let listed = page["conversations"].as_array().map(Vec::len);
-    assert_eq!(listed, Some(CONTACTS), "{page}");
-    millis
-}
-
-/// Reads a resource of the user. Also returns the time in milliseconds.
-fn timed_get(client: &Client, resource: &str) -> (Value, f64) {
-    let target = format!("/hearth/v1/users/{}/{resource}", name(0));
+    let target = format!("/hearth/v1/users/{}/messages?text={NEEDLE}", name(0));
     let since = Instant::now();
     let response = client.absolute("GET", &target, None);
     let millis = since.elapsed().as_secs_f64() * 1000.0;
-    (ok_json(&response), millis)
+    let page = ok_json(&response);
+    assert_eq!(page["messages"].as_array().map(Vec::len), Some(1), "{page}");
+    assert!(page["next"].is_null(), "the search is incomplete: {page}");
+    millis
 }
