@@ -12,7 +12,7 @@
 //!
 //! Return errors instead of logging them. A failed run is retried with backoff, and a worker that
 //! keeps failing is logged and becomes a health warning. Shutdown cancels a run at any `await`.
-//! List the worker in `docs/operations/monitoring.md`.
+//! List the worker in `docs/operations/background-tasks.md`.
 
 use std::error::Error;
 use std::future::{Future, pending};

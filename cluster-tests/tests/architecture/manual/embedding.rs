@@ -1,61 +1,13 @@
-//! The manual agrees with the code, and editing it rebuilds no crate.
-//!
-//! Checks that compare the two read the page at run time, as these do.
+//! Editing the manual rebuilds no crate.
 
-use std::{env, fs};
+use std::fs;
 
-use hearth_base::telemetry::health::Check;
-use hearth_base::telemetry::metrics::{Description, catalog};
+use crate::source::{self, repository};
 
-use super::source::{self, repository};
-
-/// If this is set, as it is by `make docs`, generated pages are written before they are compared.
-const WRITE_VARIABLE: &str = "HEARTH_WRITE_DOCS";
-const METRICS_MARKER: &str = "<!-- `make docs` generates the rest of this page from src/base/telemetry/metrics/catalog.rs. -->\n";
 /// The Markdown files in this folder are the source of the OpenAPI documents that a node serves.
 const OPENAPI_SOURCES: &str = "rest/openapi/reference/";
 /// Documents every configuration key. Only the binary's crate embeds it, to print it.
 const EXAMPLE_CONFIG: &str = "hearth.example.toml";
-
-/// The page with its table replaced by that of these metrics.
-fn with_metrics_table(page: &str, metrics: &[&Description]) -> String {
-    let (prose, _) = page.split_once(METRICS_MARKER).expect("the marker");
-    let mut page = format!(
-        "{prose}{METRICS_MARKER}\n| name | type | labels | meaning |\n| --- | --- | --- | --- |\n"
-    );
-    for metric in metrics {
-        let (name, kind, help) = (metric.name, metric.kind.name(), metric.help);
-        let labels = format!(" {}", metric.labels.join(", "));
-        page += &format!("| `{name}` | {kind} |{} | {help} |\n", labels.trim_end());
-    }
-    page
-}
-
-#[test]
-fn the_metrics_page_is_generated_from_the_catalog() {
-    let path = repository().join("docs/reference/metrics.md");
-    let read = || fs::read_to_string(&path).unwrap();
-    let expected = with_metrics_table(&read(), catalog::ALL);
-    if env::var_os(WRITE_VARIABLE).is_some() {
-        fs::write(&path, &expected).unwrap();
-    }
-    assert!(
-        read() == expected,
-        "docs/reference/metrics.md is out of date: run `make docs`"
-    );
-    assert_ne!(with_metrics_table(&expected, &catalog::ALL[1..]), expected);
-}
-
-#[test]
-fn the_manual_lists_every_health_check() {
-    let page = fs::read_to_string(repository().join("docs/operations/monitoring.md")).unwrap();
-    for check in Check::ALL {
-        assert!(
-            page.contains(&format!("| `{}` |", check.name())),
-            "{check:?}"
-        );
-    }
-}
 
 /// The arguments of the macros that embed a page, in the source at `path` below `src/`.
 fn embedded_pages<'t>(path: &str, text: &'t str) -> Vec<&'t str> {
