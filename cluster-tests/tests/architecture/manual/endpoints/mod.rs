@@ -200,7 +200,8 @@ fn the_pages_are_current() {
     let documents = APIS.map(|api| {
         let path = format!("{}/openapi.json", api.base_path);
         let response = node.client().absolute("GET", &path, None);
-        response.assert_status(200).value()
+        assert_eq!(response.status, 200, "{path}");
+        response.value()
     });
     let common = common_parameters(&documents);
     let mut index = String::new();
