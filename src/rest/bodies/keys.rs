@@ -79,7 +79,7 @@ pub(crate) struct ApiKey {
     pub rate: Option<RateLimit>,
     /// When the key was created.
     pub created: DateTime,
-    /// Who created the key, or last rotated it or gave it further scopes; null if a release before 0.4 did.
+    /// Who created the key, or last rotated it or gave it further scopes; null if that was not recorded.
     pub issued_by: Option<String>,
     /// When it was last used, to within five minutes.
     pub used: Option<DateTime>,

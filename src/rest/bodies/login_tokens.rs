@@ -45,7 +45,7 @@ pub(crate) struct LoginToken {
     pub name: Option<String>,
     /// When it was issued.
     pub created: DateTime,
-    /// Who issued it, by their name at that time; null if a release before 0.4 did.
+    /// Who issued it, by their name at that time; null if that was not recorded.
     pub issued_by: Option<String>,
     /// Until when clients can log in with it.
     pub expires: DateTime,

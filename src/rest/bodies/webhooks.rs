@@ -48,7 +48,7 @@ pub(crate) struct Webhook {
     pub has_authorization: bool,
     /// Whose permissions decide which events are delivered.
     pub owner: String,
-    /// Who created the webhook or took it over; null if an administrator did so before release 0.4.
+    /// Who created the webhook or took it over; null if that was not recorded.
     pub issued_by: Option<String>,
     /// When the webhook was created.
     pub created: DateTime,

@@ -71,7 +71,7 @@ properties! {
 
     // Administration and the REST API
 
-    /// The JIDs of the administrators. The first start sets it to the account admin, and an empty list names nobody.
+    /// The JIDs of the administrators. The first start sets it to the account admin; an empty list makes nobody an administrator.
     ADMINS: List = stored::ADMINS, List::new("", checks::user_jid), listed;
     // COMPAT(openfire): the API lists Openfire's default, but only a stored value grants
     // permissions.
@@ -382,18 +382,18 @@ properties! {
 
     // Per-account quotas
 
-    /// The most rooms that one account can create; -1 means unlimited.
+    /// The maximum number of rooms that one account can create; -1 means unlimited.
     QUOTA_ROOMS: Integer<i64> = Quota::Rooms.property(), or_unlimited(250);
-    /// The most bytes of room settings and affiliations that one account can store; -1 means unlimited.
+    /// The maximum number of bytes of room settings and affiliations that one account can store; -1 means unlimited.
     QUOTA_MUC_BYTES: Integer<i64> = Quota::MucBytes.property(), or_unlimited(16 << 20);
-    /// The most nodes that one account can create at the pubsub service; -1 means unlimited.
+    /// The maximum number of nodes that one account can create at the pubsub service; -1 means unlimited.
     QUOTA_PUBSUB_NODES: Integer<i64> = Quota::PubSubNodes.property(), or_unlimited(1000);
-    /// The most bytes that one account can store in pubsub and PEP nodes; -1 means unlimited.
+    /// The maximum number of bytes that one account can store in pubsub and PEP nodes; -1 means unlimited.
     QUOTA_PUBSUB_BYTES: Integer<i64> = Quota::PubSubBytes.property(), or_unlimited(64 << 20);
-    /// The most pubsub affiliations and subscriptions that one account can create; -1 means unlimited.
+    /// The maximum number of pubsub affiliations and subscriptions that one account can create; -1 means unlimited.
     QUOTA_PUBSUB_AFFILIATIONS: Integer<i64> = Quota::PubSubAffiliations.property(), or_unlimited(50_000);
-    /// The most bytes of contacts and pending subscription requests of one account; -1 means unlimited.
+    /// The maximum number of bytes of contacts and pending subscription requests of one account; -1 means unlimited.
     QUOTA_ROSTER_BYTES: Integer<i64> = Quota::RosterBytes.property(), or_unlimited(16 << 20);
-    /// The most message bytes that one account can send in a day (UTC); -1 means unlimited.
+    /// The maximum number of message bytes that one account can send in a day (UTC); -1 means unlimited.
     QUOTA_MESSAGE_BYTES: Integer<i64> = Quota::MessageBytes.property(), or_unlimited(256 << 20);
 }

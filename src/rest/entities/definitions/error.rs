@@ -7,7 +7,7 @@ entity! {
     pub struct ErrorBody("error") {
         /// The kind of error. Clients may match on it.
         exception: Option<String> => element("exception"),
-        /// A description of the error. Clients may match on it too.
+        /// A description of the error. It is stable only for errors that Openfire also returns.
         message: Option<String> => element("message"),
         /// The resource that the error concerns; may be absent or empty.
         resource: Option<String> => element("resource"),
