@@ -27,6 +27,12 @@ def power_supply(path: pathlib.Path, mebibytes: int = 400) -> Iterator[Callable[
         fcntl.ioctl(directory, _SHUTDOWN, struct.pack("I", _WITHOUT_FLUSH))
         os.close(directory)
         subprocess.run(["umount", path], check=True)
+        # A mount namespace that another test has created meanwhile keeps the dead file system, and `mount` would return
+        # that one for the same file.
+        if subprocess.check_output(["losetup", "--associated", image]):
+            copy = image.with_suffix(".copy")
+            subprocess.run(["cp", "--sparse=always", image, copy], check=True)
+            copy.replace(image)
         subprocess.run(["mount", "-o", "loop", image, path], check=True)
 
     try:
