@@ -182,7 +182,7 @@ fn positional_arg(id: &'static str, field: Option<&Field>, all: &[&str], path: &
         None if is_device => Some("Device id, as shown by `hearth user devices`".to_owned()),
         None => path_parameter_help(id).map(str::to_owned),
     };
-    let arg = Arg::new(id).value_name(name);
+    let arg = Arg::new(id).value_name(name).allow_negative_numbers(true);
     let arg = match about {
         Some(about) => arg.help(about),
         None => arg,
@@ -259,6 +259,7 @@ fn option(field: &Field, form: BodySource) -> Arg {
         FieldKind::Number => arg
             .value_name("N")
             .value_parser(value_parser!(i64))
+            .allow_negative_numbers(true)
             .help(about),
         FieldKind::Boolean => boolean(arg).help(about),
         FieldKind::Password => arg
@@ -353,6 +354,7 @@ fn parameter(parameter: &Parameter) -> Arg {
         ("integer", _) => arg
             .value_name("N")
             .value_parser(value_parser!(i64))
+            .allow_negative_numbers(true)
             .help(about),
         _ => arg
             .value_name("TEXT")

@@ -98,6 +98,14 @@ fn former_names_are_aliases_of_the_current_ones() {
 }
 
 #[test]
+fn a_negative_number_is_a_value() {
+    let parse = |typed| command().try_get_matches_from(words(typed));
+    parse("hearth property set hearth.changes.days -1").unwrap();
+    parse("hearth room create tea --max-users -1").unwrap();
+    assert!(parse("hearth property set hearth.changes.days -x").is_err());
+}
+
+#[test]
 fn the_help_lists_no_aliases() {
     let mut pending = vec![command()];
     while let Some(next) = pending.pop() {
