@@ -11,8 +11,13 @@ pub const MAX_LAG: u64 = 1000;
 /// Whether a health finding says that its node answers, but could not stand in for another. Uploaded files that
 /// are lost (critical) do not come back by waiting.
 pub fn is_impairment(check: &str, severity: &str) -> bool {
-    let of_log = [Check::DiskStall, Check::Connectivity, Check::ReplicationLag];
-    of_log.iter().any(|one| one.name() == check)
+    let always = [
+        Check::DiskStall,
+        Check::Connectivity,
+        Check::ReplicationLag,
+        Check::ArchiveIndex,
+    ];
+    always.iter().any(|one| one.name() == check)
         || check == Check::FileReplication.name() && severity == Severity::Degraded.name()
 }
 

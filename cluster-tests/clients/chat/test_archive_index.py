@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 from harness.chat_api import account, bot_account, call, create_group, get, ready, send
+from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.health import finding
 from harness.metrics import metric
@@ -94,8 +95,10 @@ def test_a_missing_index_is_reported_until_it_is_rebuilt(nodes, users):
     (reply,) = ask_with_results(User(node), "<query xmlns='urn:xmpp:mam:2'/>", "", "set")
     assert reply.error == "resource-constraint" and "indexing" in reply.all("text")[0].text
     eventually(lambda: finding(nodes[0], "archive_index"), "the warning")
+    eventually(lambda: "could not stand in" in run_cli(nodes[0], "cluster", "next").stderr, "the refusal to restart a node")
 
     index.unlink()
     assert_recovers(nodes, path)
     eventually(lambda: not finding(nodes[0], "archive_index"), "the end of the warning")
+    eventually(lambda: run_cli(nodes[0], "cluster", "next").returncode == 0, "the next node to restart")
     eventually(lambda: "Cleared: [archive_index]" in "".join(node.log), "the log line")
