@@ -90,9 +90,7 @@ format:
 	$(CARGO) fmt --all --check
 
 clippy:
-	$(CARGO) clippy --workspace --all-targets --locked --quiet -- -D warnings
-	cp Cargo.lock cluster-tests/fuzz/libfuzzer/Cargo.lock
-	$(CARGO) clippy --manifest-path cluster-tests/fuzz/libfuzzer/Cargo.toml --quiet -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --features libfuzzer --locked --quiet -- -D warnings
 
 rustdoc:
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' $(CARGO) doc --workspace --no-deps --document-private-items --locked --quiet

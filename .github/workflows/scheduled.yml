@@ -80,8 +80,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/rust
-      # The fuzzer is a separate workspace. This makes it use the same dependency versions as the server.
-      - run: cp Cargo.lock cluster-tests/fuzz/libfuzzer/Cargo.lock
       - run: make fuzz
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 
 use fuzz_targets::{TARGETS, Target, seeds};
 
+#[expect(clippy::panic, reason = "libFuzzer owns `main`")]
 fn target() -> Target {
     let wanted = std::env::var("FUZZ_TARGET").unwrap_or_default();
     if let Some(folder) = std::env::var_os("FUZZ_SEEDS") {
