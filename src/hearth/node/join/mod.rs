@@ -192,11 +192,7 @@ async fn start_rpc_server(
         Arc::default(),
         Arc::new(known.map_or_else(OnceLock::new, OnceLock::from)),
     );
-    let services = Grpc::builder()
-        .initial_stream_window_size(HTTP2_WINDOW_SIZE)
-        .initial_connection_window_size(HTTP2_WINDOW_SIZE)
-        .http2_keepalive_interval(Some(KEEP_ALIVE))
-        .http2_keepalive_timeout(Some(KEEP_ALIVE))
+    let services = grpc_server()
         .add_service(hearth_raft::RaftService::new(Arc::clone(&raft)))
         .add_service(RelayService::new(Arc::clone(&cluster)))
         .add_service(FileService::new(Arc::clone(&cluster)))
@@ -225,6 +221,19 @@ async fn start_rpc_server(
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// The flow control window of a connection, in bytes.
 const HTTP2_WINDOW_SIZE: u32 = 16 * 1024 * 1024;
+/// How many calls a node may cancel before this one has begun to handle them. One more closes the
+/// connection, which fails every other call on it. The default of 20 is meant for anonymous clients,
+/// while a node that takes over sessions cancels hundreds of calls at once.
+const MAX_CANCELLED_CALLS: usize = 16 * 1024;
+
+fn grpc_server() -> Grpc {
+    Grpc::builder()
+        .initial_stream_window_size(HTTP2_WINDOW_SIZE)
+        .initial_connection_window_size(HTTP2_WINDOW_SIZE)
+        .http2_keepalive_interval(Some(KEEP_ALIVE))
+        .http2_keepalive_timeout(Some(KEEP_ALIVE))
+        .http2_max_pending_accept_reset_streams(Some(MAX_CANCELLED_CALLS))
+}
 
 fn joining_node(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
     let seeds = config.cluster.sorted_seeds();

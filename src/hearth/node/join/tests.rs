@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use ::bytes::Bytes;
+use futures_util::{StreamExt, stream};
 use hearth_base::clock::Timestamp;
 use hearth_base::config;
 use hearth_base::formats;
@@ -17,6 +18,7 @@ use hearth_cluster::{Proposer, Reads, RelayError};
 use hearth_state::properties::Command as Property;
 use hearth_state::{Authority, Command, Proposal, RequestId};
 use tempfile::TempDir;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -364,4 +366,49 @@ async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
         wait_until(|| serves(node) && node.views.load().nodes.format() == formats::NEWEST).await;
         write(node, "new").await;
     }
+}
+
+/// Writes HTTP/2 frames (RFC 9113) by hand, so that all of them have arrived when the server reads.
+#[tokio::test]
+async fn a_burst_of_cancelled_calls_leaves_the_connection_open() {
+    const HEADERS: u8 = 1;
+    const RST_STREAM: u8 = 3;
+    const SETTINGS: u8 = 4;
+    const GOAWAY: u8 = 7;
+    const END_HEADERS: u8 = 4;
+    const CANCEL: [u8; 4] = [0, 0, 0, 8];
+    /// `POST`, `http` and `/` from the static table of HPACK.
+    const REQUEST: [u8; 3] = [0x83, 0x86, 0x84];
+    let frame = |kind, flags, stream: u32, payload: &[u8]| {
+        let head = [0, 0, u8::try_from(payload.len()).unwrap(), kind, flags];
+        [&head[..], &stream.to_be_bytes(), payload].concat()
+    };
+    let last = 2 * 10_000 + 1;
+    let mut burst = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
+    burst.extend(frame(SETTINGS, 0, 0, &[]));
+    for stream in (1..last).step_by(2) {
+        burst.extend(frame(HEADERS, END_HEADERS, stream, &REQUEST));
+        burst.extend(frame(RST_STREAM, 0, stream, &CANCEL));
+    }
+    burst.extend(frame(HEADERS, END_HEADERS, last, &REQUEST));
+    let (mut client, connection) = tokio::io::duplex(burst.len());
+    client.write_all(&burst).await.unwrap();
+
+    let incoming = stream::iter([std::io::Result::Ok(connection)]).chain(stream::pending());
+    let server = grpc_server().add_service(RelayService::new(Arc::default()));
+    tokio::spawn(server.serve_with_incoming(incoming));
+    let last_response = async {
+        loop {
+            let mut head = [0; 9];
+            client.read_exact(&mut head).await.unwrap();
+            let [_, high, low, kind, _, stream @ ..] = head;
+            let mut payload = vec![0; u16::from_be_bytes([high, low]).into()];
+            client.read_exact(&mut payload).await.unwrap();
+            assert_ne!(kind, GOAWAY, "{}", payload.escape_ascii());
+            if kind == HEADERS && u32::from_be_bytes(stream) == last {
+                break;
+            }
+        }
+    };
+    timeout(TEST_TIMEOUT, last_response).await.unwrap();
 }
