@@ -77,10 +77,13 @@ class Node:
         self.faults = list(faults)
         self.log: list[str] = []
         self.ports: dict[str, int] = {}
+        self.follower: threading.Thread | None = None
         if start:
             self._start()
 
     def _start(self) -> None:
+        if self.follower:
+            self.follower.join(TIMEOUT)  # or the end of the old process's log would count as the new one's
         launchers = [argument for fault in self.faults for argument in fault.launcher]
         environment = _with_faults(self.environment, self.faults)
         self.process = subprocess.Popen([*launchers, *self.command], env=environment, stderr=subprocess.PIPE, text=True, encoding="utf-8")
