@@ -27,18 +27,9 @@ fn filled(rng: &mut SeededRng, dir: &Path) -> StoredState {
     load.run(node, Duration::from_millis(1500), Node::kill);
     let node = start();
     load.check_and_retry(&node);
-    grow_log(&node, &data, 40);
+    grow_log(&node, 40);
     // All writers have received their responses, so every part of the log matters.
     let node = load.run(node, Duration::from_millis(500), |node| node);
-    // A snapshot has replaced the old log. Without it data would be missing.
-    wait_for("the log to be purged", Duration::from_secs(60), || {
-        let purged = Scrape::of(&node.address).value("hearth_raft_purged_index");
-        if purged.is_some_and(|index| index > 0.0) {
-            Ok(())
-        } else {
-            Err(format!("{purged:?}"))
-        }
-    });
     node.kill();
     let looked_at = dir.join("looked-at");
     copy(&data, &looked_at);
@@ -62,8 +53,9 @@ fn snapshots(data: &Path) -> Vec<PathBuf> {
     whole
 }
 
-/// Writes until the log has several segments and there is a snapshot.
-fn grow_log(node: &Node, data: &Path, writes: u32) {
+/// Writes until the log has several segments and a snapshot has replaced its start, so that data
+/// would be missing without the snapshot.
+fn grow_log(node: &Node, writes: u32) {
     let client = node.client();
     client
         .body("POST", "/users", r#"{"username":"fat","password":"p"}"#)
@@ -72,21 +64,23 @@ fn grow_log(node: &Node, data: &Path, writes: u32) {
     let properties: Vec<_> = (0..8)
         .map(|i| format!(r#"{{"key":"k{i}","value":"{value}"}}"#))
         .collect();
-    for write in 0.. {
-        if write >= writes && !snapshots(data).is_empty() {
-            return;
+    let user = format!(
+        r#"{{"username":"fat","properties":[{}]}}"#,
+        properties.join(",")
+    );
+    let write = || {
+        client.body("PUT", "/users/fat", &user).assert_status(200);
+    };
+    (0..writes).for_each(|_| write());
+    // A node that was killed between a snapshot and its purge only purges after the next snapshot.
+    wait_for("the log to be purged", Duration::from_secs(60), || {
+        let purged = Scrape::of(&node.address).value("hearth_raft_purged_index");
+        if purged.is_some_and(|index| index > 0.0) {
+            return Ok(());
         }
-        client
-            .body(
-                "PUT",
-                "/users/fat",
-                &format!(
-                    r#"{{"username":"fat","properties":[{}]}}"#,
-                    properties.join(",")
-                ),
-            )
-            .assert_status(200);
-    }
+        (0..5).for_each(|_| write());
+        Err(format!("{purged:?}"))
+    });
 }
 
 /// The result of a start on a damaged directory.
