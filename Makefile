@@ -161,8 +161,6 @@ black-box-extended: server
 simulation:
 	$(CARGO_TEST) --package hearth-cluster --lib -- --ignored $(SIMULATION)
 
-# One of these is a measurement, whose figures need a release build. Here it only has to keep working.
-rust-slow: export HEARTH_ARCHIVE_MESSAGES ?= 20000
 rust-slow: server
 	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow)
 

@@ -45,7 +45,6 @@ NOT_RUN = {
     "keytool|openssl pkcs12|rm k.p12": ("needs Openfire's keystore", None),
     "rsync": ("needs the disk of a lost node", None),
     "HEARTH_BIN=|HEARTH_FORMAT=": ("rewrites the stores of a release", "clients/upgrade/test_released.py"),
-    "HEARTH_ARCHIVE_MESSAGES=": ("is a benchmark", None),
     r"HEARTH_KEY=\S+ python3 docs/tutorial/": ("runs until it is stopped", "clients/chat/test_tutorial.py"),
     "hearth serve": ("listens on the default ports", "tests/deploy/service.rs"),
     r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),

@@ -1,7 +1,6 @@
 //! Tests that span several modules of the store.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod archive;
 mod migration;
 mod model;
 mod writer;
