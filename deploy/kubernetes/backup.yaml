@@ -44,7 +44,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: hearth:0.4.0
+              image: hearth:0.5.0
               imagePullPolicy: IfNotPresent
               securityContext:
                 allowPrivilegeEscalation: false
