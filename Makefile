@@ -174,15 +174,18 @@ clients-slow: server venv otelcol
 	$(PYTEST_SUITE) -m slow
 
 # The commit of the last release. Set OLD to use an existing binary instead.
-RELEASE := a744702
+RELEASE := c26cfe0
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 upgrade-test: export OLD := $(abspath $(OLD))
 test-one: export OLD := $(wildcard $(abspath $(OLD)))
-# A few slow tests check what differs in release 0.2.0.
+# A few slow tests check what differs in older releases.
 OLD_0_2 ?= $(TARGET)/released/9f64f86/hearth
-clients-slow: $(OLD_0_2)
+OLD_0_3 ?= $(TARGET)/released/a744702/hearth
+clients-slow: $(OLD_0_2) $(OLD_0_3)
 clients-slow: export OLD_0_2 := $(abspath $(OLD_0_2))
+clients-slow: export OLD_0_3 := $(abspath $(OLD_0_3))
 test-one: export OLD_0_2 := $(wildcard $(abspath $(OLD_0_2)))
+test-one: export OLD_0_3 := $(wildcard $(abspath $(OLD_0_3)))
 
 release-binary: $(OLD)
 

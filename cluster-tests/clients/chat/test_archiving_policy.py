@@ -22,7 +22,7 @@ from harness.chat_api import (
 )
 from harness.directory import use
 from harness.faults.clock import Clock
-from harness.node import OLD, Node
+from harness.node import OLD_0_3, Node
 from harness.process import let_pass
 from harness.servers.webhooks import allowing
 from harness.waiting import eventually
@@ -115,9 +115,10 @@ def test_only_administrators_can_set_the_policy_and_only_to_valid_values(node):
         assert node.api("POST", "/system/properties", json={"key": name, "value": invalid}).status_code == 400
 
 
-@pytest.mark.needs("release")
+@pytest.mark.slow
+@pytest.mark.needs("release-0.3")
 def test_the_values_that_an_earlier_release_stored_never_take_effect(cleanup):
-    node = Node(binary=OLD).serving()
+    node = Node(binary=OLD_0_3).serving()
     cleanup.callback(node.kill)
     use(node, {ARCHIVING: "false", MAX_AGE: "1"})
     node.halt()

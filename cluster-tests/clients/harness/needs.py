@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 
-from harness.node import OLD, OLD_0_2
+from harness.node import OLD, OLD_0_2, OLD_0_3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,6 +65,7 @@ NEEDS = {
     "ldap-port": Need(probe=_can_bind_ldap_port, advice="run as root, with nothing listening on port 389"),
     "release": Need(probe=lambda: OLD, advice="set OLD to the binary of the last release"),
     "release-0.2": Need(probe=lambda: OLD_0_2, advice="set OLD_0_2 to the binary of release 0.2.0"),
+    "release-0.3": Need(probe=lambda: OLD_0_3, advice="set OLD_0_3 to the binary of release 0.3.0"),
     "age": Need(("age", "age-keygen"), packages="age"),
     "biboumi": Need(("biboumi",), packages="biboumi"),
     "cargo": Need(("cargo",), advice="install Rust"),

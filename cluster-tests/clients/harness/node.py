@@ -22,8 +22,9 @@ CLUSTER_SECRET = "test-cluster-secret-0123"
 DOMAIN = "example.org"
 # The binary of the last release, for tests with `needs("release")`.
 OLD = os.environ.get("OLD")
-# The binary of release 0.2.0, for tests with `needs("release-0.2")`.
+# The binaries of older releases, for slow tests with `needs("release-0.2")` or `needs("release-0.3")`.
 OLD_0_2 = os.environ.get("OLD_0_2")
+OLD_0_3 = os.environ.get("OLD_0_3")
 
 
 class Fault(Protocol):

@@ -1,6 +1,5 @@
 """The chat API during and after an upgrade from a release that writes store format 3."""
 
-import os
 import subprocess
 
 import pytest
@@ -33,13 +32,12 @@ from harness.chat_api import (
 )
 from harness.cli import cli_environment
 from harness.cluster import start_cluster
+from harness.formats import FORMAT_3, RELEASE_0_3, WRITERS_OF_FORMAT_3, upgrade_from_format_3
 from harness.node import OLD, jid
 from harness.servers.webhooks import Receiver, allowing
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp import component
 from harness.xmpp.user import body
-
-NEW = os.environ.get("HEARTH_BIN")
 
 
 def write_history(talk):
@@ -72,16 +70,15 @@ def check_history(node, talk, ids, start):
 
 
 def upgrade(node):
-    node.halt()
-    node.resume(NEW)
+    upgrade_from_format_3(node)
     ready([node])
 
 
-@pytest.mark.needs("release")
-def test_new_writes_wait_for_format_4_and_the_messages_of_the_last_release_have_a_state(tmp_path, cleanup):
+@pytest.mark.parametrize("binary", WRITERS_OF_FORMAT_3)
+def test_new_writes_wait_for_format_4_and_the_messages_of_format_3_have_a_state(tmp_path, cleanup, binary):
     receiver = Receiver(tmp_path)
     cleanup.callback(receiver.server.shutdown)
-    nodes = start_cluster(config=allowing(receiver) + uploads.LISTENER, binary=OLD)
+    nodes = start_cluster(config=allowing(receiver) + uploads.LISTENER + FORMAT_3, binary=binary)
     for node in nodes:
         cleanup.callback(node.kill)
     start, domain = position(ready(nodes)[0]), component.register(nodes[0])
@@ -113,7 +110,7 @@ def test_new_writes_wait_for_format_4_and_the_messages_of_the_last_release_have_
     for talk, ids in histories:
         check_history(new, talk, ids, start)
 
-    # Extras and edits are ordinary stanzas, which the nodes of the last release deliver.
+    # Extras and edits are ordinary stanzas, which the nodes of 0.3.0 deliver.
     during = Dialogue(nodes, "chat")
     id = send(new, during.bob.user, "mixed", during.ann.user, metadata={"a": 1})["id"]
     succeeds(edit(new, during.ann.user, id, "mixed, edited"))
@@ -139,10 +136,15 @@ def test_new_writes_wait_for_format_4_and_the_messages_of_the_last_release_have_
         assert get(nodes[2], f"/users/{talk.bob.user}/conversations")["unread"] == 1
 
 
-@pytest.mark.needs("release")
-def test_the_command_line_of_the_last_release_lists_conversations(node):
+@pytest.mark.parametrize("binary", [pytest.param(OLD, id="the last release", marks=pytest.mark.needs("release")), RELEASE_0_3])
+def test_the_command_line_of_an_earlier_release_lists_conversations(node, binary):
     ann, bob = account(node), account(node)
     send(ready([node])[0], ann, "unread text", bob)
-    command = [OLD, "message", "conversations", ann]
+    command = [binary, "message", "conversations", ann]
     done = subprocess.run(command, env=cli_environment(node), capture_output=True, text=True, timeout=TIMEOUT, check=False)
     assert done.returncode == 0 and jid(bob) in done.stdout and "unread text" in done.stdout, done.stdout + done.stderr
+
+
+def test_the_command_line_of_0_3_gets_only_the_fields_of_a_page_that_it_knows(node):
+    page = call(ready([node])[0], "GET", f"/users/{account(node)}/conversations", headers={"User-Agent": "hearth/0.3.0"})
+    assert page.json() == {"conversations": [], "next": None}
