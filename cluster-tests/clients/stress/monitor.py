@@ -24,24 +24,12 @@ async def until(condition: Callable[[], object], timeout: float | None) -> None:
 
 def start(company: Company) -> list[asyncio.Task]:
     watches = [watch(company, node) for node in company.nodes for watch in (watch_status, watch_writes, watch_memory)]
-    return [company.spawn(watch) for watch in (*watches, watch_format(company))]
+    return [company.spawn(watch) for watch in watches]
 
 
 async def status(node: Member, query: str = "") -> dict:
     response = await request(node, "GET", f"{HEARTH}/cluster{query}")
     return response.json() if response else {}
-
-
-async def watch_format(company: Company) -> None:
-    await company.is_upgraded.wait()
-    for node in company.nodes:
-        while (await status(node)).get("format", 0) < 4:
-            await asyncio.sleep(1)
-    company.writes_format_4.set()
-
-
-async def supports_format_4(company: Company) -> bool:
-    return any(max(member["formats"] or [0]) >= 4 for member in (await company.api.get(f"{HEARTH}/cluster"))["nodes"])
 
 
 async def watch_status(company: Company, node: Member) -> None:

@@ -57,10 +57,6 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
         return
     company.history.announce("waiting for every workload to make progress without faults")
     await asyncio.sleep(AFTERMATH)
-    if not await monitor.supports_format_4(company):
-        left_out = [name for name, workload in workloads.items() if workload.needs_format_4]
-        company.history.announce(f"left out, because the binary lacks store format 4: {', '.join(left_out)}")
-        workloads = {name: workload for name, workload in workloads.items() if name not in left_out}
     for name, workload in workloads.items():
         company.history.record("expected", name=name, kinds=workload.signs_of_progress)
     await monitor.until(lambda: not any(progress.violations(company.history)), PROGRESS_TIMEOUT)

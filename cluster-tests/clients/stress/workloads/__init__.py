@@ -14,8 +14,6 @@ class Base:
     stage = 1
     # The kinds of event that its tasks must record again after the last fault.
     signs_of_progress: tuple[str, ...] = ("acknowledged", "read")
-    # Whether it waits for `Company.writes_format_4`. With an older binary, it need not make progress and is not inspected.
-    needs_format_4 = False
 
     def __init__(self, company: Company) -> None:
         self.company, self.api, self.history, self.rng = company, company.api, company.history, company.rng

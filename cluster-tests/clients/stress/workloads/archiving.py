@@ -17,7 +17,6 @@ DRAIN_TIMEOUT, SEND_TIMEOUT = 10, 10
 
 
 class Workload(Base):
-    needs_format_4 = True
     signs_of_progress = ("unarchived", "read")
 
     async def prepare(self) -> None:
@@ -37,7 +36,6 @@ class Workload(Base):
         await self.api.call("POST", f"{OPENFIRE}/system/properties", json={"key": "conversation.messageArchiving", "value": value})
 
     async def talk_off_the_record(self) -> None:
-        await self.company.writes_format_4.wait()
         gate = self.company.archived_chats
         # While a fault holds up some chats, the others go on.
         earlier, since = set(gate.in_flight), self.history.now()

@@ -15,7 +15,6 @@ def legacy_list(content: str = "") -> str:
 
 
 class Workload(Base):
-    needs_format_4 = True
     signs_of_progress = ("bookmarks",)
 
     async def prepare(self) -> None:
@@ -30,7 +29,6 @@ class Workload(Base):
         return [self.repeat(2, self.change_and_read)]
 
     async def change_and_read(self) -> None:
-        await self.company.writes_format_4.wait()
         await self.rng.choice([self.change_membership, self.change_bookmark])()
         if (result := await self.client.ask("get", legacy_list())) is not None:
             self.record("XEP-0048", [(one.get("jid"), one.get("name")) for one in result.iterfind(".//{*}conference")])

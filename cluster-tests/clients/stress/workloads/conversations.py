@@ -53,7 +53,6 @@ def content(message: dict) -> dict:
 
 
 class Workload(Base):
-    needs_format_4 = True
     signs_of_progress = ("change", "shown", "reported", "marked", "counted", "uploaded", "disclosed", "denied")
 
     async def prepare(self) -> None:
@@ -63,8 +62,7 @@ class Workload(Base):
             await self.api.create_mailbox(name)
         await self.api.create_room(ROOM)
         await self.api.call("POST", f"{OPENFIRE}/chatrooms/{ROOM}/members/{AGENT}")
-        # The agent's key. Until it exists, the workload does only what the last release can.
-        self.key = ""
+        _, self.key = await self.company.issue_key("archive:read", "chat:write", account=AGENT)
         self.company.spawn(self.follow((await self.api.get(f"{HEARTH}/messages", to=AGENT))["next"]))
 
     def loops(self):
@@ -77,7 +75,7 @@ class Workload(Base):
         standing = [one for one in conversation.recent() if "retracted" not in one.content]
         # Also in the room, whose events are in the same feed.
         async with self.company.archived_chats.passing():
-            if self.key and standing:
+            if standing:
                 (action,) = self.rng.choices([self.send, self.edit, self.retract, self.mark_read, self.answer], [8, 6, 2, 2, 1])
                 await action(conversation, self.rng.choice(standing))
             else:
@@ -148,7 +146,7 @@ class Workload(Base):
 
     async def read(self) -> None:
         conversation = self.rng.choice(self.conversations)
-        if not (self.key and conversation.messages):
+        if not conversation.messages:
             return
         user = self.rng.choice([conversation.author, conversation.reader])
         path, key = f"{conversation.archive(user)}/messages", self.key_of(user)
@@ -168,7 +166,7 @@ class Workload(Base):
 
     async def overreach(self) -> None:
         """Asks with the agent's key for a conversation between two others."""
-        if not (self.key and self.private.messages):
+        if not self.private.messages:
             return
         id, other = self.rng.choice(self.private.recent()).id, f"users/{self.private.reader}"
         paths = [f"{other}/messages", f"{other}/conversations", *(f"{owner}/messages/{id}" for owner in (other, f"users/{AGENT}", f"rooms/{ROOM}"))]
@@ -177,8 +175,6 @@ class Workload(Base):
 
     async def follow(self, position: str) -> None:
         """The feed has no filter, so only the key keeps the rest of the company's messages out of it."""
-        await self.company.writes_format_4.wait()
-        _, self.key = await self.company.issue_key("archive:read", "chat:write", account=AGENT)
         while True:
             since = self.history.now()
             events, position = await self.company.poll_messages(AGENT, position, self.key, updates="true")

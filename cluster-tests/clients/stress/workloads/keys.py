@@ -17,7 +17,6 @@ class Workload(Base):
         return [self.repeat(1, self.issue_and_revoke)]
 
     async def issue_and_revoke(self) -> None:
-        await self.company.is_upgraded.wait()
         name, key = await self.company.issue_key("archive:read")
         for node in self.company.nodes:
             self.company.spawn(self.follow(node, name, key))

@@ -18,7 +18,6 @@ class Pupil(Client):
 
 
 class Workload(Base):
-    needs_format_4 = True
     signs_of_progress = ("blocked", "read")
 
     async def prepare(self) -> None:
@@ -30,7 +29,6 @@ class Workload(Base):
 
     async def hold_exam(self) -> None:
         """A message follows each change at once, when the sender's node is most likely to lag."""
-        await self.company.writes_format_4.wait()
         sender, other = self.rng.sample(self.pupils, 2)
         rule = (await self.api.call("POST", RULES, json={"action": "deny", "from": "group:Pupils", "to": "group:Pupils"})).json()
         for _ in range(2):

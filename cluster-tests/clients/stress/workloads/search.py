@@ -16,14 +16,12 @@ CURSOR_LIFETIME = datetime.timedelta(days=1)
 
 
 class Workload(Base):
-    needs_format_4 = True
     signs_of_progress = ("searched",)
 
     def loops(self):
         return [self.repeat(8, lambda: self.search(*self.rng.choice(SEARCHES)))]
 
     async def search(self, criteria: dict, stores: list[str]) -> None:
-        await self.company.writes_format_4.wait()
         clock = self.company.site.clock
         since, expiry, texts, after = self.history.now(), clock.now() + CURSOR_LIFETIME, [], None
         while True:
