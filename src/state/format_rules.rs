@@ -287,6 +287,10 @@ since! {
     has_archiving_policy,
 }
 
+since! {
+    format 5:
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

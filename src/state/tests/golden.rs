@@ -37,10 +37,10 @@ macro_rules! golden {
     };
 }
 
-const ALL: [Golden; NEWEST as usize] = [golden!(1), golden!(2), golden!(3), golden!(4)];
+const ALL: [Golden; NEWEST as usize] = [golden!(1), golden!(2), golden!(3), golden!(4), golden!(5)];
 
 /// The format whose files [`write_golden`] writes.
-const UNRELEASED: u8 = 4;
+const UNRELEASED: u8 = 5;
 
 fn bytes(file: &str) -> Vec<Vec<u8>> {
     let hex = file.lines().map(|line| line.split(' ').next().unwrap());
