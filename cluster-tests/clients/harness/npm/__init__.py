@@ -7,8 +7,8 @@ import subprocess
 from harness.needs import require
 
 
-def install(name: str, folder: pathlib.Path) -> pathlib.Path:
-    """Fills a folder with the files of a client and the packages of its lock file."""
+def install(name: str | pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
+    """Fills a folder with the files of a client, or of another folder, and the packages of its lock file."""
     require("npm")
     for file in (pathlib.Path(__file__).parent / name).iterdir():
         if file.is_file():
