@@ -8,13 +8,14 @@ import pytest
 # Failed assertions in support code show their values, as those in tests do. This must precede its import.
 pytest.register_assert_rewrite(*(init.parent.name for init in pathlib.Path(__file__).parent.glob("*/__init__.py")))
 
-from harness import reports, tiers
+from harness import order, reports, seeds, tiers, timing
 from harness.cluster import start_cluster
 from harness.node import Node
 
 
 def pytest_configure(config):
-    config.pluginmanager.register(tiers)
+    for plugin in (order, seeds, tiers, timing):
+        config.pluginmanager.register(plugin)
     config.pluginmanager.register(reports.Reports(config))
 
 

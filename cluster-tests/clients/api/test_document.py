@@ -10,6 +10,7 @@ import pytest
 
 from harness.fuzzing import throw_requests
 from harness.node import Node
+from harness.seeds import SEED
 
 CONFIG = """
 [throttle]
@@ -26,8 +27,8 @@ def node():
 
 
 def test_the_server_does_what_its_document_says(node, tmp_path):
-    seed = os.environ.get("SEED", "1")
-    seed = str(random.randrange(2**32)) if seed == "random" else seed
+    seed = os.environ.get("SEED", str(SEED + 1))
+    seed = str(random.SystemRandom().randrange(2**32)) if seed == "random" else seed
     ended = throw_requests(node, tmp_path, seed, os.environ.get("EXAMPLES", "8"))
     print(ended.stdout[-30_000:])
     assert ended.returncode == 0, f"seed {seed}"

@@ -1,6 +1,5 @@
 """After any history, an export has everything that a user wrote, and after an erasure none of it is left anywhere."""
 
-import os
 import random
 import re
 
@@ -14,6 +13,7 @@ from harness.login_tokens import issue
 from harness.node import DOMAIN, Node, jid
 from harness.paths import ROOT
 from harness.rest import create_user
+from harness.seeds import SEED
 from harness.xmpp import component
 from harness.xmpp.client import wait_for_pubsub
 from harness.xmpp.device import BIND, Device
@@ -22,7 +22,6 @@ from harness.xmpp.pubsub import PUBSUB
 from harness.xmpp.stanzas import change
 from harness.xmpp.user import User, body, create_room
 
-SEED = int(os.environ.get("HEARTH_TEST_SEED", "0"))
 pytestmark = pytest.mark.smoke
 
 

@@ -14,6 +14,7 @@ import requests
 from harness import npm
 from harness.node import SECRET, Node
 from harness.paths import ROOT
+from harness.ports import free_port
 from harness.rest import create_user
 from harness.waiting import TIMEOUT, eventually
 
@@ -24,7 +25,7 @@ class Gateway(http.server.ThreadingHTTPServer):
     """A load balancer in front of one node. It answers 503 while `upstream` is None."""
 
     def __init__(self, upstream):
-        super().__init__(("127.0.0.1", 0), GatewayHandler)
+        super().__init__(("127.0.0.1", free_port()), GatewayHandler)
         self.upstream, self.rejected, self.streams = upstream, 0, 0
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

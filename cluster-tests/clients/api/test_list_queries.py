@@ -27,7 +27,7 @@ def nodes():
     api_key(nodes[0], "reader", ["users:read"])
     yield nodes
     for node in nodes:
-        node.stop()
+        node.kill()
 
 
 def edit_cursor(link, edit):

@@ -58,7 +58,7 @@ def filled():
     names = {"username": "ann", "roomName": "tea", "affiliation": "members", "owner": "ann", "node": "notes"}
     yield node, {**names, "job": job.json()["id"], "quota": quota}
     for one in nodes:
-        one.stop()
+        one.kill()
 
 
 def test_every_list_ends_at_limit_1_with_the_items_of_the_whole_list(filled):

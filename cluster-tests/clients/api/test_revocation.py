@@ -154,6 +154,7 @@ def test_a_waiting_reader_of_a_single_node_gets_nothing_after_its_key_is_deleted
         assert b"confidential" not in connection.getresponse().read()
 
 
+@pytest.mark.timing
 def test_a_node_without_a_quorum_does_not_reject_a_key_that_it_has_not_heard_of(cleanup):
     network = Network()
     nodes = ready(start_cluster(network=network))

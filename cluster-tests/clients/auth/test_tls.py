@@ -19,7 +19,8 @@ from harness.certificates import Authority, Issued, pebble, presented
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.libfaketime import on_day
-from harness.node import DOMAIN, PASSWORD, SECRET, Node, free_ports, is_listening
+from harness.node import DOMAIN, PASSWORD, SECRET, Node, is_listening
+from harness.ports import free_ports
 from harness.uploads import LISTENER
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Raw, WebSocket

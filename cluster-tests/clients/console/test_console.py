@@ -1,7 +1,6 @@
 """The console in a real browser, on three nodes."""
 
 import asyncio
-import contextlib
 
 import pytest
 from axe_core_python.base import AXE_SCRIPT
@@ -42,8 +41,7 @@ def nodes():
     assert nodes[0].api("PUT", "/federation/domains/partner.example", own=True, json={"policy": "deny"}).ok
     yield nodes
     for node in nodes:
-        with contextlib.suppress(ProcessLookupError):
-            node.stop()
+        node.kill()
 
 
 @pytest.fixture(scope="module")
@@ -157,9 +155,12 @@ def test_a_change_is_on_the_screen_within_a_second(browser, nodes):
     browser.wait("return !window.same && document.querySelector('tbody :checked')?.value === 'bob'")
 
 
+@pytest.mark.timing
 def test_the_console_of_a_lone_node_opens_and_only_reads(browser, nodes):
-    nodes[1].kill()
-    lone = nodes[2]
+    *others, lone = nodes
+    eventually(lambda: lone.api("GET", "/users/ann").ok, "the user at that node")
+    for node in others:
+        node.kill()
     eventually(lambda: lone.api("GET", "/users").status_code == 503, "a node that is cut off")
     log_in(browser, lone)
     browser.wait("return document.body.innerText.includes('has had no contact with a quorum')")

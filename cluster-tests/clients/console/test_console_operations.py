@@ -7,7 +7,8 @@ import re
 from harness.certificates import Authority
 from harness.cli import cli_output
 from harness.console import Console, text
-from harness.node import DOMAIN, Node, free_ports
+from harness.node import DOMAIN, Node
+from harness.ports import free_ports
 from harness.rest import create_user, node_id
 from harness.waiting import eventually
 from harness.xmpp.client import logged_in

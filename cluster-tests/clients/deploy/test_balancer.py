@@ -23,12 +23,12 @@ from harness.xmpp.bosh import Session, body
 from harness.xmpp.client import Raw, WebSocket
 from harness.xmpp.stanzas import PING, ask
 
-pytestmark = pytest.mark.needs("haproxy")
-
-
 # The nodes never end a session in these tests, so only the balancer can.
+pytestmark = [pytest.mark.needs("haproxy"), pytest.mark.timing(down_after_ms=200_000, transfer_after_ms=600_000)]
+
+
 PORTS = '[web]\nlisten = "127.0.0.1:0"\n[components]\nlisten = "127.0.0.1:0"\n'
-CONFIG = TRUSTING + LISTENER + PORTS + "[cluster]\ndown_after_ms = 200000\ntransfer_after_ms = 600000\n"
+CONFIG = TRUSTING + LISTENER + PORTS
 BACKENDS = ("xmpp", "xmpps", "files", "streams", "bosh", "web", "components")
 # Longer than the balancer needs to give up a node that does not answer.
 DRAIN_S = 18

@@ -13,7 +13,8 @@ import yaml
 
 from deploy.manifests import FOLDER, faults, model, objects
 from harness.needs import require
-from harness.node import Node, free_ports
+from harness.node import Node
+from harness.ports import free_ports
 from harness.rest import create_user
 from harness.servers.kubernetes import CHART, run
 from harness.waiting import eventually

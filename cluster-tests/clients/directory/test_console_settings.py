@@ -14,6 +14,7 @@ from harness.cluster import start_cluster
 from harness.console import Fields, Visitor, audit, log_in, stored, text
 from harness.directory import company, gets_in, use, worker
 from harness.node import DOMAIN, Node
+from harness.ports import free_port
 from harness.servers import slapd as directory
 from harness.servers.slapd import ACTIVE, OPEN, READER, READERS_PASSWORD, entry
 
@@ -146,7 +147,7 @@ def test_the_stored_password_goes_only_to_its_server(slapd, nodes, admin):
     fields = Fields(page).values
     assert Fields(page).inputs[BIND_PASSWORD]["type"] == "password" and not leaks(page)
     assert "The test succeeded" in text(admin.post(FORM, fields | TEST))
-    with socket.create_server(("127.0.0.1", 0)) as other:
+    with socket.create_server(("127.0.0.1", free_port())) as other:
         port = str(other.getsockname()[1])
         for moved in ({"ldap.host": "127.0.0.1"}, {"ldap.host": f"localhost localhost:{port}"}, {"ldap.port": port}, {"security": "none"}):
             for step in (TEST, SAVE):

@@ -88,6 +88,7 @@ def test_inbound_messages_are_confirmed_only_after_they_are_committed(hearth, st
     assert sorted(hearth.login(recipient.partition("@")[0]).archive()) == ["acknowledged", "pinged"]
 
 
+@pytest.mark.timing
 def test_what_a_peer_without_acknowledgements_has_sent_arrives_when_the_quorum_is_back(hearth, start_peer):
     peer, node = start_peer(), hearth.nodes[0]
     recipient, stream = hearth.account(new_name()), peer.connect(node=node)
@@ -149,6 +150,7 @@ def test_subscriptions_and_invitations_wait_for_the_peer_and_requests_do_not(hea
     assert peer.pending("iq", sender=ann.full) + peer.pending("presence", to=f"room@{peer.domain}/ann", type=None) == []
 
 
+@pytest.mark.timing
 def test_a_connection_from_the_peer_ends_the_backoff(hearth, start_peer):
     peer, ann = start_peer(listens=False), hearth.online()
     ann.say(peer.jid(), "waiting")
@@ -206,6 +208,7 @@ def test_a_sender_with_a_thousand_waiting_messages_is_refused_and_others_are_not
 # Failing nodes
 
 
+@pytest.mark.timing
 def test_the_next_owner_of_a_link_repeats_what_was_not_confirmed(hearth, start_peer):
     peer = start_peer()
     hearth.online().say(peer.jid(), "confirmed")
@@ -229,6 +232,7 @@ def test_the_next_owner_of_a_link_repeats_what_was_not_confirmed(hearth, start_p
     assert_identical(hearth.nodes)
 
 
+@pytest.mark.timing
 def test_a_remote_occupant_stays_when_the_nodes_of_both_connections_die(hearth, start_peer):
     peer = start_peer()
     hearth.online().say(peer.jid(), "hello")

@@ -73,6 +73,7 @@ def test_denying_a_domain_ends_its_presence_and_rooms_and_allowing_it_again_send
     peer.take("iq", child="ping")
 
 
+@pytest.mark.timing
 def test_a_node_that_was_declared_down_delivers_a_peers_old_messages_but_not_its_old_presence(hearth, start_peer):
     peer, (healthy, _, frozen) = start_peer(), hearth.nodes
     ann, stream = hearth.online(node=healthy), peer.connect(node=frozen)

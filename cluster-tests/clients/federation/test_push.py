@@ -338,6 +338,7 @@ def test_the_phones_of_a_dead_node_are_woken_and_stay_registered(hearth, service
     hearth.start()
 
 
+@pytest.mark.timing
 def test_an_unanswered_notification_is_repeated_as_soon_as_the_links_have_a_new_owner(hearth):
     with scripted_peers(hearth) as start_peer:
         peer = start_peer("push")

@@ -15,14 +15,13 @@ from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.faults.clock import Clock
 from harness.metrics import metric
-from harness.node import OLD_0_2, Node, free_ports
+from harness.node import OLD_0_2, Node
+from harness.ports import free_ports
 from harness.process import let_pass
 from harness.rest import create_user
 from harness.uploads import LISTENER, People, https, put
 from harness.waiting import eventually
 
-# Leadership stays where it is.
-STABLE = "[cluster]\ntransfer_after_ms = 3600000\n"
 UNHEALTHY = 7
 
 
@@ -35,13 +34,13 @@ def nodes():
         node.kill()
 
 
-def start(nodes, size=3, config=LISTENER + STABLE, **more):
+def start(nodes, size=3, config=LISTENER, **more):
     nodes.extend(start_cluster(size, config=config, **more))
     create_user(nodes[0], "ann")
     return sorted(nodes, key=node_id)
 
 
-def join(nodes, seed, config=LISTENER + STABLE):
+def join(nodes, seed, config=LISTENER):
     """Starts one more node, and waits until it votes."""
     (port,) = free_ports(1)
     seeds = ",".join(address(node) for node in nodes[-3:])
@@ -158,8 +157,9 @@ def test_a_dead_node_can_be_removed_when_its_files_are_lost_for_good(nodes, way_
     eventually(lambda: run_cli(asked, "cluster", "status").returncode == 0, "a healthy cluster")
 
 
+@pytest.mark.timing
 def test_automatic_removal_waits_for_the_files_of_a_silent_node(nodes):
-    *others, holder = cluster = start(nodes, 4, LISTENER + STABLE + "remove_after_s = 8\n")
+    *others, holder = cluster = start(nodes, 4, LISTENER + "[cluster]\nremove_after_s = 8\n")
     ((_, data),) = upload(cluster).items()
     removed = node_id(holder)
     leave_only_copy_on(holder, cluster, data)
@@ -202,7 +202,7 @@ def test_a_new_node_skips_peers_with_corrupt_copies(nodes):
 
 
 def test_the_scrub_repairs_files_that_nobody_reads(nodes):
-    cluster = start(nodes, config=LISTENER + "scrub_interval_s = 1\n" + STABLE)
+    cluster = start(nodes, config=LISTENER + "scrub_interval_s = 1\n")
     flipped, deleted = upload(cluster, count=2).values()
     flip_bit(cluster[1], flipped)
     copy_of(cluster[1], deleted).unlink()

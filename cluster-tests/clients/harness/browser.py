@@ -4,13 +4,13 @@ import base64
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import time
 
 import requests
 
 from harness.needs import find_program, require
+from harness.ports import free_port
 
 SCRIPT_TIMEOUT = 30
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
@@ -27,8 +27,7 @@ class WebBrowser:
     def __init__(self, width: int = 1280, height: int = 860, dark: bool = False, accepts_any_certificate: bool = False):
         require("chromium")
         browser, driver = find_program("chromium"), find_program("chromedriver")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = free_port()
         in_utc = {**os.environ, "TZ": "UTC"}
         self.driver = subprocess.Popen([driver, f"--port={port}"], env=in_utc, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.url = f"http://127.0.0.1:{port}/session"

@@ -10,7 +10,8 @@ import ssl
 import subprocess
 
 from harness.needs import require
-from harness.node import DOMAIN, free_ports, is_listening
+from harness.node import DOMAIN, is_listening
+from harness.ports import free_ports
 from harness.waiting import TIMEOUT, eventually
 
 P256 = ("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1")

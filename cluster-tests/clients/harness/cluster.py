@@ -1,10 +1,12 @@
 """Several nodes that form one cluster."""
 
+import random
 from collections.abc import Callable, Iterable
 
 from harness.metrics import is_leader
 from harness.network import Network
-from harness.node import Fault, Node, free_ports
+from harness.node import Fault, Node
+from harness.ports import free_address, free_port
 from harness.waiting import eventually
 
 
@@ -19,9 +21,9 @@ def start_cluster(
     """Starts nodes that form one cluster, and waits until all are voters: before that it may not survive a failure.
 
     `founder` is another binary for the first seed, which bootstraps the cluster. `faults` maps an index of the result to that node's faults."""
-    addresses = [(f"127.0.0.1:{port}",) * 2 for port in free_ports(size)]
-    if network:
-        addresses = [network.add(at, port) for at, port in enumerate(free_ports(size))]
+    # The node with the lowest address is the first leader. The test's seed decides which one that is.
+    shuffled = {at: network.add(at, free_port()) if network else (free_address(),) * 2 for at in random.sample(range(size), size)}
+    addresses = [shuffled[at] for at in range(size)]
     common = ["--cluster-seeds", ",".join(seed for _, seed in addresses), "--cluster-bootstrap-expect", str(size)]
     first = min(seed for _, seed in addresses)
     nodes = [

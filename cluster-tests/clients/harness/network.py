@@ -4,6 +4,8 @@ import collections
 import socket
 import threading
 
+from harness.ports import free_port
+
 
 def _open() -> threading.Event:
     event = threading.Event()
@@ -23,7 +25,7 @@ class Network:
         host = f"127.0.0.{10 + at}"
         self.passes[host] = threading.Event()
         self.passes[host].set()
-        proxy = socket.create_server(("127.0.0.1", 0))
+        proxy = socket.create_server(("127.0.0.1", free_port()))
         threading.Thread(target=self._accept, args=(proxy, host, port), daemon=True).start()
         return f"{host}:{port}", f"127.0.0.1:{proxy.getsockname()[1]}"
 

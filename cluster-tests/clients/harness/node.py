@@ -1,9 +1,7 @@
 """One process of the real `hearth` binary, with its own data directory."""
 
-import contextlib
 import os
 import pathlib
-import random
 import re
 import socket
 import subprocess
@@ -14,6 +12,8 @@ from typing import Protocol
 
 import requests
 
+from harness.config import completed
+from harness.ports import free_address
 from harness.waiting import TIMEOUT
 
 PASSWORD = "test-password"
@@ -48,7 +48,7 @@ def _with_faults(environment: Mapping[str, str], faults: Iterable[Fault]) -> dic
 
 
 class Node:
-    """A running node. Changes to `command`, `environment` and `faults` take effect at its next start."""
+    """A running node, which keeps its ports. Changes to `command`, `environment` and `faults` take effect at its next start."""
 
     def __init__(
         self,
@@ -62,10 +62,10 @@ class Node:
         self.folder = tempfile.TemporaryDirectory(prefix="hearth-clients-")
         data = pathlib.Path(self.folder.name) / "data"
         self.data, self.certificate = data, data / "xmpp-cert.pem"
-        file = pathlib.Path(self.folder.name) / "hearth.toml"
-        file.write_text(config)
-        ports = [option for name in ("rest", "xmpp", "xmpps") for option in (f"--{name}-listen", "127.0.0.1:0")]
-        arguments = ["serve", *ports, "--domain", DOMAIN, "--data-dir", data, "--config", file, *options]
+        self._config_file, self._is_member = data.with_name("hearth.toml"), "--cluster-listen" in options
+        self._config_file.write_text(completed(config, self._is_member))
+        ports = [option for name in ("rest", "xmpp", "xmpps") for option in (f"--{name}-listen", free_address())]
+        arguments = ["serve", *ports, "--domain", DOMAIN, "--data-dir", data, "--config", self._config_file, *options]
         self.environment = {
             **os.environ,
             **(environment or {}),
@@ -85,6 +85,8 @@ class Node:
     def _start(self) -> None:
         if self.follower:
             self.follower.join(TIMEOUT)  # or the end of the old process's log would count as the new one's
+        # The test may have replaced the file.
+        self._config_file.write_text(completed(self._config_file.read_text(), self._is_member))
         launchers = [argument for fault in self.faults for argument in fault.launcher]
         environment = _with_faults(self.environment, self.faults)
         self.process = subprocess.Popen([*launchers, *self.command], env=environment, stderr=subprocess.PIPE, text=True, encoding="utf-8")
@@ -165,16 +167,6 @@ class Node:
             raise
         finally:
             self.folder.cleanup()
-
-
-def free_ports(count: int) -> list[int]:
-    """Unused ports. They are below the ephemeral range, so they stay free."""
-    ports: set[int] = set()
-    while len(ports) < count:
-        port = random.SystemRandom().randrange(10_000, 30_000)  # tests seed the other generator
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            ports.add(port)
-    return list(ports)
 
 
 def is_listening(address: str, port: int) -> bool:

@@ -28,13 +28,16 @@ def _append(variable: str, lines: Iterable[str]) -> None:
 def _left_out(items: Sequence[pytest.Item], expression: str) -> list[str]:
     by_needs: collections.Counter[tuple[str, ...]] = collections.Counter()
     others: collections.Counter[str] = collections.Counter()
+    is_smoke_tier = expression.removesuffix(" and not timing") == "smoke"
     for item in items:
+        if is_smoke_tier and item.get_closest_marker("smoke"):
+            continue  # a later step runs the timing tests
         if item.get_closest_marker("slow"):
             others["are marked slow"] += 1
         elif names := needs_of(item):
             by_needs[tuple(names)] += 1
         else:
-            others["are not marked smoke" if expression == "smoke" else f"do not match -m '{expression}'"] += 1
+            others["are not marked smoke" if is_smoke_tier else f"do not match -m '{expression}'"] += 1
     groups = by_needs.most_common()
     counts = [(f"need {', '.join(names)}", count) for names, count in groups[:MAX_NEED_GROUPS]]
     if rest := groups[MAX_NEED_GROUPS:]:

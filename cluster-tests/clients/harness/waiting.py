@@ -11,9 +11,10 @@ T = TypeVar("T")
 
 
 def eventually(condition: Callable[[], T], what: str, timeout: float = TIMEOUT) -> T:
-    """Polls a condition until it holds, and returns its value."""
-    deadline = time.monotonic() + timeout
+    """Polls a condition until it holds, and returns its value. A long wait polls less often, to save the nodes' CPU time."""
+    start = time.monotonic()
     while not (value := condition()):
-        assert time.monotonic() < deadline, f"not in time: {what}"
-        time.sleep(0.05)
+        waited = time.monotonic() - start
+        assert waited < timeout, f"not in time: {what}"
+        time.sleep(min(max(waited / 10, 0.05), 0.2))
     return value

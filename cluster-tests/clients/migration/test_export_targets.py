@@ -14,8 +14,9 @@ import types
 import pytest
 
 from harness.cli import run_cli
-from harness.node import DOMAIN, PASSWORD, Node, free_ports, is_listening
+from harness.node import DOMAIN, PASSWORD, Node, is_listening
 from harness.paths import ROOT
+from harness.ports import free_ports
 from harness.waiting import eventually
 from harness.xmpp.client import HEADER, Raw, wait_for_pubsub
 from harness.xmpp.stanzas import ask, change, finish

@@ -4,8 +4,9 @@ import pytest
 
 from harness.cluster import start_cluster
 from harness.health import expect, overview
-from harness.node import CLUSTER_SECRET, free_ports
+from harness.node import CLUSTER_SECRET
 from harness.offline import create_group, groups
+from harness.ports import free_ports
 from harness.waiting import eventually
 
 NEW_SECRET = "another-cluster-secret-4567"

@@ -18,7 +18,8 @@ from harness.directory import company, person, renew, use
 from harness.health import expect, finding, overview
 from harness.libfaketime import on_day
 from harness.metrics import metric
-from harness.node import DOMAIN, SECRET, Node, free_ports
+from harness.node import DOMAIN, SECRET, Node
+from harness.ports import free_ports
 from harness.rest import create_user
 from harness.servers import slapd as directory
 from harness.servers.slapd import OPEN
@@ -149,7 +150,6 @@ def test_the_console_says_that_it_is_disconnected_and_reconnects(cleanup):
         browser.wait("return document.querySelector('h1').innerText.startsWith(arguments[0])", words, timeout=TIMEOUT)
 
     node = Node(start=False)
-    node.command[node.command.index("--rest-listen") + 1] = f"127.0.0.1:{free_ports(1)[0]}"
     node.resume()
     cleanup.callback(node.kill)
     browser = WebBrowser()

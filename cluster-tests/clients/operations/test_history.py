@@ -136,6 +136,7 @@ def test_the_history_can_be_turned_off():
             node.kill()
 
 
+@pytest.mark.timing
 def test_elections_are_recorded_and_the_history_works_without_a_quorum(nodes):
     """It comes last, because it kills nodes."""
     create_user(nodes[0], "ann")

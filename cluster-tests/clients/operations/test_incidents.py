@@ -19,7 +19,8 @@ from harness.faults.disk import Disk, Operation
 from harness.health import events, expect, finding, node_name, overview
 from harness.metrics import is_leader
 from harness.network import Network
-from harness.node import Node, free_ports, jid
+from harness.node import Node, jid
+from harness.ports import free_ports
 from harness.rest import create_user, node_id
 from harness.servers.webhooks import Receiver
 from harness.waiting import eventually
@@ -60,6 +61,7 @@ def stall(node):
 
 
 @pytest.mark.needs("promtool")
+@pytest.mark.timing
 def test_an_idle_cluster_that_cannot_commit_is_critical_and_says_so_without_a_quorum(cleanup, receiver):
     nodes = first, second, witness = cluster(cleanup, config=notifying(receiver))
     names = [node_name(node) for node in (first, second)]
@@ -79,6 +81,7 @@ def test_an_idle_cluster_that_cannot_commit_is_critical_and_says_so_without_a_qu
 
 
 @pytest.mark.smoke
+@pytest.mark.timing
 def test_a_leader_whose_disk_stalls_hands_over_and_is_no_redundancy(cleanup, receiver):
     first, *others = cluster(cleanup, config=notifying(receiver, "admin"))
     name = node_name(first)
@@ -173,6 +176,7 @@ def test_every_node_reports_a_link_that_fails_in_one_direction_and_requests_over
 
 
 @pytest.mark.parametrize("direction", ["outgoing", "incoming"])
+@pytest.mark.timing
 def test_all_nodes_agree_when_all_links_of_one_fail_in_one_direction(cleanup, direction):
     network = Network()
     nodes = cluster(cleanup, network=network)
@@ -264,6 +268,7 @@ def test_the_test_notification_reports_each_recipient(cleanup, receiver):
     assert receiver.url not in report and "Bearer token" not in report
 
 
+@pytest.mark.timing
 def test_the_lost_quorum_of_one_node_is_cleared_only_when_it_is_back(cleanup, receiver):
     network = Network()
     nodes = cluster(cleanup, network=network, config=notifying(receiver))

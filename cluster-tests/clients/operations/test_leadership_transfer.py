@@ -3,11 +3,9 @@
 import pytest
 
 from harness.cluster import start_cluster
+from harness.config import LONG_TIMERS
 from harness.health import node_name
 from harness.waiting import eventually
-
-# Leadership stays where the test puts it, and a dead node stays a member that is up.
-CONFIG = "[cluster]\ntransfer_after_ms = 3600000\nfence_after_ms = 50000\ndown_after_ms = 200000\n"
 
 
 def status(node):
@@ -15,8 +13,9 @@ def status(node):
 
 
 @pytest.mark.parametrize("victim", [0, 1])
+@pytest.mark.timing(**LONG_TIMERS)
 def test_a_transfer_to_a_dead_node_is_refused_and_the_leader_stays(victim):
-    nodes = start_cluster(config=CONFIG)
+    nodes = start_cluster()
     try:
         by_id = {status(node)["nodeId"]: node for node in nodes}
         before = status(nodes[0])

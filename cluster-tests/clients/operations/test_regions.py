@@ -10,6 +10,7 @@ import pytest
 
 from harness.cluster import start_cluster
 from harness.metrics import is_leader
+from harness.ports import free_port
 from harness.rest import create_user
 from harness.uploads import LISTENER, People, https, put
 from harness.waiting import eventually
@@ -23,7 +24,7 @@ class DelayingNetwork:
 
     def add(self, _: int, port: int) -> tuple[str, str]:
         """Returns the address where the node has to listen, and the address of its proxy."""
-        proxy = socket.create_server(("127.0.0.1", 0))
+        proxy = socket.create_server(("127.0.0.1", free_port()))
         threading.Thread(target=self._accept, args=(proxy, port), daemon=True).start()
         return f"127.0.0.1:{port}", f"127.0.0.1:{proxy.getsockname()[1]}"
 
@@ -69,6 +70,7 @@ def is_ready(node):
 
 
 @pytest.mark.smoke
+@pytest.mark.timing
 def test_a_cluster_forms_serves_and_fails_over_at_a_round_trip_of_300_ms():
     nodes = start_cluster(network=DelayingNetwork(0.3), config=LISTENER)
     try:
@@ -90,6 +92,7 @@ def test_a_cluster_forms_serves_and_fails_over_at_a_round_trip_of_300_ms():
             node.kill()
 
 
+@pytest.mark.timing
 def test_the_log_names_a_round_trip_that_is_too_long():
     network = DelayingNetwork(0)
     nodes = start_cluster(network=network)

@@ -91,6 +91,7 @@ def assert_no_secret(files, *more):
             assert secret not in content, f"{name} has {secret}"
 
 
+@pytest.mark.timing
 def test_a_report_has_every_part_of_every_node_that_responds(cleanup):
     nodes = started(cleanup, *start_cluster())
     first, frozen, dead = ids = [node_id(node) for node in nodes]

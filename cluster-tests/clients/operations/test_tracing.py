@@ -13,8 +13,9 @@ import requests
 from harness import metrics
 from harness.cluster import leader_and_follower, start_cluster
 from harness.console import Console
-from harness.node import SECRET, Node, free_ports
+from harness.node import SECRET, Node
 from harness.openfire import DATA
+from harness.ports import free_ports
 from harness.servers.otlp import OtlpReceiver
 from harness.waiting import TIMEOUT, eventually
 

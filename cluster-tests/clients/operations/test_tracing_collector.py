@@ -8,7 +8,8 @@ import pytest
 
 from harness.cluster import leader_and_follower, start_cluster
 from harness.needs import find_collector
-from harness.node import free_ports, is_listening
+from harness.node import is_listening
+from harness.ports import free_ports
 from harness.waiting import TIMEOUT, eventually
 
 COLLECTOR = find_collector()

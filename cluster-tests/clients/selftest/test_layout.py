@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from harness.order import LONG_FILES
 from harness.paths import SUITE
 
 FOLDERS = {init.parent.name for init in SUITE.glob("*/__init__.py")}
@@ -50,6 +51,10 @@ def test_no_module_imports_a_test_file_or_another_subject():
 
 def test_every_test_file_is_in_the_folder_of_a_subject():
     assert {path.parent for path in SUITE.rglob("test_*.py")} <= {SUITE / folder for folder in FOLDERS - {"harness", "tools"}}
+
+
+def test_the_files_that_start_first_exist():
+    assert [name for name in LONG_FILES if not (SUITE / name).exists()] == []
 
 
 def guarantees() -> dict[str, set[str]]:

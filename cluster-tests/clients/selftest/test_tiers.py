@@ -22,6 +22,21 @@ def test_release(): pass
 @pytest.mark.slow
 def test_slow(): pass
 """
+TIMERS = """
+import tomllib
+from harness.config import LONG_TIMERS, completed
+
+@pytest.fixture(scope="module")
+def timers(): return tomllib.loads(completed("[cluster]", is_member=True))["cluster"]
+
+@pytest.mark.timing
+def test_defaults(timers): assert timers == {}
+
+def test_long(timers): assert timers == LONG_TIMERS
+
+@pytest.mark.timing(down_after_ms=9000)
+def test_own(timers): assert timers == {"down_after_ms": 9000}
+"""
 
 
 @pytest.fixture
@@ -52,8 +67,13 @@ def test_skips_durations_and_deselected_tests_are_reported_once(run, tmp_path, o
     ]
 
 
+def test_each_test_gets_the_timers_of_its_marker_also_from_a_shared_fixture(run):
+    assert "3 passed" in run(TIMERS)
+
+
 def test_the_smoke_tier_says_why_it_left_tests_out(run, tmp_path):
-    assert "1 passed, 3 deselected" in run(TIERS, "-m", "smoke")
+    timing = "@pytest.mark.smoke\n@pytest.mark.timing\ndef test_timing(): pass"
+    assert "1 passed, 4 deselected" in run(TIERS + timing, "-m", "smoke and not timing")
     reasons = ("need release", "are not marked smoke", "are marked slow")
     assert (tmp_path / "LEFT_OUT").read_text().splitlines() == [f"1\tPython tests that {reason}" for reason in reasons]
 

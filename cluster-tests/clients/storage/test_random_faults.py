@@ -5,7 +5,6 @@ HEARTH_TEST_SEED repeats the faults of a run.
 
 import concurrent.futures
 import contextlib
-import os
 import random
 import shutil
 import threading
@@ -22,6 +21,7 @@ from harness.faults.power import power_supply
 from harness.health import overview
 from harness.node import Node
 from harness.process import crash
+from harness.seeds import SEED
 from harness.waiting import eventually
 from storage.support import add_reader, archive, fingerprint, is_healthy, noise
 
@@ -34,9 +34,7 @@ CONFIG = "[store]\nsnapshot_log_entries = 40\nkept_log_bytes = 100000\n"
 
 @pytest.fixture
 def rng():
-    seed = int(os.environ.get("HEARTH_TEST_SEED") or random.SystemRandom().randrange(2**32))
-    print(f"HEARTH_TEST_SEED={seed}")
-    return random.Random(seed)
+    return random.Random(SEED)
 
 
 def is_complete(found, acknowledged):
@@ -99,6 +97,7 @@ def inject(rng, node, cut):
 
 
 @pytest.mark.parametrize("rounds", [3, pytest.param(60, marks=pytest.mark.slow)])
+@pytest.mark.timing
 def test_a_cluster_with_one_damaged_node_loses_nothing_and_heals(rng, rounds):
     nodes = start_cluster(config=CONFIG, faults=lambda _: [Disk()])
     healthy, victim = nodes[0], nodes[2]

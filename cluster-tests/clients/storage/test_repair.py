@@ -73,6 +73,7 @@ def test_the_scrub_finds_what_nobody_reads(nodes):
     assert not list(node.data.glob("set-aside-*"))
 
 
+@pytest.mark.timing
 def test_a_leader_replaces_its_damaged_snapshot_for_a_new_node(nodes):
     leader, follower = leader_and_follower(nodes)
     bodies = fill(leader, 5)

@@ -17,7 +17,8 @@ from harness.browser import WebBrowser
 from harness.certificates import Authority
 from harness.cli import cli_output
 from harness.console import Console, log_in
-from harness.node import DOMAIN, Node, free_ports
+from harness.node import DOMAIN, Node
+from harness.ports import free_ports
 from harness.rest import create_user, node_id
 from harness.waiting import eventually
 from harness.xmpp.client import Client
@@ -63,8 +64,6 @@ def start(folder: str) -> list[Node]:
     for program, address in zip(programs, addresses, strict=True):
         os.environ["HEARTH_BIN"] = program
         node = Node(options=["--cluster-listen", address, *common], start=False)
-        # The overview shows the configured ports.
-        node.command = [f"127.0.0.1:{free_ports(1)[0]}" if part == "127.0.0.1:0" else part for part in node.command]
         nodes.append(node)
     with ThreadPoolExecutor() as pool:
         list(pool.map(Node.resume, nodes))

@@ -38,10 +38,8 @@ OLD, NEW = os.environ.get("OLD"), os.environ.get("HEARTH_BIN")
 
 # Between two messages or writes of one client, in seconds: it must not matter how fast the machine is.
 PAUSE = 0.2
-# Leadership stays where the test puts it, also on a slow machine.
-CALM = "[cluster]\ntransfer_after_ms = 3600000\nfence_after_ms = 20000\ndown_after_ms = 40000\n"
 # Whoever was away needs a snapshot.
-CONFIG = KEEPING + CALM + "[store]\nsnapshot_log_entries = 100\nkept_log_bytes = 0\n"
+CONFIG = KEEPING + "[store]\nsnapshot_log_entries = 100\nkept_log_bytes = 0\n"
 
 
 @functools.cache
@@ -289,7 +287,7 @@ def test_old_nodes_become_new_ones_while_people_talk():
 
 @pytest.mark.needs("release")
 def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_path):
-    nodes = start_cluster(config=CALM, binary=OLD, founder=NEW)
+    nodes = start_cluster(binary=OLD, founder=NEW)
     try:
         cluster = Upgrade(nodes, newest_format(OLD))
         assert cluster.status()["format"] == cluster.old_format
@@ -310,7 +308,7 @@ def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_p
 @pytest.mark.slow
 @pytest.mark.needs("release-0.2")
 def test_old_and_new_nodes_continue_the_sorted_lists_of_each_other():
-    nodes = start_cluster(config=CALM, binary=OLD_0_2)
+    nodes = start_cluster(binary=OLD_0_2)
     try:
         create_user(nodes[0], "ann")
         for number, name in enumerate(NAMES):

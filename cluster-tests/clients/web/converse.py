@@ -7,6 +7,7 @@ import pathlib
 import threading
 
 from harness.node import DOMAIN
+from harness.ports import free_port
 from harness.waiting import eventually
 
 JANE = f"jane@{DOMAIN}"
@@ -33,7 +34,7 @@ class Page(http.server.SimpleHTTPRequestHandler):
 def site(folder, nodes):
     """Serves the page, which may reach only itself and the nodes."""
     files = "".join(f" https://127.0.0.1:{node.ports['files']}" for node in nodes if "files" in node.ports)
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Page, directory=folder)) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), functools.partial(Page, directory=folder)) as server:
         server.policy = POLICY.format(" ".join(map(websocket, nodes)) + files).replace("data:", f"data:{files}")
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         try:

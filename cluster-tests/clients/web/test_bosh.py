@@ -150,6 +150,7 @@ def test_a_wrong_password_fails(nodes):
     assert session.expect("failure", session.post(plain_auth("ann", "wrong"))).all("not-authorized")
 
 
+@pytest.mark.timing
 def test_a_held_request_is_answered_by_a_message_or_after_the_wait(nodes, ann, user):
     session = online(nodes, user)
     for node in nodes:
@@ -301,6 +302,7 @@ def test_a_message_that_no_request_has_fetched_outlives_terminate(nodes, ann, us
     assert "unread" in texts(last.stanzas) + at_next_login(nodes, user, ann)
 
 
+@pytest.mark.timing
 def test_a_pause_releases_all_requests_and_keeps_messages(nodes, ann, user):
     session = online(nodes, user)
     held = session.hold()
@@ -318,6 +320,7 @@ def test_a_pause_above_maxpause_is_a_policy_violation(nodes, user):
 
 
 @pytest.mark.parametrize("terms", [{"hold": 0}, {"wait": 0}], ids=["hold", "wait"])
+@pytest.mark.timing
 def test_a_polling_client_is_answered_at_once(nodes, ann, user, terms):
     session = online(nodes, user, **terms)
     assert (session.created.get("hold"), session.created.get("requests")) == ("0", "1") and session.created.get("polling")
@@ -356,6 +359,7 @@ def test_a_session_needs_the_domain_of_the_server(nodes, to, condition):
     assert Session(nodes).create(to=to).terminal == condition
 
 
+@pytest.mark.timing
 def test_an_unknown_sid_is_not_found_at_any_node(nodes, user):
     session = Session(nodes).login(user)
 
@@ -411,12 +415,14 @@ def test_stanzas_without_a_namespace_are_accepted(nodes, ann, user):
 # Limits
 
 
+@pytest.mark.timing
 def test_a_body_above_the_limit_is_refused_before_it_is_sent(nodes):
     with quickly():
         request = Request(nodes[0], b"<body ", headers={"Content-Length": str(MAX_BODY_BYTES + 1)})
         assert request.response().terminal == "policy-violation"
 
 
+@pytest.mark.timing
 def test_a_chunked_body_above_the_limit_is_refused(nodes):
     with quickly():
         assert Request(nodes[0], iter([b" " * (MAX_BODY_BYTES + 1)])).response().terminal == "policy-violation"
@@ -430,6 +436,7 @@ def test_large_stanzas_pass_through_another_node_up_to_the_stanza_limit(nodes, u
     assert "policy-violation" in (last.terminal, last.stream_error)
 
 
+@pytest.mark.timing
 def test_a_client_cannot_have_more_requests_held_than_the_server_allows(nodes, user):
     session = Session(nodes).login(user, hold=50, wait=3600)
     assert (session.created.get("hold"), session.created.get("wait")) == ("1", "60")
@@ -441,6 +448,7 @@ def test_a_client_cannot_have_more_requests_held_than_the_server_allows(nodes, u
     eventually(lambda: session.jid not in nodes[0].sessions(), "the end of the session")
 
 
+@pytest.mark.timing
 def test_sessions_that_have_not_logged_in_are_limited_per_address_and_in_total():
     with one_node(f"{CONFIG}[xmpp]\nlogins = 3\nlogins_per_address = 2\n") as node:
 
@@ -456,6 +464,7 @@ def test_sessions_that_have_not_logged_in_are_limited_per_address_and_in_total()
         eventually(lambda: client(3).create().terminal is None, "room for another login")
 
 
+@pytest.mark.timing
 def test_a_request_above_the_connection_limit_is_refused_and_not_left_waiting():
     with one_node(f"{WEB}allow_plain = true\nconnections = 4\n") as node:
         sessions = [Session([node]).login("ann", f"tab{number}") for number in range(4)]

@@ -11,7 +11,9 @@ import requests
 
 from harness import npm
 from harness.browser import WebBrowser
-from harness.node import DOMAIN, SECRET, Node, free_ports
+from harness.cluster import start_cluster
+from harness.node import DOMAIN, SECRET
+from harness.ports import free_port
 from harness.rest import create_user
 from harness.servers.haproxy import TRUSTING, balanced
 from harness.uploads import LISTENER
@@ -35,19 +37,10 @@ def browser():
 
 @pytest.fixture(scope="module")
 def nodes(browser):
-    """They keep their ports for HTTP when they restart."""
-    ports = free_ports(9)
-    seeds, nodes = [f"127.0.0.1:{port}" for port in ports[:3]], []
-    for seed, api, web in zip(seeds, ports[3:6], ports[6:], strict=True):
-        options = ["--cluster-listen", seed, "--cluster-seeds", ",".join(seeds), "--cluster-bootstrap-expect", "3"]
-        node = Node(f'{LISTENER}{TRUSTING}[web]\nlisten = "127.0.0.1:{web}"\nallow_plain = true\n', options, start=False)
-        node.command[node.command.index("--rest-listen") + 1] = f"127.0.0.1:{api}"
-        node._start()
-        nodes.append(node)
+    nodes = start_cluster(config=f'{LISTENER}{TRUSTING}[web]\nlisten = "127.0.0.1:0"\nallow_plain = true\n')
     try:
         for node in nodes:
-            port_of(node.serving(), "http")
-        eventually(lambda: len(nodes[0].voters()) == 3, "the vote of every node")
+            port_of(node, "http")
         create_user(nodes[0], "ann")
         for node in nodes:
             wait_for_pubsub(node, "ann")
@@ -75,7 +68,7 @@ def service(balancer, listener="http"):
 @contextlib.contextmanager
 def site(folder, balancer):
     """Serves a page from another origin than BOSH."""
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Page, directory=folder)) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), functools.partial(Page, directory=folder)) as server:
         server.policy = POLICY.format(f"{service(balancer)} {service(balancer, 'api')}")
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         try:

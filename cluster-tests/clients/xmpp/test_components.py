@@ -14,7 +14,8 @@ from harness.chat_api import account, archived, block, call, online, ready
 from harness.cluster import start_cluster
 from harness.metrics import metric
 from harness.needs import find_program, require
-from harness.node import DOMAIN, Node, free_ports, jid
+from harness.node import DOMAIN, Node, jid
+from harness.ports import free_ports
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Raw, logged_in
 from harness.xmpp.component import LISTENER, SECRET, Component, connect, path, register, status, stream_error

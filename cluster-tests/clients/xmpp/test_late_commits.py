@@ -9,11 +9,10 @@ from harness.waiting import eventually
 from harness.xmpp.client import Raw
 
 PROPOSE_TIMEOUT = 20
-CALM = "[cluster]\nfence_after_ms = 60000\ndown_after_ms = 120000\n"
 
 
 def test_a_session_that_opens_after_its_login_has_timed_out_is_closed():
-    nodes = start_cluster(config=CALM, faults=lambda _: [Disk()])
+    nodes = start_cluster(faults=lambda _: [Disk()])
     try:
         first = leader(nodes)
         create_user(first, "ann")
@@ -32,7 +31,7 @@ def test_a_session_that_opens_after_its_login_has_timed_out_is_closed():
 
 
 def test_an_initial_presence_that_takes_long_brings_the_presence_of_others():
-    nodes = start_cluster(config=CALM, faults=lambda _: [Disk()])
+    nodes = start_cluster(faults=lambda _: [Disk()])
     try:
         first = leader(nodes)
         create_user(first, "ann")

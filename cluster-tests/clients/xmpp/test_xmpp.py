@@ -357,4 +357,4 @@ def test_the_sessions_of_a_dead_node_end_everywhere():
         asyncio.run(run(nodes))
     finally:
         for node in nodes:
-            node.stop()
+            node.kill()

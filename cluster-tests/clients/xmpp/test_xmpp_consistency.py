@@ -13,8 +13,6 @@ from harness.rest import create_user
 from harness.xmpp.client import Raw
 from harness.xmpp.stanzas import ask, change
 
-# A node that is cut off goes on serving, and the leader stays where it is.
-PATIENT = "[cluster]\nfence_after_ms = 50000\ndown_after_ms = 60000\ntransfer_after_ms = 600000\n"
 PING = "<ping xmlns='urn:xmpp:ping'/>"
 
 
@@ -23,7 +21,7 @@ class Lagging:
 
     def __init__(self):
         self.network = Network()
-        self.nodes = start_cluster(network=self.network, config=PATIENT)
+        self.nodes = start_cluster(network=self.network)
         for user in ("ann", "bob", "cid", "dee"):
             create_user(self.nodes[0], user)
 

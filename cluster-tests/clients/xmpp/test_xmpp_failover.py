@@ -1,7 +1,6 @@
 """People talk on three nodes while nodes fail. No message is lost, doubled or out of order."""
 
 import asyncio
-import random
 import re
 import signal
 
@@ -85,7 +84,6 @@ def talk_while(disturb, check_all, room=None):
         assert sum(len(talker.acked) for talker in talkers) > 100
         assert sum(talker.reconnects for talker in talkers) >= 2
 
-    random.seed(5)
     network = Network()
     nodes = start_cluster(network=network)
     try:
@@ -97,8 +95,7 @@ def talk_while(disturb, check_all, room=None):
         asyncio.run(run(nodes))
     finally:
         for node in nodes:
-            if node.process.poll() is None:
-                node.stop()
+            node.kill()
 
 
 async def check_people(talkers):
@@ -116,6 +113,7 @@ async def check_people(talkers):
 
 
 @pytest.mark.smoke
+@pytest.mark.timing
 def test_messages_survive_the_leader():
     async def check_all(talkers):
         sent = sum(len(talker.acked) for talker in talkers)
@@ -126,11 +124,13 @@ def test_messages_survive_the_leader():
     talk_while(freeze_and_kill, check_all)
 
 
+@pytest.mark.timing
 def test_a_room_survives_the_leader():
     talk_while(cut_off_and_kill, check_people, f"lab@{SERVICE}")
 
 
 @pytest.mark.smoke
+@pytest.mark.timing
 def test_no_room_and_no_word_is_lost_while_all_nodes_are_restarted():
     """Also not a room that only lasts as long as somebody is inside."""
 

@@ -12,13 +12,13 @@ from harness.waiting import eventually
 from harness.xmpp.client import HEADER, Raw
 
 # Sessions outlast the loss, however slow the machine is.
-PATIENT = "[cluster]\ndown_after_ms = 200000\ntransfer_after_ms = 600000\n"
+pytestmark = pytest.mark.timing(down_after_ms=200_000, transfer_after_ms=600_000)
 ROOM = f"tea@conference.{DOMAIN}"
 
 
 @pytest.fixture(scope="module")
 def nodes():
-    nodes = start_cluster(config=PATIENT)
+    nodes = start_cluster()
     for user in ("ann", "bob"):
         create_user(nodes[0], user)
     assert nodes[0].api("POST", "/chatrooms", json={"roomName": "tea", "persistent": True}).status_code == 201

@@ -41,6 +41,7 @@ def test_a_running_node_takes_a_new_certificate(node, cluster, tmp_path):
 
 
 @pytest.mark.smoke
+@pytest.mark.timing
 def test_clients_leave_a_node_that_has_lost_the_majority():
     async def run(nodes):
         client = Client("ann")
@@ -62,8 +63,7 @@ def test_clients_leave_a_node_that_has_lost_the_majority():
         asyncio.run(run(nodes))
     finally:
         for node in nodes:
-            node.process.send_signal(signal.SIGCONT)
-            node.stop()
+            node.kill()
 
 
 def test_a_client_that_logs_in_while_the_node_stops_is_told():

@@ -196,14 +196,8 @@ def test_a_dark_screen_is_not_woken_by_presence(nodes):
     assert "third" in seen
 
 
-def keep_ports(node):
-    """A node that comes back is where the balancer looks for it."""
-    used = {"rest": node.url.rsplit(":", 1)[1], "xmpp": node.ports["starttls"], "xmpps": node.ports["tls"]}
-    for name, port in used.items():
-        node.command[node.command.index(f"--{name}-listen") + 1] = f"127.0.0.1:{port}"
-
-
 @pytest.mark.needs("haproxy")
+@pytest.mark.timing
 def test_behind_the_balancer_nodes_stop_and_die_and_come_back():
     nodes = start_cluster(config=TRUSTING)
 
@@ -254,10 +248,8 @@ def test_behind_the_balancer_nodes_stop_and_die_and_come_back():
         for name in ("ann", "bob"):
             create_user(nodes[0], name)
         assert nodes[0].api("POST", "/chatrooms", json={"roomName": "lab", "persistent": True}).status_code == 201
-        for node in nodes:
-            keep_ports(node)
         with balanced(nodes) as balancer:
             asyncio.run(run(balancer))
     finally:
         for node in nodes:
-            node.stop()
+            node.kill()

@@ -203,7 +203,7 @@ def test_only_the_people_of_a_dead_node_leave():
         assert next_chat(clients[2]).body == "still here"
     finally:
         for node in nodes:
-            node.stop()
+            node.kill()
 
 
 def test_users_become_members_and_keep_their_nicknames(cluster, room):

@@ -8,8 +8,8 @@ import subprocess
 import requests
 
 from harness.needs import find_program, require
-from harness.node import free_ports
 from harness.paths import ROOT
+from harness.ports import free_ports
 from harness.waiting import TIMEOUT
 
 CONFIG = ROOT / "deploy" / "haproxy.cfg"

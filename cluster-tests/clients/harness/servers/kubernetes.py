@@ -9,8 +9,8 @@ import subprocess
 
 import requests
 
-from harness.node import free_ports
 from harness.paths import ROOT
+from harness.ports import free_ports
 from harness.waiting import TIMEOUT, eventually
 
 CHART = ROOT / "deploy/helm/hearth"

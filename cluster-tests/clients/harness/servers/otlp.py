@@ -4,6 +4,8 @@ import dataclasses
 import http.server
 import threading
 
+from harness.ports import free_port
+
 
 def fields(message: bytes) -> dict[int, list]:
     """The fields of a protobuf message, by number."""
@@ -61,12 +63,12 @@ class OtlpReceiver(http.server.ThreadingHTTPServer):
     """Responds with `status`, and not at all while `responds` is cleared."""
 
     def __init__(self):
-        super().__init__(("127.0.0.1", 0), Handler)
+        super().__init__(("127.0.0.1", free_port()), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.status, self.responds = 200, threading.Event()
         self.responds.set()
         self.requests, self.spans = [], []
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
 
     def trace(self, trace_id: str) -> list[Span]:
         return [span for span in self.spans if span.trace == trace_id]

@@ -10,8 +10,9 @@ import pytest
 
 from harness.chat_api import call, get, ready
 from harness.needs import find_program, require
-from harness.node import DOMAIN, Node, free_ports, is_listening
+from harness.node import DOMAIN, Node, is_listening
 from harness.offline import start_all
+from harness.ports import free_ports
 from harness.process import crash
 from harness.rest import create_user
 from harness.servers.internet import BOTH_USAGES, RANGE, STARTTLS_PORT, TLS_PORT

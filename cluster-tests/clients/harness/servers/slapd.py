@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 
 from harness.needs import require
-from harness.node import free_ports
+from harness.ports import free_ports
 from harness.waiting import eventually
 
 MODULES = pathlib.Path("/usr/lib/ldap")

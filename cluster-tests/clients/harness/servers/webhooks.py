@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import threading
 
+from harness.ports import free_port
 from harness.waiting import eventually
 
 
@@ -39,12 +40,12 @@ class Receiver:
             def log_message(self, *_):
                 pass
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Handler)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.certificate, key)
         self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
         self.url = f"https://127.0.0.1:{self.server.server_port}/in"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, args=[0.05], daemon=True).start()
 
     def delivery(self, number: int) -> tuple[dict, bytes]:
         eventually(lambda: len(self.deliveries) > number, f"delivery {number}")

@@ -20,7 +20,9 @@ class Client(slixmpp.ClientXMPP):
     """A client of slixmpp whose events can be awaited."""
 
     def __init__(self, user, password="secret", mechanism=None):
-        super().__init__(f"{user}@{DOMAIN}" if "@" not in user else user, password, sasl_mech=mechanism)
+        # The default context loads the system's certificate authorities, which takes longer than most logins.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        super().__init__(f"{user}@{DOMAIN}" if "@" not in user else user, password, sasl_mech=mechanism, ssl_context=context)
         self.happened: dict[str, asyncio.Queue] = {}
         for name in ("session_start", "failed_all_auth", "failed_auth", "stream_error", "disconnected", "message"):
             self.happened[name] = asyncio.Queue()
