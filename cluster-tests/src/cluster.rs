@@ -2,15 +2,15 @@
 
 mod status;
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use tempfile::TempDir;
 
 use crate::node::{Launched, Node, SECRET, serve_at};
+use crate::ports::free_port;
 use crate::proxy::{Network, ip};
 use crate::rest::Client;
 use crate::rng::SeededRng;
@@ -20,6 +20,11 @@ pub const CLUSTER_SECRET: &str = "test-cluster-secret-0123";
 
 /// How long a test waits for the cluster to reach a state.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A busy machine neither fences a node nor has it declared down. Both still happen within
+/// [`WAIT_TIMEOUT`]. `clients/harness/config.py` has the same values.
+const LONG_TIMERS: &str =
+    "fence_after_ms = 35000\ndown_after_ms = 40000\ntransfer_after_ms = 3600000\n";
 
 /// The nodes of one cluster. Those that run are killed when this is dropped.
 pub struct Cluster {
@@ -55,10 +60,11 @@ enum Process {
 
 impl Cluster {
     /// Prepares a cluster of `nodes` seed nodes with this configuration, without starting it.
+    /// The failure timers are long unless `config` sets one, which only a timing test may do.
     pub fn planned(nodes: usize, config: &str, rng: SeededRng) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let file = dir.path().join("hearth.toml");
-        std::fs::write(&file, config).expect("a configuration file");
+        std::fs::write(&file, with_timers(config)).expect("a configuration file");
         let mut cluster = Self {
             network: Network::new(rng),
             members: Vec::new(),
@@ -96,11 +102,8 @@ impl Cluster {
     /// Prepares one more node. Returns its number.
     pub fn add(&mut self) -> usize {
         let node = self.members.len();
-        let listens = SocketAddr::new(ip(node), free_port(ip(node)));
-        let rest = SocketAddr::new(
-            Ipv4Addr::LOCALHOST.into(),
-            free_port(Ipv4Addr::LOCALHOST.into()),
-        );
+        let listens = SocketAddr::new(ip(node), free_port());
+        let rest = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), free_port());
         let advertised = self.network.add(listens);
         let data = self.dir.path().join(node.to_string());
         self.members.push(Member {
@@ -277,27 +280,13 @@ impl Cluster {
     }
 }
 
-/// A free port on the loopback address. It is below the ephemeral port range, so outgoing
-/// connections do not take it.
-pub fn free_address() -> String {
-    let ip = Ipv4Addr::LOCALHOST.into();
-    SocketAddr::new(ip, free_port(ip)).to_string()
-}
-
-fn free_port(address: IpAddr) -> u16 {
-    const FIRST: u16 = 10_000;
-    const COUNT: u16 = 20_000;
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    // Tests run as separate processes, so each starts searching at a different port.
-    let begin = u16::try_from(u64::from(std::process::id()) * 41 % u64::from(COUNT))
-        .expect("below the count");
-    let tries = std::iter::repeat_with(|| {
-        FIRST + (begin.wrapping_add(NEXT.fetch_add(1, Ordering::Relaxed)) % COUNT)
-    });
-    let mut free = tries
-        .take(usize::from(COUNT))
-        .filter(|port| TcpListener::bind((address, *port)).is_ok());
-    free.next().expect("a free port")
+/// Adds [`LONG_TIMERS`] to a configuration that sets none of them.
+fn with_timers(config: &str) -> String {
+    if config.contains("_after_ms") {
+        return config.to_owned();
+    }
+    let (before, after) = config.split_once("[cluster]\n").unwrap_or((config, ""));
+    format!("{before}\n[cluster]\n{LONG_TIMERS}{after}")
 }
 
 /// How many lines of each log are shown when a test fails.

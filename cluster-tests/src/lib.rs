@@ -9,6 +9,7 @@ pub mod history;
 pub mod http;
 pub mod metrics;
 pub mod node;
+pub mod ports;
 pub mod power;
 pub mod proxy;
 pub mod rest;

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use crate::ports::{free_address, with_free_ports};
 use crate::rest::Client;
 
 /// The password of `admin` in all tests.
@@ -47,17 +48,24 @@ pub fn binary() -> PathBuf {
     built.expect("hearth is not built: run the test with `make test-one`")
 }
 
-/// A command that serves `data` on a free port, with the secrets of all tests.
+/// Options of `serve` that put each default listener on a free port.
+pub fn listen_options() -> [String; 4] {
+    ["rest", "xmpp", "xmpps", "files"].map(|name| format!("--{name}-listen={}", free_address()))
+}
+
+/// A command that serves `data` on free ports, with the secrets of all tests.
 pub fn serve(data: &Path) -> Command {
-    serve_at(data, "127.0.0.1:0")
+    serve_at(data, &free_address())
 }
 
 /// Like [`serve`], at this address.
 pub fn serve_at(data: &Path, address: &str) -> Command {
-    serve_with_binary(&binary(), data, address)
+    let mut command = serve_with_binary(&binary(), data, address);
+    command.args(["--files-listen", &free_address()]);
+    command
 }
 
-/// Like [`serve_at`], with this binary, which may be another release.
+/// Like [`serve_at`], with this binary, which may be a release without `--files-listen`.
 pub fn serve_with_binary(program: &Path, data: &Path, address: &str) -> Command {
     let mut command = Command::new(program);
     command
@@ -66,9 +74,9 @@ pub fn serve_with_binary(program: &Path, data: &Path, address: &str) -> Command 
             "--rest-listen",
             address,
             "--xmpp-listen",
-            "127.0.0.1:0",
+            &free_address(),
             "--xmpps-listen",
-            "127.0.0.1:0",
+            &free_address(),
             "--domain",
             DOMAIN,
             "--data-dir",
@@ -103,7 +111,7 @@ impl Node {
     pub fn configured(config: &str) -> Self {
         let own = tempfile::tempdir().expect("a temporary directory");
         let file = own.path().join("hearth.toml");
-        std::fs::write(&file, config).expect("a configuration file");
+        std::fs::write(&file, with_free_ports(config)).expect("a configuration file");
         let data = own.path().join("data");
         let mut command = serve(&data);
         command.arg("--config").arg(file);

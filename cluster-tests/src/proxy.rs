@@ -18,6 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 
+use crate::ports::free_port;
 use crate::rng::SeededRng;
 
 /// The state of one direction between two nodes.
@@ -65,6 +66,8 @@ pub struct Network {
     runtime: Runtime,
     links: Arc<Links>,
     nodes: usize,
+    /// Ports for the next proxies.
+    ports: Vec<u16>,
 }
 
 /// The state of every direction.
@@ -90,13 +93,30 @@ impl Network {
             runtime,
             links: Arc::new(links),
             nodes: 0,
+            ports: Vec::new(),
         }
+    }
+
+    /// The node with the lowest address is the first leader, so the seed decides the order.
+    fn next_port(&mut self) -> u16 {
+        if self.ports.is_empty() {
+            self.ports.resize_with(3, free_port);
+        }
+        let mut rng = self
+            .links
+            .rng
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let port = rng.pick(&self.ports);
+        self.ports.retain(|other| *other != port);
+        port
     }
 
     /// Starts a proxy for the next node, which listens on `target`. Returns the address of the
     /// proxy.
     pub fn add(&mut self, target: SocketAddr) -> SocketAddr {
-        let listener = Listener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
+        let listener =
+            Listener::bind((Ipv4Addr::LOCALHOST, self.next_port())).expect("a free port");
         listener
             .set_nonblocking(true)
             .expect("a listener that does not block");

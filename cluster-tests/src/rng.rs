@@ -1,28 +1,18 @@
 //! Seeded random numbers, so that a failure can be reproduced.
 
-/// A random number generator. It prints its seed, and `HEARTH_TEST_SEED` sets it.
+/// A random number generator. Its seed is `HEARTH_TEST_SEED`, or 0.
 #[derive(Clone, Debug)]
 pub struct SeededRng(u64);
 
 impl SeededRng {
-    /// The name is printed with the seed.
+    /// Prints the seed. Each name gives another sequence.
     pub fn new(name: &str) -> Self {
-        let clock = || {
-            u64::try_from(
-                std::time::SystemTime::UNIX_EPOCH
-                    .elapsed()
-                    .unwrap()
-                    .as_nanos()
-                    & 0xFFFF_FFFF,
-            )
-            .unwrap()
-        };
-        let seed = std::env::var("HEARTH_TEST_SEED").map_or_else(
-            |_| clock(),
-            |text| text.parse().expect("HEARTH_TEST_SEED is a number"),
-        );
+        let seed: u64 = std::env::var("HEARTH_TEST_SEED").map_or(0, |text| {
+            text.parse().expect("HEARTH_TEST_SEED is a number")
+        });
         eprintln!("{name}: HEARTH_TEST_SEED={seed}");
-        Self::seeded(seed)
+        let mix = |state: u64, byte: u8| Self(state ^ u64::from(byte)).below(u64::MAX);
+        Self::seeded(name.bytes().fold(seed, mix))
     }
 
     pub fn seeded(seed: u64) -> Self {

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-/// The pause between two attempts.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The pause between two attempts grows during a long wait, to save the nodes' CPU time.
+const MIN_PAUSE: Duration = Duration::from_millis(50);
+const MAX_PAUSE: Duration = Duration::from_millis(200);
 
 /// Repeats a probe until it succeeds. After the timeout it fails the test with the last error.
 #[track_caller]
@@ -19,7 +20,7 @@ pub fn wait_for<T>(
             Err(seen) if since.elapsed() > timeout => {
                 panic!("waited {timeout:?} for {what}; last: {seen}")
             }
-            Err(_) => std::thread::sleep(POLL_INTERVAL),
+            Err(_) => std::thread::sleep((since.elapsed() / 10).clamp(MIN_PAUSE, MAX_PAUSE)),
         }
     }
 }

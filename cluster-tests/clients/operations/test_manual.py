@@ -56,7 +56,7 @@ NOT_RUN = {
     "install -d -o 10001|docker": ("needs a Docker engine", None),
     "hearth cluster test-notification": ("needs recipients", "clients/operations/test_incidents.py"),
     "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
-    "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/operations.rs"),
+    "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/timing/operations.rs"),
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),
 }
 # The programs that an example may start. `pass` and `ssh` are the stand-ins below.

@@ -4,11 +4,11 @@
 use cluster_tests::rest::retry_while_unavailable;
 use cluster_tests::{Client, Cluster, SeededRng};
 
-use crate::{assert_property, put, relaxed_config};
+use crate::{CONFIG, assert_property, put};
 
 #[test]
 fn a_write_at_one_node_is_immediately_visible_at_every_other() {
-    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("serving"));
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("serving"));
     for round in 0..30_usize {
         let writer = round % 3;
         let (client, name) = (cluster.client(writer), format!("n{round}"));
@@ -61,7 +61,7 @@ fn a_write_at_one_node_is_immediately_visible_at_every_other() {
 
 #[test]
 fn the_same_idempotency_key_at_another_node_gets_the_original_response() {
-    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("keys"));
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("keys"));
     let client = |node: usize| cluster.client(node).header("Idempotency-Key", "once");
     let create = |client: &Client, name: &str| {
         client.body(
@@ -87,7 +87,7 @@ fn the_same_idempotency_key_at_another_node_gets_the_original_response() {
 #[test]
 #[ignore = "long"]
 fn a_local_read_reports_the_applied_index() {
-    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("local"));
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("local"));
     put(&cluster, 0, "k", "1");
     (0..3).for_each(|node| assert_property(&cluster, node, "k", "1"));
     for node in 0..3 {
@@ -117,7 +117,7 @@ fn a_local_read_reports_the_applied_index() {
 
 #[test]
 fn the_pages_of_a_list_come_from_one_snapshot_on_any_node() {
-    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("pages"));
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("pages"));
     cluster.wait_until_settled();
     (0..9).for_each(|n| put(&cluster, n % 3, &format!("page.{n}"), "old"));
     let path = "/plugins/restapi/v1/system/properties?filter=key:page.&limit=2";

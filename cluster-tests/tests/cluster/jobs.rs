@@ -3,13 +3,13 @@
 use cluster_tests::{Cluster, SeededRng, wait_for};
 use serde_json::Value;
 
-use crate::{WAIT_TIMEOUT, relaxed_config};
+use crate::{CONFIG, WAIT_TIMEOUT};
 
 const LINES: usize = 4000;
 
 #[test]
 fn each_line_of_a_job_is_executed_once_although_the_leader_dies() {
-    let mut cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("jobs"));
+    let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("jobs"));
     cluster.wait_until_settled();
     let leader = cluster.leader(&[0, 1, 2]).unwrap();
     let client = cluster.client((leader + 1) % 3);

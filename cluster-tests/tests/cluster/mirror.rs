@@ -7,7 +7,7 @@ use cluster_tests::rest::retry_while_unavailable;
 use cluster_tests::{Client, Cluster, SeededRng};
 use serde_json::Value;
 
-use crate::relaxed_config;
+use crate::CONFIG;
 
 struct Mirror {
     users: BTreeSet<String>,
@@ -92,7 +92,7 @@ fn write(clients: &[Client], mut rng: SeededRng, is_over: &AtomicBool) {
 #[test]
 fn a_mirror_stays_consistent_while_nodes_are_killed() {
     let mut rng = SeededRng::new("mirror");
-    let mut cluster = Cluster::start(3, &relaxed_config(), rng.split());
+    let mut cluster = Cluster::start(3, CONFIG, rng.split());
     let clients: Vec<Client> = (0..3).map(|node| cluster.client(node)).collect();
     let mut mirror = Mirror::of(&clients[0]);
     let is_over = AtomicBool::new(false);

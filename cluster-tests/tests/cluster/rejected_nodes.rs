@@ -89,12 +89,7 @@ fn data_of_another_cluster_is_refused() {
 /// the seeds, when both send heartbeats, or when a leader looks for the other members.
 #[test]
 fn a_copy_of_a_members_data_is_refused() {
-    // The original must not be declared down if the machine is slow.
-    let mut cluster = Cluster::start(
-        3,
-        &CONFIG.replace("down_after_ms = 3500", "down_after_ms = 60000"),
-        SeededRng::new("copy"),
-    );
+    let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("copy"));
     let later = cluster.add();
     cluster.launch(later);
     cluster.wait_until_serving(later);

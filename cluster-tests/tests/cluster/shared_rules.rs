@@ -5,7 +5,7 @@ use std::thread::scope;
 use cluster_tests::{Client, Cluster, Response, SeededRng};
 use serde_json::{Value, json};
 
-use crate::{put, relaxed_config};
+use crate::{CONFIG, put};
 
 const KEYS: &str = "/hearth/v1/keys";
 
@@ -32,7 +32,7 @@ fn status(cluster: &Cluster, node: usize, key: &str) -> u16 {
 #[test]
 #[ignore = "long"]
 fn preconditions_and_api_keys_are_enforced_at_every_node() {
-    let cluster = Cluster::start(3, &relaxed_config(), SeededRng::new("shared rules"));
+    let cluster = Cluster::start(3, CONFIG, SeededRng::new("shared rules"));
     put(&cluster, 0, "k", "0");
     only_one_writer_with_the_same_etag_wins(&cluster);
     a_deleted_key_is_refused_at_every_node_at_once(&cluster);

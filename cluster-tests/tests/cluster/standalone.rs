@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use cluster_tests::cluster::free_address;
 use cluster_tests::node::serve_at;
+use cluster_tests::ports::free_address;
 use cluster_tests::{Node, Plan, SeededRng, Traffic};
 
 #[test]

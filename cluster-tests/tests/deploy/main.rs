@@ -3,12 +3,14 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod alerts;
-mod balancer;
 mod compose;
 mod dashboard;
 mod metrics;
 mod package;
 mod service;
+mod timing {
+    mod balancer;
+}
 
 use std::path::{Path, PathBuf};
 

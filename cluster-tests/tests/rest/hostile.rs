@@ -768,78 +768,83 @@ fn pipelined_requests_are_answered_in_order() {
     assert_healthy(&node);
 }
 
-#[test]
-#[ignore = "long"]
-fn slow_clients_are_disconnected() {
-    let node = Node::configured("[limits]\nrequest_timeout_s = 2\nidle_s = 3\n");
-    let head = format!(
-        "POST {BASE}/users HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\nContent-Type: application/json\r\n"
-    );
-    let first =
-        format!("GET {BASE}/users/admin HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\n\r\n");
-    let starts = [
-        (String::new(), "nothing"),
-        (format!("GET {BASE}/users HTT"), "half a line"),
-        (
-            format!("GET {BASE}/users HTTP/1.1\r\nHost: x\r\nX: "),
-            "half a head",
-        ),
-        (
-            format!("{head}Content-Length: 40\r\n\r\n{{\"username\""),
-            "half a body",
-        ),
-        (
-            format!("{head}Transfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\""),
-            "half a chunk",
-        ),
-        (
-            format!("{head}Transfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\":\r\n"),
-            "half the chunks",
-        ),
-        (
-            format!("{first}GET {BASE}/users HTT"),
-            "a request, and half a line",
-        ),
-    ];
-    let streams = starts.map(|(bytes, what)| {
-        let mut stream = TcpStream::connect(&node.address).unwrap();
-        stream.write_all(bytes.as_bytes()).unwrap();
-        (stream, what)
-    });
-    let since = Instant::now();
-    for (mut stream, what) in streams {
-        stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
-        let responses = statuses(&until_end(&mut stream));
-        let last = if what == "a request, and half a line" {
-            Some(&200)
-        } else {
-            Some(&408)
-        };
-        assert_eq!(
-            responses.last(),
-            last,
-            "{what}: {responses:?} after {:?}",
-            since.elapsed()
+mod timing {
+    use super::*;
+
+    #[test]
+    #[ignore = "long"]
+    fn slow_clients_are_disconnected() {
+        let node = Node::configured("[limits]\nrequest_timeout_s = 2\nidle_s = 3\n");
+        let head = format!(
+            "POST {BASE}/users HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\nContent-Type: application/json\r\n"
         );
+        let first = format!(
+            "GET {BASE}/users/admin HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\n\r\n"
+        );
+        let starts = [
+            (String::new(), "nothing"),
+            (format!("GET {BASE}/users HTT"), "half a line"),
+            (
+                format!("GET {BASE}/users HTTP/1.1\r\nHost: x\r\nX: "),
+                "half a head",
+            ),
+            (
+                format!("{head}Content-Length: 40\r\n\r\n{{\"username\""),
+                "half a body",
+            ),
+            (
+                format!("{head}Transfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\""),
+                "half a chunk",
+            ),
+            (
+                format!("{head}Transfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\":\r\n"),
+                "half the chunks",
+            ),
+            (
+                format!("{first}GET {BASE}/users HTT"),
+                "a request, and half a line",
+            ),
+        ];
+        let streams = starts.map(|(bytes, what)| {
+            let mut stream = TcpStream::connect(&node.address).unwrap();
+            stream.write_all(bytes.as_bytes()).unwrap();
+            (stream, what)
+        });
+        let since = Instant::now();
+        for (mut stream, what) in streams {
+            stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
+            let responses = statuses(&until_end(&mut stream));
+            let last = if what == "a request, and half a line" {
+                Some(&200)
+            } else {
+                Some(&408)
+            };
+            assert_eq!(
+                responses.last(),
+                last,
+                "{what}: {responses:?} after {:?}",
+                since.elapsed()
+            );
+        }
+        // The first byte of a next request does not extend the time.
+        let mut stream = TcpStream::connect(&node.address).unwrap();
+        stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
+        stream.write_all(first.as_bytes()).unwrap();
+        let mut response = [0; 1];
+        stream.read_exact(&mut response).unwrap();
+        stream.write_all(b"G").unwrap();
+        let rest = [&response[..], &until_end(&mut stream)].concat();
+        assert_eq!(statuses(&rest), [200]);
+        // The server does not wait for a body that the endpoint ignores.
+        let mut stream = TcpStream::connect(&node.address).unwrap();
+        stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
+        let unasked = format!(
+            "GET {BASE}/users/admin HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\":\r\n"
+        );
+        stream.write_all(unasked.as_bytes()).unwrap();
+        assert_eq!(statuses(&until_end(&mut stream)), [200]);
+        assert_healthy(&node);
     }
-    // The first byte of a next request does not extend the time.
-    let mut stream = TcpStream::connect(&node.address).unwrap();
-    stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
-    stream.write_all(first.as_bytes()).unwrap();
-    let mut response = [0; 1];
-    stream.read_exact(&mut response).unwrap();
-    stream.write_all(b"G").unwrap();
-    let rest = [&response[..], &until_end(&mut stream)].concat();
-    assert_eq!(statuses(&rest), [200]);
-    // The server does not wait for a body that the endpoint ignores.
-    let mut stream = TcpStream::connect(&node.address).unwrap();
-    stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
-    let unasked = format!(
-        "GET {BASE}/users/admin HTTP/1.1\r\nHost: x\r\nAuthorization: {SECRET}\r\nTransfer-Encoding: chunked\r\n\r\n5\r\n{{\"a\":\r\n"
-    );
-    stream.write_all(unasked.as_bytes()).unwrap();
-    assert_eq!(statuses(&until_end(&mut stream)), [200]);
-    assert_healthy(&node);
 }
 
 #[test]

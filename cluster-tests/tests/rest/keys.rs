@@ -186,21 +186,25 @@ fn old_clients_use_a_key_in_place_of_the_secret_or_the_password() {
     assert_eq!(client_with_key(&node, &key).get("/users/ann").status, 401);
 }
 
-#[test]
-fn a_key_expires_on_time() {
-    let node = Node::start();
-    let soon = Timestamp(Timestamp::now().millis() + 3000);
-    let expires = json!({ "expires": soon.to_stamp() });
-    let key = create(&node.client(), "short", &["users:read"], expires);
-    assert_eq!(client_with_key(&node, &key).get("/users").status, 200);
-    wait_for("the key to expire", Duration::from_secs(20), || {
-        let status = client_with_key(&node, &key).get("/users").status;
-        if status == 401 {
-            Ok(())
-        } else {
-            Err(status.to_string())
-        }
-    });
+mod timing {
+    use super::*;
+
+    #[test]
+    fn a_key_expires_on_time() {
+        let node = Node::start();
+        let soon = Timestamp(Timestamp::now().millis() + 3000);
+        let expires = json!({ "expires": soon.to_stamp() });
+        let key = create(&node.client(), "short", &["users:read"], expires);
+        assert_eq!(client_with_key(&node, &key).get("/users").status, 200);
+        wait_for("the key to expire", Duration::from_secs(20), || {
+            let status = client_with_key(&node, &key).get("/users").status;
+            if status == 401 {
+                Ok(())
+            } else {
+                Err(status.to_string())
+            }
+        });
+    }
 }
 
 #[test]

@@ -26,28 +26,32 @@ fn raw_request(path: &str, version: &str) -> String {
     )
 }
 
-#[test]
-fn a_long_list_does_not_wait_for_delayed_acks() {
-    let node = start();
-    let mut stream = TcpStream::connect(&node.address).unwrap();
-    let mut answer = || {
-        let begin = Instant::now();
-        stream
-            .write_all(raw_request("/chatrooms", "1.1").as_bytes())
-            .unwrap();
-        let mut bytes = Vec::new();
-        while !bytes.ends_with(b"\r\n0\r\n\r\n") {
-            let mut chunk = [0; 64 * 1024];
-            let length = stream.read(&mut chunk).unwrap();
-            assert!(length > 0, "the connection was closed");
-            bytes.extend_from_slice(&chunk[..length]);
-        }
-        begin.elapsed()
-    };
-    answer(); // the first one on a connection is acknowledged at once
-    // A delayed acknowledgement takes 40 ms.
-    let shortest = (0..20).map(|_| answer()).min().unwrap();
-    assert!(shortest < Duration::from_millis(35), "{shortest:?}");
+mod timing {
+    use super::*;
+
+    #[test]
+    fn a_long_list_does_not_wait_for_delayed_acks() {
+        let node = start();
+        let mut stream = TcpStream::connect(&node.address).unwrap();
+        let mut answer = || {
+            let begin = Instant::now();
+            stream
+                .write_all(raw_request("/chatrooms", "1.1").as_bytes())
+                .unwrap();
+            let mut bytes = Vec::new();
+            while !bytes.ends_with(b"\r\n0\r\n\r\n") {
+                let mut chunk = [0; 64 * 1024];
+                let length = stream.read(&mut chunk).unwrap();
+                assert!(length > 0, "the connection was closed");
+                bytes.extend_from_slice(&chunk[..length]);
+            }
+            begin.elapsed()
+        };
+        answer(); // the first one on a connection is acknowledged at once
+        // A delayed acknowledgement takes 40 ms.
+        let shortest = (0..20).map(|_| answer()).min().unwrap();
+        assert!(shortest < Duration::from_millis(35), "{shortest:?}");
+    }
 }
 
 #[test]

@@ -365,32 +365,36 @@ fn an_update_sets_the_given_fields_and_replaces_properties() {
     assert!(json(&node, "/users/mira").contains(r#""name":"M""#));
 }
 
-#[test]
-#[ignore = "long"]
-fn hashing_many_passwords_may_exceed_the_request_timeout() {
-    let node = Node::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
-    let client = node.client().timeout(Duration::from_secs(300));
-    let rounds = r#"{"key":"sasl.scram-sha-1.iteration-count","value":"10000"}"#;
-    client
-        .body("POST", "/system/properties", rounds)
-        .assert_status(201);
-    // Many quick hashes, so that no single one takes a second on a busy machine.
-    let many = |count: usize| {
-        let user = |n| format!(r#"{{"username":"u{n}","password":"x"}}"#);
-        let users: Vec<String> = (0..count).map(user).collect();
-        format!(r#"{{"users":[{}]}}"#, users.join(","))
-    };
-    let began = Instant::now();
-    client.body("POST", "/users", &many(600)).assert_status(201);
-    let took = began.elapsed();
-    assert!(took > Duration::from_secs(1), "{took:?} proves nothing");
-    // A duplicate name is detected before the passwords are hashed.
-    let began = Instant::now();
-    client
-        .body("POST", "/users", &many(601))
-        .assert_error(409, EXISTS, CREATE, "u0");
-    assert!(began.elapsed() < took / 2);
-    assert_eq!(client.get("/users/u600").status, 404);
+mod timing {
+    use super::*;
+
+    #[test]
+    #[ignore = "long"]
+    fn hashing_many_passwords_may_exceed_the_request_timeout() {
+        let node = Node::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
+        let client = node.client().timeout(Duration::from_secs(300));
+        let rounds = r#"{"key":"sasl.scram-sha-1.iteration-count","value":"10000"}"#;
+        client
+            .body("POST", "/system/properties", rounds)
+            .assert_status(201);
+        // Many quick hashes, so that no single one takes a second on a busy machine.
+        let many = |count: usize| {
+            let user = |n| format!(r#"{{"username":"u{n}","password":"x"}}"#);
+            let users: Vec<String> = (0..count).map(user).collect();
+            format!(r#"{{"users":[{}]}}"#, users.join(","))
+        };
+        let began = Instant::now();
+        client.body("POST", "/users", &many(600)).assert_status(201);
+        let took = began.elapsed();
+        assert!(took > Duration::from_secs(1), "{took:?} proves nothing");
+        // A duplicate name is detected before the passwords are hashed.
+        let began = Instant::now();
+        client
+            .body("POST", "/users", &many(601))
+            .assert_error(409, EXISTS, CREATE, "u0");
+        assert!(began.elapsed() < took / 2);
+        assert_eq!(client.get("/users/u600").status, 404);
+    }
 }
 
 #[test]

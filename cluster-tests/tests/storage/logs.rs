@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use cluster_tests::Node;
-use cluster_tests::node::{PASSWORD, SECRET, binary, serve};
+use cluster_tests::node::{PASSWORD, SECRET, binary, listen_options, serve};
 
 #[test]
 fn no_secret_is_in_any_line_at_any_level() {
@@ -83,8 +83,9 @@ fn no_secret_is_in_any_line_at_any_level() {
 fn serve_without_secrets(data: &Path, shown: &Path) -> Command {
     let mut command = Command::new(binary());
     command
-        .args(["serve", "--rest-listen", "127.0.0.1:0", "--data-dir"])
-        .arg(data);
+        .args(["serve", "--data-dir"])
+        .arg(data)
+        .args(listen_options());
     command
         .env_remove("HEARTH_ADMIN_PASSWORD")
         .env_remove("HEARTH_API_SECRET")

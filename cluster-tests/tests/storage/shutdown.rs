@@ -48,25 +48,29 @@ fn running_requests_are_finished_and_new_connections_refused() {
     );
 }
 
-#[test]
-fn an_idle_connection_does_not_delay_the_stop() {
-    let node = Node::start();
-    let mut idle = TcpStream::connect(&node.address).unwrap();
-    let request = format!(
-        "GET /plugins/restapi/v1/users/admin HTTP/1.1\r\nHost: h\r\nAuthorization: {}\r\n\r\n",
-        cluster_tests::node::SECRET
-    );
-    idle.write_all(request.as_bytes()).unwrap();
-    let mut start = [0; 12];
-    idle.read_exact(&mut start).unwrap();
-    assert_eq!(&start, b"HTTP/1.1 200");
-    let silent = TcpStream::connect(&node.address).unwrap();
-    let since = Instant::now();
-    assert!(node.stop().success());
-    assert!(
-        since.elapsed() < Duration::from_secs(8),
-        "it took {:?}",
-        since.elapsed()
-    );
-    drop(silent);
+mod timing {
+    use super::*;
+
+    #[test]
+    fn an_idle_connection_does_not_delay_the_stop() {
+        let node = Node::start();
+        let mut idle = TcpStream::connect(&node.address).unwrap();
+        let request = format!(
+            "GET /plugins/restapi/v1/users/admin HTTP/1.1\r\nHost: h\r\nAuthorization: {}\r\n\r\n",
+            cluster_tests::node::SECRET
+        );
+        idle.write_all(request.as_bytes()).unwrap();
+        let mut start = [0; 12];
+        idle.read_exact(&mut start).unwrap();
+        assert_eq!(&start, b"HTTP/1.1 200");
+        let silent = TcpStream::connect(&node.address).unwrap();
+        let since = Instant::now();
+        assert!(node.stop().success());
+        assert!(
+            since.elapsed() < Duration::from_secs(8),
+            "it took {:?}",
+            since.elapsed()
+        );
+        drop(silent);
+    }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use cluster_tests::Node;
-use cluster_tests::node::{DOMAIN, binary, serve};
+use cluster_tests::node::{DOMAIN, binary, listen_options, serve};
 
 use super::support::{failure_message, files, state, stored_state};
 
@@ -25,6 +25,12 @@ fn bare(data: &Path, arguments: &[&str]) -> Command {
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
+    command
+}
+
+fn on_free_ports(data: &Path, arguments: &[&str]) -> Command {
+    let mut command = bare(data, arguments);
+    command.args(listen_options());
     command
 }
 
@@ -149,7 +155,7 @@ fn a_data_directory_that_cannot_be_created_is_refused() {
         file.clone(),
         Path::new("/proc/hearth").to_owned(),
     ] {
-        let output = failure_message(bare(&data, &["--rest-listen", "127.0.0.1:0"]));
+        let output = failure_message(on_free_ports(&data, &[]));
         assert!(
             output.contains("cannot open the data directory")
                 && output.contains(data.to_str().unwrap()),
@@ -164,10 +170,7 @@ fn a_domain_other_than_the_stored_one_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     Node::start_on(dir.path()).stop();
     let before = stored_state(dir.path());
-    let output = failure_message(bare(
-        dir.path(),
-        &["--rest-listen", "127.0.0.1:0", "--domain", "other.example"],
-    ));
+    let output = failure_message(on_free_ports(dir.path(), &["--domain", "other.example"]));
     assert!(
         output.contains(&format!(
             "belongs to the domain {DOMAIN}, not to other.example"
@@ -176,10 +179,7 @@ fn a_domain_other_than_the_stored_one_is_refused() {
     );
     assert_eq!(stored_state(dir.path()), before);
     // Without `--domain` the stored one is used.
-    let node = Node::spawn(
-        bare(dir.path(), &["--rest-listen", "127.0.0.1:0"]),
-        dir.path(),
-    );
+    let node = Node::spawn(on_free_ports(dir.path(), &[]), dir.path());
     assert!(
         node.log().contains(&format!(r#""domain":"{DOMAIN}""#)),
         "{}",

@@ -328,7 +328,9 @@ fn check_history(seed: u64, coverage: &mut Coverage) {
 fn a_reused_name_inherits_nothing() {
     let seeds = std::env::var("HEARTH_SIM_SEEDS").map_or(10, |count| count.parse().unwrap());
     let mut coverage = Coverage::default();
-    for seed in 0..seeds {
+    // The fixed seeds guarantee the coverage.
+    let extra = std::env::var("HEARTH_TEST_SEED").map(|seed| seed.parse::<u64>().unwrap());
+    for seed in (0..seeds).chain(extra.ok().filter(|seed| *seed >= seeds)) {
         println!("seed {seed}");
         check_history(seed, &mut coverage);
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use cluster_tests::cluster::free_address;
+use cluster_tests::ports::free_address;
 use cluster_tests::wait_for;
 use cluster_tests::xmpp::{PASSWORD, user};
 

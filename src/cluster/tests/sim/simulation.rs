@@ -1,7 +1,7 @@
 //! Runs hundreds of simulations, one for each seed.
 //!
 //! `HEARTH_SIM_SEED=n` repeats one of them and prints its trace. `HEARTH_SIM_SEEDS=n` sets how many
-//! run.
+//! run, and `HEARTH_TEST_SEED=n` the first seed. The shorter runs always start at 0.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -67,13 +67,13 @@ fn show(seed: u64, violations: &[String]) {
 
 #[test]
 fn a_few_seeds() {
-    simulate_seeds(FEW_SEEDS);
+    simulate_seeds(0, FEW_SEEDS);
 }
 
 #[test]
 #[ignore = "long"]
 fn dozens_of_seeds() {
-    simulate_seeds(DOZENS_OF_SEEDS);
+    simulate_seeds(0, DOZENS_OF_SEEDS);
 }
 
 #[test]
@@ -89,19 +89,20 @@ fn hundreds_of_seeds() {
         );
         return;
     }
-    simulate_seeds(number("HEARTH_SIM_SEEDS").unwrap_or(SEEDS));
+    let first = number("HEARTH_TEST_SEED").unwrap_or(0);
+    simulate_seeds(first, number("HEARTH_SIM_SEEDS").unwrap_or(SEEDS));
 }
 
-fn simulate_seeds(seeds: u64) {
+fn simulate_seeds(first: u64, seeds: u64) {
     let (next, counts, bad) = (
-        AtomicU64::new(0),
+        AtomicU64::new(first),
         Mutex::new(BTreeMap::<_, u64>::new()),
         Mutex::new(Vec::new()),
     );
     let work = || {
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            if seed >= seeds || bad.lock().unwrap().len() >= 5 {
+            if seed - first >= seeds || bad.lock().unwrap().len() >= 5 {
                 return;
             }
             let verdict = simulate(seed, false);

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use cluster_tests::{Cluster, Plan, Record, SeededRng, Traffic};
 
-use crate::CONFIG;
-use crate::nemesis::inject_faults;
-use crate::seniority_checker::SeniorityChecker;
+use super::CONFIG;
+use super::nemesis::inject_faults;
+use super::seniority_checker::SeniorityChecker;
 
 /// Runs clients of every node while faults happen.
 pub(crate) fn round(

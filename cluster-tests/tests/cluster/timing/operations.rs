@@ -6,7 +6,8 @@ use std::process::Command;
 use cluster_tests::node::{SECRET, binary};
 use cluster_tests::{Cluster, Node, SeededRng, wait_for};
 
-use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
+use super::CONFIG;
+use crate::{WAIT_TIMEOUT, assert_property, put};
 
 #[test]
 #[ignore = "long"]

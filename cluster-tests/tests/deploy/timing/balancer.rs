@@ -10,11 +10,11 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use cluster_tests::cluster::free_address;
 use cluster_tests::node::SECRET;
+use cluster_tests::ports::free_address;
 use cluster_tests::{Client, Cluster, Node, SeededRng, wait_for};
 
-use super::{file, program, text};
+use crate::{file, program, text};
 
 /// How long the balancer may take to serve, or to notice a change.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -241,7 +241,9 @@ fn write_and_read(
 #[ignore = "needs HAProxy"]
 fn a_rolling_restart_fails_no_request_and_no_read_is_stale() {
     let Some(program) = haproxy() else { return };
-    let mut cluster = Cluster::start(3, "", SeededRng::new("balancer"));
+    // The default, for which the balancer's timeouts are chosen.
+    let timers = "[cluster]\nfence_after_ms = 3000\n";
+    let mut cluster = Cluster::start(3, timers, SeededRng::new("balancer"));
     let addresses = cluster.addresses();
     let balancer = Balancer::start(&program, [&addresses[0], &addresses[1], &addresses[2]]);
     balancer.until("/plugins/restapi/v1/users", |status| status == 200);

@@ -5,7 +5,8 @@ use std::process::Command;
 use cluster_tests::node::{binary, run_expecting_failure};
 use cluster_tests::{Cluster, Launched, SeededRng, wait_for};
 
-use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
+use super::CONFIG;
+use crate::{WAIT_TIMEOUT, assert_property, put};
 
 /// Runs `hearth recover` on the data of a stopped node. Returns whether it succeeded, and its
 /// output.

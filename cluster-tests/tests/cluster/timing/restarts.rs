@@ -3,7 +3,8 @@
 use cluster_tests::rest::retry_while_unavailable;
 use cluster_tests::{Cluster, SeededRng, wait_for};
 
-use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
+use super::CONFIG;
+use crate::{WAIT_TIMEOUT, assert_property, put};
 
 #[test]
 fn acknowledged_writes_survive_when_all_nodes_are_killed() {

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 use cluster_tests::small_disk::SmallDisk;
 use cluster_tests::{Cluster, Plan, SeededRng, Traffic, skip, wait_for};
 
-use crate::chaos::check;
-use crate::{CONFIG, WAIT_TIMEOUT};
+use super::CONFIG;
+use super::chaos::check;
+use crate::WAIT_TIMEOUT;
 
 #[test]
 #[ignore = "needs root"]

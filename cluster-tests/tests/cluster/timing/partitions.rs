@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use cluster_tests::proxy::LinkState;
 use cluster_tests::{Cluster, SeededRng, wait_for};
 
-use crate::{CONFIG, FENCE_AFTER_MS, WAIT_TIMEOUT, assert_property, put};
+use super::{CONFIG, FENCE_AFTER_MS};
+use crate::{WAIT_TIMEOUT, assert_property, put};
 
 /// How long a partitioned node may still serve: the lease, requests in flight, and a margin for
 /// slow machines.

@@ -2,7 +2,8 @@
 
 use cluster_tests::{Cluster, SeededRng, wait_for};
 
-use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
+use super::CONFIG;
+use crate::{WAIT_TIMEOUT, assert_property, put};
 
 /// The voters and learners that a node reports.
 fn members(cluster: &Cluster, node: usize) -> Result<(usize, usize), String> {

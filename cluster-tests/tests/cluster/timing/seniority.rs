@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use cluster_tests::rest::retry_while_unavailable;
 use cluster_tests::{Cluster, SeededRng, wait_for};
 
-use crate::{CONFIG, WAIT_TIMEOUT, assert_property, put};
+use super::CONFIG;
+use crate::{WAIT_TIMEOUT, assert_property, put};
 
 const SENIOR: &str = "Senior member";
 const JUNIOR: &str = "Junior member";

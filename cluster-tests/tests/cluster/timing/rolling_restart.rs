@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 use cluster_tests::history::Outcome;
 use cluster_tests::{Cluster, Plan, SeededRng, Traffic, wait_for};
 
-use crate::{CONFIG, WAIT_TIMEOUT};
+use super::CONFIG;
+use crate::WAIT_TIMEOUT;
 
 /// The allowance for a leadership transfer of 3 s and two elections.
 const MAX_WRITE_GAP: Duration = Duration::from_secs(7);

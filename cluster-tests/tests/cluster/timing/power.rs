@@ -6,8 +6,9 @@ use std::time::Duration;
 use cluster_tests::power::{Disk, many_rooms};
 use cluster_tests::{Cluster, Plan, SeededRng, Traffic, skip, wait_for};
 
-use crate::chaos::check;
-use crate::{CONFIG, WAIT_TIMEOUT};
+use super::CONFIG;
+use super::chaos::check;
+use crate::WAIT_TIMEOUT;
 
 /// The longest traffic between two cuts.
 const MAX_TIME_BETWEEN_CUTS: Duration = Duration::from_secs(4);

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use cluster_tests::traffic::Audit;
 use cluster_tests::{Cluster, SeededRng};
 
-use crate::CONFIG;
-use crate::chaos::round;
+use super::CONFIG;
+use super::chaos::round;
 
 /// `HEARTH_SOAK_S` seconds, or half an hour.
 fn span() -> Duration {
