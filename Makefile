@@ -80,7 +80,7 @@ down: ## Stop the containers and keep their data
 WITH_MAKE = MAKE='$(MAKE)'
 SUITES = @$(WITH_MAKE) .ci/suites $(TARGET)/test-output/$@
 
-lint: ## Check formatting, clippy, rustdoc, licences, the Python and shell files, and the manual
+lint: ## Check formatting, clippy, rustdoc, licences, the Python, JavaScript and shell files, and the manual
 	$(SUITES) lint
 
 # A directory of their own has a lock of its own, so the lints can run beside a build.
@@ -100,6 +100,17 @@ deny:
 
 ruff: venv
 	$(CLIENTS)/bin/ruff check --no-cache --quiet cluster-tests deploy docs
+
+TYPESCRIPT := $(TARGET)/typescript
+TSC := $(TYPESCRIPT)/node_modules/.bin/tsc
+
+types: venv $(TSC)
+	MYPY=$(CLIENTS)/bin/mypy MYPY_CACHE_DIR=$(TARGET)/mypy TSC=$(TSC) .ci/types/check
+
+$(TSC): .ci/types/package.json .ci/types/package-lock.json
+	install -D --mode 644 --target-directory $(TYPESCRIPT) $^
+	cd $(TYPESCRIPT) && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
+	touch $@
 
 shellcheck:
 	grep -rIlE --exclude-dir={node_modules,target} --exclude='*.'{md,py,rs} '^#!.*[/ ](ba)?sh$$' .ci cluster-tests deploy | xargs shellcheck
@@ -132,46 +143,69 @@ test-slow: ## Run the slow tests (also needs Go, Java and Maven)
 test-all: ## Run all three tiers
 	$(SUITES) quick extended slow
 
-test-one: ## Build what has changed and run one test, file or directory (T)
-	@$(WITH_MAKE) CARGO_TEST='$(CARGO_TEST)' PYTEST='$(PYTEST)' .ci/test-one "$${T:-}"
+test-one: ## Build what has changed and run one test, file or directory (T; REPEAT=20 repeats it under CPU load)
+	@$(WITH_MAKE) CARGO_TEST='$(CARGO_TEST)' PYTEST='$(PYTEST)' .ci/test-one "$${T:-}" "$${REPEAT:-}"
 
 # A variable in the environment must not make the tests start another binary than the one that was just built.
 WITH_SERVER := test-one crate-tests smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
+WITH_SERVER += crate-tests-extended rust-timing rust-timing-extended smoke-timing clients-timing clients-slow-timing
 WITH_SERVER += soak power-cut damage pictures fuzz-api collector-test docs
 $(WITH_SERVER): export HEARTH_BIN := $(SERVER)
 $(WITH_SERVER): export TEST_KEY_CACHE := $(TARGET)/test-keys
 
-# These tests often wait, so four processes are worthwhile on two cores.
-PYTEST_SUITE := $(PYTEST) -q -n 4 --dist loadfile cluster-tests/clients
+# The seed of every randomised test. The scheduled workflow sets a new one.
+export HEARTH_TEST_SEED ?= 0
+export PROPTEST_RNG_SEED ?= $(HEARTH_TEST_SEED)
+
+# Tests that start processes often wait, so more of them run at once than there are cores.
+WORKERS ?= 4
+PYTEST_SUITE := $(PYTEST) -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations 10 cluster-tests/clients
+THREADS := --test-threads 3
 # The names of the ignored Rust tests whose reason starts with $(1).
 ignored = $(shell grep -rhA1 --include='*.rs' 'ignore = "$(1)' src cluster-tests | sed -nE 's/.*fn ([a-z0-9_]+).*/\1/p')
-SIMULATION := dozens_of_seeds
+EXTENDED = --ignored $(addprefix --skip ,$(call ignored,slow) $(call ignored,writes))
 
 # Also compiles the black-box tests, which run later.
 crate-tests:
 	$(ALL_TESTS) --tests --no-run
-	$(ALL_TESTS) --lib
+	$(ALL_TESTS) --lib -- --skip timing::
+
+crate-tests-extended:
+	$(ALL_TESTS) --lib -- $(EXTENDED) --skip timing::
 
 black-box: server
-	$(ALL_TESTS) --test '*'
+	$(ALL_TESTS) --test '*' -- $(THREADS) --skip timing::
 
 black-box-extended: server
-	$(ALL_TESTS) --tests -- --ignored $(addprefix --skip ,$(call ignored,slow) $(call ignored,writes) $(SIMULATION))
+	$(ALL_TESTS) --test '*' -- $(THREADS) $(EXTENDED) --skip timing::
 
-simulation:
-	$(CARGO_TEST) --package hearth-cluster --lib -- --ignored $(SIMULATION)
+rust-timing: server
+	$(ALL_TESTS) --tests -- $(THREADS) timing::
+
+rust-timing-extended: server
+	$(ALL_TESTS) --tests -- $(THREADS) $(EXTENDED) timing::
 
 rust-slow: server
-	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow)
+	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow) --test-threads 1
 
 smoke: server venv
-	$(PYTEST_SUITE) -m smoke
+	$(PYTEST_SUITE) -m 'smoke and not timing'
+
+# `smoke` has reported what the tier leaves out.
+smoke-timing: server venv
+	LEFT_OUT= $(PYTEST_SUITE) -m 'smoke and timing'
 
 clients: server venv
-	$(PYTEST_SUITE) -m 'not (smoke or slow or upgrade)'
+	$(PYTEST_SUITE) -m 'not (timing or smoke or slow or upgrade)'
+
+clients-timing: server venv
+	$(PYTEST_SUITE) -m 'timing and not (smoke or slow or upgrade)'
 
 clients-slow: server venv otelcol
-	$(PYTEST_SUITE) -m slow
+	$(PYTEST_SUITE) -m 'slow and not timing'
+
+clients-slow-timing: server venv
+	$(PYTEST_SUITE) -m 'slow and timing'
 
 # The commit of the last release. Set OLD to use an existing binary instead.
 RELEASE := c26cfe0

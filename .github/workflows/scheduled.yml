@@ -1,4 +1,4 @@
-# The tests that take too long to run on every change.
+# The tests that take too long to run on every change, and those of CI with a new seed.
 name: Scheduled tests
 
 on:
@@ -9,14 +9,21 @@ on:
 permissions:
   contents: read
 
+env:
+  HEARTH_TEST_SEED: ${{ github.run_id }}
+
 jobs:
   # The container is that of the extended tests in ci.yml.
-  slow:
-    name: make test-slow
+  tiers:
+    name: make ${{ matrix.target }}
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm
       options: --init --privileged --volume /dev:/dev
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, test-extended, test-slow]
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5
@@ -24,16 +31,18 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/test-tools
-      - uses: actions/setup-go@v6
+      - if: matrix.target == 'test-slow'
+        uses: actions/setup-go@v6
         with:
           go-version-file: cluster-tests/otelcol/go.mod
           cache-dependency-path: cluster-tests/otelcol/go.sum
-      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends default-jdk-headless maven
-      - run: make test-slow
+      - if: matrix.target == 'test-slow'
+        run: apt-get update -qq && apt-get install -qq -y --no-install-recommends default-jdk-headless maven
+      - run: make ${{ matrix.target }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: output-test-slow
+          name: output-${{ matrix.target }}
           path: target/test-output
 
   stress:

@@ -7,13 +7,16 @@ import pytest
 
 from harness.paths import ROOT
 
-QUICK = {"server", "smoke", "crate-tests", "black-box"}
-EXTENDED = {"server", "clients", "black-box-extended", "simulation", "release-binary", "upgrade-test", "stress-short"}
-LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "shellcheck", "book"}
+QUICK = {"server", "smoke", "crate-tests", "black-box", "rust-timing", "smoke-timing"}
+EXTENDED = {"server", "clients", "black-box-extended", "crate-tests-extended", "release-binary", "upgrade-test", "stress-short"}
+EXTENDED |= {"rust-timing-extended", "clients-timing"}
+LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "types", "shellcheck", "book"}
 # A stand-in for make that records its target, reports as pytest and cargo do, and fails for the targets in FAILING.
+# Background steps take a while, and also record their end.
 MAKE = r"""#!/usr/bin/env bash
 echo "$2" >>"$(dirname "$0")/ran"
 case $2 in
+crate-tests* | release-binary | lint) sleep 0.2; echo "$2" >>"$(dirname "$0")/ran" ;;
 smoke)
     printf '3.0\ttest_fast.py\n50.0\ttest_slow.py\n' >>"$DURATIONS"
     printf '86\tPython tests that need prosody\n' >>"$LEFT_OUT"
@@ -29,12 +32,12 @@ esac
 """
 
 
-def run_suites(folder, tier, failing=(), skipping=""):
+def run_suites(folder, tier, failing=(), skipping="", beside=""):
     """Returns the exit status, the lines of output and the steps that ran."""
     make = folder / "make"
     make.write_text(MAKE)
     make.chmod(0o755)
-    environment = {**os.environ, "MAKE": str(make), "FAILING": " ".join(failing), "SKIPPING": skipping}
+    environment = {**os.environ, "MAKE": str(make), "FAILING": " ".join(failing), "SKIPPING": skipping, "BESIDE": beside}
     done = subprocess.run([ROOT / ".ci/suites", folder, tier], env=environment, capture_output=True, text=True, check=False)
     return done.returncode, [" ".join(line.split()) for line in done.stdout.splitlines()], set((folder / "ran").read_text().split())
 
@@ -47,13 +50,24 @@ def test_without_a_failure_it_succeeds(tmp_path, tier, steps):
 
 @pytest.mark.parametrize(
     ("tier", "steps", "failing"),
-    [("lint", LINT, ["format"]), ("extended", EXTENDED, ["simulation"]), ("quick", QUICK, ["smoke", "crate-tests", "black-box"])],
+    [("lint", LINT, ["format"]), ("extended", EXTENDED, ["crate-tests-extended"]), ("quick", QUICK, ["smoke", "black-box", "crate-tests"])],
     ids=["lint", "extended", "quick"],
 )
 def test_a_failure_stops_no_other_suite_and_is_named_at_the_end(tmp_path, tier, steps, failing):
     status, lines, ran = run_suites(tmp_path, tier, failing)
     summary = [line for step in failing for line in (f"FAILED: make {step} (output in {tmp_path}/{step}.txt)", f"FAILED a_test_of_{step}")]
     assert (status, lines[-len(summary) :], ran) == (1, summary, steps)
+
+
+@pytest.mark.parametrize("tier", ["quick", "extended"])
+def test_the_timing_tests_start_when_all_other_steps_have_ended(tmp_path, tier):
+    run_suites(tmp_path, tier, beside="lint")
+    assert all("timing" in step for step in (tmp_path / "ran").read_text().split()[-2:])
+
+
+def test_lints_that_run_beside_a_tier_can_fail_it(tmp_path):
+    status, lines, _ = run_suites(tmp_path, "extended", ["lint"], beside="lint")
+    assert (status, lines[-1]) == (1, "FAILED a_test_of_lint")
 
 
 def test_no_tests_run_on_a_stale_binary(tmp_path):
