@@ -289,6 +289,9 @@ since! {
 
 since! {
     format 5:
+
+    /// A webhook records the reach of an owner whose permissions end, and a takeover limits it to a reach.
+    keeps_webhook_reach,
 }
 
 #[cfg(test)]

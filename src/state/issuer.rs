@@ -5,7 +5,7 @@
 //!
 //! Webhooks and jobs act with their issuer's current permissions. Keys and login tokens are secrets that
 //! were handed to somebody, so they outlive their issuer, and their [`Provenance`] lets them be revoked
-//! with a leaked key.
+//! with a leaked key. A webhook that changes hands keeps its [`Reach`](crate::reach::Reach).
 
 use std::sync::Arc;
 

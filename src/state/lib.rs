@@ -110,6 +110,7 @@ pub mod permissions;
 pub mod private;
 pub mod properties;
 pub mod pubsub;
+pub mod reach;
 pub mod rooms;
 pub mod rosters;
 pub mod services;

@@ -1,6 +1,7 @@
 //! JSON bodies of `/hearth/v1/webhooks`.
 
 use hearth_service::feed::RequestedMessages;
+use hearth_state::reach::Reach;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +24,42 @@ pub(crate) struct WebhookRequest {
     pub authorization: Option<String>,
     /// Makes the webhook deliver the message feed instead of changes.
     pub messages: Option<RequestedMessages>,
+}
+
+/// What a webhook may receive after a takeover. Set one field, or none to keep its reach.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WebhookTakeover {
+    /// Only the messages of this account and its rooms.
+    pub account: Option<String>,
+    /// Only the changes that these scopes can read, such as `groups:read`.
+    pub scopes: Option<Vec<String>>,
+    /// Everything that the webhook's filter selects.
+    #[serde(default)]
+    pub unlimited: bool,
+}
+
+/// What a webhook may receive.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)] // OpenAPI 3.0 has no nullable reference
+pub(crate) struct WebhookReach {
+    /// Whether it may receive everything that an administrator can read.
+    pub unlimited: bool,
+    /// The scopes that it is limited to; empty if it is unlimited.
+    pub scopes: Vec<String>,
+    /// The account whose messages it is limited to, if any.
+    pub account: Option<String>,
+}
+
+impl From<Reach> for WebhookReach {
+    fn from(reach: Reach) -> Self {
+        let permissions = reach.to_permissions().unwrap_or_default();
+        Self {
+            unlimited: reach == Reach::Unlimited,
+            scopes: permissions.scopes.iter().map(ToString::to_string).collect(),
+            account: reach.account().map(ToString::to_string),
+        }
+    }
 }
 
 /// The webhooks that the caller may see.
@@ -50,6 +87,8 @@ pub(crate) struct Webhook {
     pub owner: String,
     /// Who created the webhook or took it over; null if that was not recorded.
     pub issued_by: Option<String>,
+    /// What it may receive, also after a takeover; null if that was not recorded.
+    pub reach: Option<WebhookReach>,
     /// When the webhook was created.
     pub created: DateTime,
     pub state: WebhookState,

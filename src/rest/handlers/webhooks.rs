@@ -5,17 +5,20 @@ use std::time::Duration;
 use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
-use hearth_service::webhooks::WebhookStatus;
+use hearth_service::webhooks::{StatedReach, WebhookStatus};
 use hearth_service::{Invalid, Service, ServiceError};
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use hearth_state::{Refusal, State};
 
 use super::chat::chat_error;
 use super::feed::{kinds, position};
+use super::users::unknown_user;
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
 use crate::bodies::webhooks as body;
-use crate::bodies::webhooks::{WebhookRequest, WebhookSecret, WebhookState, Webhooks};
+use crate::bodies::webhooks::{
+    WebhookRequest, WebhookSecret, WebhookState, WebhookTakeover, Webhooks,
+};
 use crate::request::error::{ApiError, Result, map};
 use crate::request::{Call, DONE, Response};
 
@@ -80,10 +83,23 @@ pub(crate) async fn delete(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/webhooks/{webhook}/takeover`
 pub(crate) async fn take_over(call: Call) -> Result<Response> {
+    let WebhookTakeover {
+        account,
+        scopes,
+        unlimited,
+    } = match call.body.is_empty() {
+        true => WebhookTakeover::default(),
+        false => call.read_json()?,
+    };
+    let stated = StatedReach {
+        account,
+        scopes,
+        unlimited,
+    };
     let taken = call
         .service
         .webhooks
-        .take_over_webhook(&call.caller, id(&call)?)
+        .take_over_webhook(&call.caller, id(&call)?, stated)
         .await;
     taken.map_err(|error| map_error(error, &call))?;
     Ok(DONE)
@@ -157,6 +173,7 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body:
         has_authorization: settings.authorization.is_some(),
         owner: webhook.owner.issuer.name.clone(),
         issued_by: webhook.owner.recorded().map(|issuer| issuer.name.clone()),
+        reach: webhook.reach(state, service.domain()).map(Into::into),
         created: DateTime(webhook.created),
         state: activity,
         at: status.position.to_string(),
@@ -178,6 +195,7 @@ fn map_error(error: ServiceError, call: &Call) -> ApiError {
             let message = "There are 100 webhooks already";
             Some(ApiError::conflict("TooManyException", message, "webhooks"))
         }
+        ServiceError::Refused(Refusal::UserNotFound(user)) => Some(unknown_user(user)),
         ServiceError::Invalid(Invalid::Webhook(reason)) => Some(ApiError::illegal(*reason, "")),
         _ => None,
     })

@@ -72,6 +72,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             handler!(webhooks::take_over),
         )
         .success(200)
+        .takes_optional_json::<bodies::webhooks::WebhookTakeover>()
         .refusals(&[404])],
     },
     Route {

@@ -4,6 +4,7 @@ mod body;
 mod delivery;
 mod health;
 mod post;
+mod takeover;
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -19,8 +20,10 @@ use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
 use hearth_state::changes::Kind;
 use hearth_state::issuer::Issuer;
+use hearth_state::reach::Reach;
 use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Webhook, WebhookRef};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
+pub use takeover::StatedReach;
 use ureq::http::Uri;
 
 use super::{AuditText, Caller, Invalid, Operator, ServiceError};
@@ -119,6 +122,10 @@ impl WebhookManager {
         let state = self.backend.read().await?;
         let current = state.webhooks.get(id);
         let current = current.filter(|webhook| webhook.is_managed_by(&caller.authority));
+        if current.is_some_and(|webhook| missing_scope(&webhook.limit, &settings).is_some()) {
+            let rule = "these events are beyond the reach that the webhook was taken over with; state a wider reach in another takeover, or create a new webhook";
+            return Err(Invalid::Webhook(rule).into());
+        }
         resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
         let head = self.feed.head(&Topic::from(&settings), &state);
         let is_old = current.is_some_and(|webhook| webhook.status.position.epoch != head.epoch);
@@ -175,28 +182,13 @@ impl WebhookManager {
             .await
     }
 
-    /// Makes an administrator the owner of a webhook. A suspended one resumes where it stopped.
-    ///
-    /// # Errors
-    /// The caller is not an administrator, or there is no such webhook.
-    pub async fn take_over_webhook(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
-        if !caller.authority.is_administrator() {
-            return Err(Refusal::AdministratorsOnly.into());
-        }
-        let text = AuditText::new(format!("took over webhook {id}"));
-        let take_over = Change::TakeOver((id, self.backend.issuer(caller)));
-        self.backend
-            .execute(Request::audited(caller, text, Command::Webhooks(take_over)))
-            .await
-    }
-
     fn target(&self, caller: &Caller, id: u64) -> WebhookRef {
         let by = self.backend.authority(caller);
         WebhookRef { id, by }
     }
 
-    /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
-    /// `None` if the owner may not read what the webhook delivers.
+    /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions
+    /// within the webhook's limit. `None` if that caller may not read what the webhook delivers.
     fn webhook_caller(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
         let (no_address, via) = (IpAddr::V4(Ipv4Addr::UNSPECIFIED), "webhook");
         let Issuer { name, authority } = &webhook.owner.issuer;
@@ -217,7 +209,20 @@ impl WebhookManager {
         let is_expired = caller
             .permissions()
             .is_some_and(|own| own.is_expired(Timestamp::now()));
-        (!is_expired && missing_scope(&caller, &webhook.settings).is_none()).then_some(caller)
+        let reach = webhook.reach(state, self.backend.domain())?;
+        if is_expired || missing_scope(&reach, &webhook.settings).is_some() {
+            return None;
+        }
+        Some(match webhook.limit {
+            Reach::Unlimited => caller,
+            // Under the owner's name, the receiver would learn which changes the owner has made.
+            Reach::Limited { .. } => Caller {
+                name: "limited webhook".to_owned(),
+                api_key: None,
+                delegated_permissions: reach.to_permissions().map(Arc::new),
+                ..caller
+            },
+        })
     }
 
     pub fn status(&self, webhook: &Webhook, state: &State) -> WebhookStatus {
@@ -284,15 +289,15 @@ fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
     if settings.messages.is_some() && !settings.kinds.is_empty() {
         return Err(Invalid::Webhook("a webhook has either types or messages, not both").into());
     }
-    match missing_scope(caller, settings) {
+    match missing_scope(&Reach::of(caller.permissions()), settings) {
         Some(scope) => Err(Refusal::LacksScope(scope).into()),
         None => Ok(()),
     }
 }
 
-/// A scope that the caller needs to read what a webhook delivers. Without types, any type is enough.
-fn missing_scope(caller: &Caller, settings: &Settings) -> Option<Scope> {
-    let is_missing = |scope: &Scope| !caller.has_scope(*scope);
+/// A scope that `reach` lacks for what a webhook delivers. Without types, any type is enough.
+fn missing_scope(reach: &Reach, settings: &Settings) -> Option<Scope> {
+    let is_missing = |scope: &Scope| !reach.allows(*scope);
     if settings.messages.is_some() {
         return Some(Area::Archive.read()).filter(is_missing);
     }

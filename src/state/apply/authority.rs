@@ -312,7 +312,9 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
         Command::Properties(command) => command,
         Command::Certificates(_)
         | Command::CommunicationRules(_)
-        | Command::Webhooks(webhooks::Command::TakeOver(_)) => {
+        | Command::Webhooks(
+            webhooks::Command::TakeOver(_) | webhooks::Command::TakeOverWithin(_),
+        ) => {
             return true;
         }
         // Nodes fetch the signing keys from the issuer that such a key names.

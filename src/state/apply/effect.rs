@@ -27,10 +27,11 @@ use crate::logins::TokenHash;
 use crate::messages::{Message, MessageLocation};
 use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
+use crate::reach::Reach;
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
 use crate::webhooks::Webhook;
-use crate::{FormatRules, IndexKey};
+use crate::{Authority, FormatRules, IndexKey};
 
 /// Something that happened in one collection. Others react within the same log entry, and cannot
 /// refuse.
@@ -301,6 +302,8 @@ pub enum Effect {
     Touched(Box<ChangeSet>),
     /// Lines of a job were executed in this entry.
     JobProgressed(Box<Progress>),
+    /// An API key or a delegated administrator with this reach is about to lose all permissions.
+    PermissionsEnding(Authority, Arc<Reach>),
     KeyDeleted(String),
     /// A key is about to be deleted with what it has issued: its webhooks and its jobs end.
     KeyRevoked(String),
@@ -422,7 +425,7 @@ impl Effect {
             Self::KeyDeleted(_) | Self::KeyRevoked(_) => &[Jobs, Webhooks],
             Self::IssuedTokensRevoked(_) => &[LoginTokens, Sessions],
             Self::WebhookOwnerInDoubt(..) => &[Users, Keys],
-            Self::WebhookOwnerGone(_) => &[Webhooks],
+            Self::WebhookOwnerGone(_) | Self::PermissionsEnding(..) => &[Webhooks],
         }
     }
 

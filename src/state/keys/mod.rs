@@ -19,7 +19,8 @@ use super::encoding::{self, DecodeError};
 use super::issuer::Provenance;
 use super::permissions::Permissions;
 use super::{
-    Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Authority, Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal, reach,
 };
 
 /// The maximum number of API keys.
@@ -358,7 +359,14 @@ impl Collection for Keys {
                 key.transfer_to(by);
                 Ok(())
             })?,
-            Command::Delete(name) => return self.delete(name).map(Output::with_effect),
+            Command::Delete(name) => {
+                let permissions = self.get(&name).map(|key| &key.permissions);
+                let ending = reach::ending(cx, Authority::Key(name.clone()), permissions);
+                return Ok(Output {
+                    effects: ending.into_iter().chain([self.delete(name)?]).collect(),
+                    ..Output::default()
+                });
+            }
             Command::DeleteWithIssued(name) => return self.delete_with_issued(name),
             Command::Touch(name) => {
                 if let Some(key) = self.by_name.get_mut(&name) {

@@ -9,6 +9,7 @@ mod limits;
 mod name_reuse;
 mod ownership;
 mod preconditions;
+mod reach;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::NEWEST;

@@ -24,7 +24,7 @@ fn key(name: &str) -> Authority {
     Authority::Key(name.into())
 }
 
-fn issuer(authority: Authority) -> Issuer {
+pub(super) fn issuer(authority: Authority) -> Issuer {
     Issuer {
         name: "issuer".into(),
         authority,
@@ -54,7 +54,7 @@ fn key_names(world: &World) -> Vec<&str> {
         .collect()
 }
 
-fn webhook(owner: Authority) -> webhooks::Command {
+pub(super) fn webhook(owner: Authority) -> webhooks::Command {
     webhooks::Command::Create {
         settings: webhooks::Settings {
             url: "https://receiver.example/in".into(),
@@ -81,7 +81,7 @@ fn webhook_owners(world: &World) -> Vec<Authority> {
         .collect()
 }
 
-fn set_admins(value: &str) -> Properties {
+pub(super) fn set_admins(value: &str) -> Properties {
     Properties::Set {
         key: ADMINS.into(),
         value: value.into(),

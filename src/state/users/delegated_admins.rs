@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Changes, User, Users};
 use crate::permissions::Permissions;
-use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal};
+use crate::{Authority, Context, Effect, Lookup, Output, ReadSet, Refusal, reach};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Delegation {
@@ -36,16 +36,29 @@ impl Users {
         if reads.is(&Lookup::IsAdmin(jid)) {
             return Err(Refusal::IsAdministrator(username.to_string()));
         }
+        let ending = self.delegation_ending(cx, &username);
         user.permissions = permissions.map(Arc::new);
         let permissions = user.permissions.clone();
         self.by_name.insert(username.clone(), Arc::new(user));
-        Ok(Output::with_effect(match permissions {
-            None => Effect::DelegationRevoked(username),
-            Some(permissions) => Effect::PermissionsGranted {
+        let effects = match permissions {
+            None => ending
+                .into_iter()
+                .chain([Effect::DelegationRevoked(username)])
+                .collect(),
+            Some(permissions) => vec![Effect::PermissionsGranted {
                 user: username,
                 permissions,
-            },
-        }))
+            }],
+        };
+        Ok(Output {
+            effects,
+            ..Output::default()
+        })
+    }
+
+    pub(super) fn delegation_ending(&self, cx: &Context, username: &Localpart) -> Option<Effect> {
+        let permissions = self.get(username)?.permissions.as_deref();
+        reach::ending(cx, Authority::DelegatedAdmin(username.clone()), permissions)
     }
 
     /// Drops the delegated permissions of a user who has become a full administrator.

@@ -363,13 +363,18 @@ impl Users {
         }
     }
 
-    fn delete(&mut self, username: Localpart) -> Result<Output, Refusal> {
+    fn delete(&mut self, cx: &Context, username: Localpart) -> Result<Output, Refusal> {
+        let ending = self.delegation_ending(cx, &username);
         self.by_name
             .remove(&username)
             .ok_or_else(|| Refusal::UserNotFound(username.to_string()))?;
         Ok(Output {
             events: vec![Event::UserDeleted(username.clone())],
-            ..Output::with_effect(Effect::UserDeleted(username))
+            effects: ending
+                .into_iter()
+                .chain([Effect::UserDeleted(username)])
+                .collect(),
+            ..Output::default()
         })
     }
 }
@@ -462,7 +467,7 @@ impl Collection for Users {
                 raw_username,
                 changes,
             } => self.rename(cx, from, to, raw_username, changes),
-            Command::Delete(username) => self.delete(username),
+            Command::Delete(username) => self.delete(cx, username),
             Command::UpgradeHash(upgrade) => {
                 self.upgrade_hash(upgrade);
                 Ok(Output::default())

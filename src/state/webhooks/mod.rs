@@ -4,6 +4,7 @@
 //! advance.
 
 mod legacy_formats;
+mod ownership;
 
 use std::fmt;
 use std::sync::Arc;
@@ -18,7 +19,10 @@ use serde::{Deserialize, Serialize};
 use super::changes::Kind;
 use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
-use super::{Authority, Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
+use super::reach::Reach;
+use super::{
+    Authority, Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply,
+};
 
 /// The maximum number of webhooks.
 pub(crate) const MAX_WEBHOOKS: usize = 100;
@@ -153,6 +157,12 @@ pub struct Webhook {
     /// The log index of its last change. Progress reports from before that are ignored.
     pub tag: u64,
     pub status: DeliveryStatus,
+    /// Set by a takeover. The webhook delivers nothing beyond it, whatever its owner may read.
+    #[serde(with = "Since::<5>")]
+    pub limit: Reach,
+    /// The reach of its owner when their permissions last ended.
+    #[serde(with = "Since::<5>")]
+    last_owner_reach: Option<Reach>,
 }
 
 /// A progress report for one webhook.
@@ -204,6 +214,9 @@ pub enum Command {
     /// An administrator becomes the owner. Deliveries continue from where they stopped.
     #[serde(serialize_with = "Since::<4>::variant")]
     TakeOver((u64, Issuer)),
+    /// A takeover that also sets [`Webhook::limit`].
+    #[serde(serialize_with = "Since::<5>::variant")]
+    TakeOverWithin((u64, Issuer, Reach)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -261,18 +274,6 @@ impl Webhooks {
         }
     }
 
-    fn follow_owners(&mut self, cx: &Context, effect: &Effect) {
-        let changed = self.by_id.iter().filter_map(|(id, webhook)| {
-            let follows = webhook.owner.is_exact || cx.rules().records_issuers();
-            let issuer = webhook.owner.issuer.after(effect).filter(|_| follows)?;
-            let mut webhook = Webhook::clone(webhook);
-            webhook.owner.issuer = issuer;
-            Some((*id, Arc::new(webhook)))
-        });
-        let changed: Vec<_> = changed.collect();
-        self.by_id.extend(changed);
-    }
-
     fn advance(&mut self, mut progress: Progress) {
         let found = self.by_id.get_mut(&progress.id);
         let Some(webhook) = found.filter(|webhook| webhook.tag == progress.tag) else {
@@ -298,7 +299,22 @@ impl Webhook {
 impl Collection for Webhooks {
     type Command = Command;
 
-    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+        match command {
+            Command::TakeOverWithin((.., limit)) => {
+                Vec::from_iter(limit.account().cloned().map(Lookup::User))
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        reads.require_existing(Self::lookups(cx, &command))?;
         match command {
             Command::Create { .. } if self.by_id.len() >= MAX_WEBHOOKS => {
                 return Err(Refusal::TooMany("webhooks".into()));
@@ -318,6 +334,8 @@ impl Collection for Webhooks {
                     previous_key: None,
                     tag: cx.index,
                     status: DeliveryStatus::at(position),
+                    limit: Reach::Unlimited,
+                    last_owner_reach: None,
                 };
                 self.by_id.insert(cx.index, Arc::new(webhook));
                 return Ok(Output {
@@ -346,19 +364,9 @@ impl Collection for Webhooks {
                 self.by_id.remove(&target.id);
             }
             Command::RecordProgress(all) => all.into_iter().for_each(|one| self.advance(one)),
-            Command::TakeOver((id, issuer)) => {
-                let target = WebhookRef {
-                    id,
-                    by: Authority::Full,
-                };
-                self.change(&target, |webhook| {
-                    webhook.owner = Owner {
-                        issuer,
-                        since: None,
-                        is_exact: true,
-                    };
-                    webhook.tag = cx.index;
-                })?;
+            Command::TakeOver((id, issuer)) => self.take_over(cx, id, issuer, None)?,
+            Command::TakeOverWithin((id, issuer, limit)) => {
+                self.take_over(cx, id, issuer, Some(limit))?
             }
         }
         Ok(Output::default())
@@ -366,6 +374,7 @@ impl Collection for Webhooks {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         self.follow_owners(cx, &effect);
+        self.follow_reach(&effect);
         match effect {
             Effect::KeyRevoked(key) => {
                 let kept = self
@@ -401,6 +410,7 @@ pub mod arbitrary {
     use uuid::Uuid;
 
     use super::*;
+    use crate::permissions::arbitrary::permissions;
 
     fn position() -> impl Strategy<Value = Position> {
         (0..9_u64, prop::option::of(0..3_u32)).prop_map(|(index, event)| Position {
@@ -464,6 +474,10 @@ pub mod arbitrary {
             1 => target().prop_map(move |target| Command::Rotate { target, key: key(), until: Timestamp(9) }),
             1 => target().prop_map(Command::Delete),
             1 => (1..40_u64).prop_map(|id| Command::TakeOver((id, Issuer { name: "root".into(), authority: Authority::Full }))),
+            1 => (1..40_u64, prop::option::of(permissions())).prop_map(|(id, permissions)| {
+                let issuer = Issuer { name: "root".into(), authority: Authority::Full };
+                Command::TakeOverWithin((id, issuer, Reach::of(permissions.as_ref())))
+            }),
             1 => prop::collection::vec(progress, 1..3).prop_map(Command::RecordProgress),
         ]
         .boxed()

@@ -1,8 +1,9 @@
 //! The webhook pages: the list with delivery status, creation, takeover and deletion.
 
 use hearth_base::clock::Timestamp;
-use hearth_service::webhooks::WebhookStatus;
+use hearth_service::webhooks::{StatedReach, WebhookStatus};
 use hearth_state::changes::Kind;
+use hearth_state::reach::Reach;
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use maud::{Markup, html};
 
@@ -70,7 +71,10 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
         tr id=(call.row(id("webhook", &name))) {
             td.mono { b { (settings.url) } br; (issued_by(webhook.owner.recorded()))
                 @if settings.authorization.is_some() { span.quiet { ", sends an Authorization header" } } }
-            td { (event_types) }
+            td { (event_types)
+                @if let Some(reach @ Reach::Limited { .. }) = webhook.reach(&call.state, call.service().domain()) {
+                    br; span.quiet { "limited to " (reach.to_string()) }
+                } }
             (call.cell(&id("delay", &name), "", delay))
             (call.cell(&id("state", &name), "", state))
             td { div.row-actions {
@@ -154,22 +158,68 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
 }
 
 async fn take_over(call: &Call, number: u64, webhook: &Webhook) -> Result<FormOutcome> {
-    if call.is_confirmed() {
+    let field = |name| Some(call.form.get(name).trim()).filter(|text| !text.is_empty());
+    let stated = StatedReach {
+        account: field("account").map(str::to_owned),
+        scopes: field("scopes")
+            .map(|all| all.split(',').map(|one| one.trim().to_owned()).collect()),
+        unlimited: call.form.has("unlimited"),
+    };
+    let is_stated = stated.account.is_some() || stated.scopes.is_some() || stated.unlimited;
+    if call.is_confirmed() || is_stated {
         call.service()
             .webhooks
-            .take_over_webhook(&call.caller(), number)
+            .take_over_webhook(&call.caller(), number, stated)
             .await?;
         return Ok(FormOutcome::flash("webhooks", "You own the webhook now."));
     }
+    let title = format!("Take over the webhook for {}", webhook.settings.url);
+    let Some(reach) = call.service().webhooks.kept_reach(webhook, &call.state) else {
+        let main = html! { h1 { (title) } (reach_form(call, number, webhook)) };
+        return Ok(FormOutcome::Render(PageContent::new(title, main)));
+    };
     let question = Confirmation {
-        title: format!("Take over the webhook for {}", webhook.settings.url),
-        consequences: html! { p { "This URL receives everything that the webhook has missed, and further events for as long as you may read them. Make sure that you trust it." } },
+        title,
+        consequences: html! {
+            p { "The webhook keeps its reach: " b { (reach.to_string()) } "." }
+            p { "Within that reach, this URL receives the events that it has missed, and all further ones. Make sure that you trust it." }
+        },
         form: ("webhooks", "take-over"),
         fields: vec![("name", call.form.get("name"))],
         button: "Take over the webhook",
         cancel_url: "webhooks".into(),
     };
     Ok(question.render(call))
+}
+
+/// Asks what a webhook may receive after its takeover.
+fn reach_form(call: &Call, number: u64, webhook: &Webhook) -> Markup {
+    let (field, label, hint, unlimited) = match webhook.settings.messages {
+        Some(_) => (
+            "account",
+            "Account",
+            "Only the messages of this user and their rooms.",
+            "Deliver everybody's messages instead",
+        ),
+        None => (
+            "scopes",
+            "Scopes",
+            "Only the changes that these scopes can read, such as groups:read, rooms:read.",
+            "Deliver all changes instead",
+        ),
+    };
+    html! {
+        p { "The webhook's former reach is not recorded or no longer covers its events. State what this URL may receive. That includes the events that it has missed." }
+        form.form method="post" action="webhooks" {
+            (call.hidden_fields("take-over"))
+            input type="hidden" name="name" value=(number);
+            label for=(field) { (label) }
+            input id=(field) name=(field) autofocus autocomplete="off" aria-describedby="reach-hint";
+            p.hint id="reach-hint" { (hint) }
+            label.tick { input type="checkbox" name="unlimited" value="yes"; (unlimited) }
+            (call.button("danger", "Take over the webhook"))
+        }
+    }
 }
 
 async fn delete(call: &Call, number: u64, webhook: &Webhook) -> Result<FormOutcome> {

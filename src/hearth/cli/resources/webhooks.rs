@@ -9,7 +9,7 @@ use super::Resource;
 use crate::cli::client::Body;
 use crate::cli::output::Column;
 use crate::cli::prompt;
-use crate::cli::request::{build_request, current, path, text, texts};
+use crate::cli::request::{build_request, current, for_each, path, text, texts};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, put, verb};
 use crate::cli::{Failure, Status, refusal};
@@ -52,10 +52,10 @@ static VERBS: &[Verb] = &[
     .run(rotate),
     verb(
         "take-over",
-        "Become the owner of webhooks; a suspended one resumes where it stopped",
+        "Become the owner of webhooks; a suspended one resumes where it stopped, and receives no more than before",
         post("/webhooks/{webhook}/takeover").own(),
     )
-    .for_each(),
+    .for_each().more(reach_arguments).run(take_over),
     verb("delete", "Delete webhooks", delete(ONE).own())
         .for_each()
         .care(ConfirmPolicy::Ask),
@@ -81,6 +81,9 @@ const NO_AUTHORIZATION: &str = "no-authorization";
 const MESSAGES: &str = "messages";
 const OFFLINE: &str = "offline";
 const UPDATES: &str = "updates";
+const ACCOUNT: &str = "account";
+const SCOPES: &str = "scopes";
+const UNLIMITED: &str = "unlimited";
 const OVERLAP: &str = "overlap";
 
 fn create_arguments() -> Vec<Arg> {
@@ -151,6 +154,27 @@ fn edit_arguments() -> Vec<Arg> {
         .chain(delivery_arguments("unchanged", "unchanged"))
         .chain([remove])
         .collect()
+}
+
+fn reach_arguments() -> Vec<Arg> {
+    vec![
+        Arg::new(ACCOUNT)
+            .long(ACCOUNT)
+            .value_name("USER")
+            .help("Replace the reach: only the messages of this user and their rooms"),
+        Arg::new(SCOPES)
+            .long("scope")
+            .value_name("SCOPE,…")
+            .value_delimiter(',')
+            .action(ArgAction::Append)
+            .conflicts_with(ACCOUNT)
+            .help("Replace the reach: only the changes that these scopes can read"),
+        Arg::new(UNLIMITED)
+            .long(UNLIMITED)
+            .action(ArgAction::SetTrue)
+            .conflicts_with_all([ACCOUNT, SCOPES])
+            .help("Replace the reach: everything that the webhook's filter selects"),
+    ]
 }
 
 fn overlap() -> Vec<Arg> {
@@ -243,6 +267,24 @@ fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
     send(shell, (verb.target, &path), body.into())?;
     shell.done(verb.name, &text(matches, "{webhook}").unwrap_or_default());
     Ok(())
+}
+
+fn take_over(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let scopes = Some(texts(matches, SCOPES)).filter(|scopes| !scopes.is_empty());
+    let is_unlimited = matches.get_flag(UNLIMITED);
+    let body = json!({ ACCOUNT: text(matches, ACCOUNT), SCOPES: scopes, UNLIMITED: is_unlimited });
+    for_each(shell, verb, &texts(matches, "{webhook}"), |id| {
+        let request = |target| build_request(target, &path(target, |_| Some(id.to_owned()))?);
+        let webhook: Value = shell.client.execute(&request(get(ONE).own())?)?.json()?;
+        // Release 0.4 ignores the body.
+        if webhook.get("reach").is_none() && !is_unlimited {
+            let text = "this node's release would let the webhook receive everything; upgrade the cluster first, or accept that with --unlimited";
+            return Err(refusal(Status::Failed, text));
+        }
+        let mut request = request(verb.target)?;
+        request.body = Some(Body::of(body.to_string().into_bytes()));
+        shell.client.execute(&request).map(drop)
+    })
 }
 
 fn rotate(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
