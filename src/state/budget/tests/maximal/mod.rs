@@ -1,7 +1,7 @@
 //! The largest command of every kind that the budget admits stays within its estimate when it is applied to
 //! a large state, and that state still snapshots.
 //!
-//! `HEARTH_BUDGET_SEED` tries other proportions of list length to text, and other random commands.
+//! `HEARTH_TEST_SEED` tries other proportions of list length to text, and other random commands.
 
 mod accounts;
 mod chat;
@@ -189,9 +189,9 @@ fn every_kind() -> BTreeSet<String> {
 }
 
 fn seeded_runner() -> TestRunner {
-    let seed: u8 = std::env::var("HEARTH_BUDGET_SEED").map_or(0, |seed| seed.parse().unwrap());
-    println!("HEARTH_BUDGET_SEED={seed}");
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]);
+    let seed: u64 = std::env::var("HEARTH_TEST_SEED").map_or(0, |seed| seed.parse().unwrap());
+    println!("HEARTH_TEST_SEED={seed}");
+    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4));
     TestRunner::new_with_rng(arbitrary::config(1), rng)
 }
 
