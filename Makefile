@@ -158,7 +158,7 @@ export HEARTH_TEST_SEED ?= 0
 export PROPTEST_RNG_SEED ?= $(HEARTH_TEST_SEED)
 
 # Tests that start processes often wait, so more of them run at once than there are cores.
-WORKERS ?= 4
+WORKERS ?= 5
 PYTEST_SUITE := $(PYTEST) -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations 10 cluster-tests/clients
 THREADS := --test-threads 3
 # The names of the ignored Rust tests whose reason starts with $(1).

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 /// The pause between two attempts grows during a long wait, to save the nodes' CPU time.
 const MIN_PAUSE: Duration = Duration::from_millis(50);
-const MAX_PAUSE: Duration = Duration::from_millis(200);
+const MAX_PAUSE: Duration = Duration::from_millis(100);
 
 /// Repeats a probe until it succeeds. After the timeout it fails the test with the last error.
 #[track_caller]

@@ -16,5 +16,5 @@ def eventually(condition: Callable[[], T], what: str, timeout: float = TIMEOUT) 
     while not (value := condition()):
         waited = time.monotonic() - start
         assert waited < timeout, f"not in time: {what}"
-        time.sleep(min(max(waited / 10, 0.05), 0.2))
+        time.sleep(min(max(waited / 10, 0.05), 0.1))
     return value
