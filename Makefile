@@ -11,7 +11,9 @@ GO ?= go
 COMPOSE ?= $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
 TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 CLIENTS := $(TARGET)/clients
-PYTEST := $(CLIENTS)/bin/python -B -m pytest -p no:cacheprovider
+# Every worker of pytest imports all tests, which takes four times as long without cached bytecode.
+unexport PYTHONDONTWRITEBYTECODE
+PYTEST := $(CLIENTS)/bin/python -m pytest -p no:cacheprovider
 # Where .ci/install puts the programs that Debian does not have.
 export PATH := $(TARGET)/tools/bin:$(PATH)
 
@@ -188,7 +190,9 @@ rust-timing-extended: server
 rust-slow: server
 	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow) --test-threads 1
 
+# Collects first, so that the workers do not all compile the same files.
 smoke: server venv
+	$(PYTEST) -q --collect-only cluster-tests/clients | tail -n 1
 	$(PYTEST_SUITE) -m 'smoke and not timing'
 
 # `smoke` has reported what the tier leaves out.
