@@ -55,6 +55,7 @@ use hearth_base::config::Xmpp;
 use hearth_service::import::line::Line;
 use hearth_state::audit::ImportId;
 use kind::DumpFormat;
+use merge::MessageOrder;
 pub use parts::{Part, Parts};
 pub use passwords::SecurityFile;
 pub use problem::{DumpError, Result};
@@ -79,7 +80,9 @@ pub struct Options {
 pub struct Dump {
     pub report: Report,
     /// A digest of its messages.
-    pub id: ImportId,
+    id: ImportId,
+    /// The id of its messages in [`MessageOrder::Former`]. It is `id` unless that order is different.
+    former_id: ImportId,
     /// An upper bound on the number of its messages.
     pub messages: u64,
     /// The time of the oldest message.
@@ -126,9 +129,17 @@ impl Dump {
             );
             report.record_loss(format!("messages older than {days} days"), reason);
         }
+        let former_id = tally.digest();
+        let id = match &contents {
+            DumpContents::Openfire(openfire, _) if openfire.is_reordered() => {
+                merge::chronological_id(former_id)
+            }
+            _ => former_id,
+        };
         Ok(Self {
             report,
-            id: tally.digest(),
+            id,
+            former_id,
             messages: tally.count(),
             oldest: tally.oldest,
             path: path.to_owned(),
@@ -141,8 +152,19 @@ impl Dump {
     /// # Errors
     /// The dump has changed since the first pass, or `sink` fails.
     pub fn emit(self, wrap: ReaderWrapper, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+        self.emit_in(MessageOrder::Chronological, wrap, sink)
+    }
+
+    fn emit_in(
+        self,
+        order: MessageOrder,
+        wrap: ReaderWrapper,
+        sink: &mut dyn FnMut(Line) -> Result<()>,
+    ) -> Result<()> {
         match self.contents {
-            DumpContents::Openfire(openfire, kind) => openfire.emit(&self.path, &kind, wrap, sink),
+            DumpContents::Openfire(openfire, kind) => {
+                openfire.emit(&self.path, &kind, order, wrap, sink)
+            }
             DumpContents::Accounts(accounts) => accounts.emit(&self.path, wrap, sink),
         }
     }

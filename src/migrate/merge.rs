@@ -15,9 +15,9 @@ use super::problem::Result;
 use super::spool::Spool;
 
 /// The maximum difference between the timestamps of two copies of a message, in milliseconds.
-const COPY_WINDOW_MS: i64 = 60_000;
+pub(crate) const COPY_WINDOW_MS: i64 = 60_000;
 /// The maximum number of recent messages that each new message is compared with.
-const COPY_WINDOW_MESSAGES: usize = 10_000;
+pub(crate) const COPY_WINDOW_MESSAGES: usize = 10_000;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SpooledMessage {
@@ -50,6 +50,20 @@ impl SpooledMessage {
         self.same == other.same
             && (self.message.waits != other.message.waits || (self.is_copied && other.is_copied))
     }
+}
+
+/// The sequence of a dump's messages. A cluster knows them only by their position, so the sequence
+/// that belongs to an import id must never change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MessageOrder {
+    Chronological,
+    /// The messages that Hearth 0.4 and earlier sent, followed by the room messages that they left out.
+    Former,
+}
+
+/// The id of the chronological sequence of a dump whose former sequence is different.
+pub(crate) fn chronological_id(former: ImportId) -> ImportId {
+    Sha256::digest(former).into()
 }
 
 /// Sorted by time, then by the source server's sequence number.

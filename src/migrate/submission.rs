@@ -1,8 +1,11 @@
 //! Sends a dump to a cluster in batches, skipping the messages that an earlier import has stored.
 
+use data_encoding::HEXLOWER;
 use hearth_service::import::ImportResult;
 use hearth_service::import::line::{Beginning, Ending, Line};
+use hearth_state::audit::ImportId;
 
+use super::merge::MessageOrder;
 use super::problem::Result;
 use super::{Dump, ReaderWrapper, kind_label};
 
@@ -12,6 +15,7 @@ const BATCH_BYTES: usize = 512 << 10;
 
 /// The lines of one import request.
 pub struct Batch {
+    pub import: ImportId,
     pub lines: Vec<Line>,
     /// The number of messages in earlier batches.
     pub before: u64,
@@ -61,21 +65,31 @@ impl Dump {
             domain: self.report.domain.clone(),
             messages: self.messages,
             about,
+            former_id: (self.former_id != self.id).then(|| HEXLOWER.encode(&self.former_id)),
         };
         let lines = vec![Line::Begin(beginning)];
-        let done = send(Batch { lines, before: 0 })?;
+        let done = send(Batch {
+            import: self.id,
+            lines,
+            before: 0,
+        })?;
+        let (import, order) = match done.continues_former || self.id == self.former_id {
+            true => (self.former_id, MessageOrder::Former),
+            false => (self.id, MessageOrder::Chronological),
+        };
         let mut batcher = Batcher {
             known: done.messages,
             seen: 0,
             batch: Batch {
                 lines: Vec::new(),
                 before: done.messages,
+                import,
             },
             size: 0,
             send,
             done,
         };
-        self.emit(wrap, &mut |line| batcher.push(line))?;
+        self.emit_in(order, wrap, &mut |line| batcher.push(line))?;
         let about = batcher.done.lines();
         batcher.batch.lines.push(Line::End(Ending { about }));
         batcher.flush()?;
@@ -112,6 +126,7 @@ impl Batcher<'_> {
         let is_message = |line: &&Line| matches!(line, Line::Message(_));
         let messages = self.batch.lines.iter().filter(is_message).count() as u64;
         let next = Batch {
+            import: self.batch.import,
             lines: Vec::new(),
             before: self.batch.before + messages,
         };
@@ -152,6 +167,7 @@ mod tests {
             batch: Batch {
                 lines: Vec::new(),
                 before: known,
+                import: ImportId::default(),
             },
             size: 0,
             known,

@@ -116,14 +116,13 @@ impl Upload {
         let total = dump.messages;
         let mut notes = dump_notes(service, dump.report.clone());
         let mut has_begun = false;
-        let mut import = Import {
-            id: dump.id,
-            replaces: false,
-            message_offset: 0,
-        };
         let mut so_far = Tallies::default();
         let mut send = |batch: hearth_migrate::Batch| {
-            import.message_offset = batch.before;
+            let mut import = Import {
+                id: batch.import,
+                replaces: false,
+                message_offset: batch.before,
+            };
             state.set(Step::Running(
                 batch.progress(total),
                 Arc::new(so_far.clone()),

@@ -1,11 +1,11 @@
 //! Converts archived and offline messages.
 //!
 //! Openfire itself logs groupchat messages. All other history is in the tables of the Monitoring
-//! plugin, which also has a second copy of groupchat messages.
+//! plugin, which also archives groupchat messages, whether or not they are logged.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::io;
 
-use hearth_base::clock::DAY_MS;
 use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_base::xml::{EscapeContext, escaped};
 use hearth_service::import::check;
@@ -13,8 +13,9 @@ use hearth_service::import::line::Message;
 use hearth_state::messages::MAX_OFFLINE_MESSAGES;
 use hearth_xml::Element;
 
+use super::room_copies::{RoomCopies, RoomRow, RowSet};
 use super::{Openfire, normalize_username};
-use crate::merge::{MessageDigest, SpooledMessage};
+use crate::merge::{MessageDigest, MessageOrder, SpooledMessage};
 use crate::parts::{Part, Parts};
 use crate::row::{Row, sanitized};
 
@@ -32,15 +33,31 @@ pub(crate) struct Messages {
     room_log_counts: BTreeMap<String, u64>,
     /// The number of offline messages by user.
     offline_counts: BTreeMap<String, usize>,
-    /// The number of messages with malformed XML or without a sender or recipient.
+    /// The number of messages with malformed XML or without a sender, recipient or content.
     broken: u64,
     /// The number of messages without a timestamp.
     undated: u64,
     /// The number of messages sent by rooms themselves.
     by_rooms: u64,
-    /// Counts of the plugin's messages, by day and by recipient if that is on another domain, such
-    /// as a room.
-    archived: BTreeMap<(String, i64), u64>,
+    /// The number of the plugin's rows so far. They are numbered from 1, in the order of the dump.
+    plugin_rows: usize,
+    /// The number of the plugin's messages that are imported.
+    archived: u64,
+    /// The number of messages that only the plugin has, of rooms that no longer exist.
+    orphaned: u64,
+    /// The rows that may be groupchat messages, until the rooms are known.
+    unmatched: RoomCopies,
+    /// The plugin's rows that the room log has too.
+    copies: RowSet,
+    /// Whether the two [`MessageOrder`]s differ for this dump.
+    pub is_reordered: bool,
+}
+
+/// Where a row goes in the sequence of an import's messages.
+pub(super) enum Placement {
+    ByTime,
+    Appended,
+    Duplicate,
 }
 
 fn domain_of(jid: &str) -> &str {
@@ -65,13 +82,14 @@ impl Messages {
         row: &Row,
         parts: &Parts,
         tally: &mut MessageDigest,
-    ) {
+    ) -> io::Result<()> {
+        self.plugin_rows += usize::from(table == "ofmessagearchive");
         let part = match table {
             "ofoffline" => Part::Messages,
             _ => Part::History,
         };
         if !parts.has(part) {
-            return;
+            return Ok(());
         }
         let (time, text) = match table {
             "ofoffline" => ("creationdate", "stanza"),
@@ -80,15 +98,15 @@ impl Messages {
         };
         let is_room_log = table == "ofmucconversationlog";
         if is_room_log && row.name("body").is_empty() {
-            return;
+            return Ok(());
         }
         if is_room_log && row.name("nickname").is_empty() {
             self.by_rooms += 1;
-            return;
+            return Ok(());
         }
         let Some(sent) = row.time(time) else {
             self.undated += 1;
-            return;
+            return Ok(());
         };
         let at = sent.0;
         if is_room_log {
@@ -97,6 +115,15 @@ impl Messages {
                 .room_log_counts
                 .entry(row.name("roomid").to_owned())
                 .or_default() += 1;
+            let (room, sender, nickname) =
+                (row.name("roomid"), row.name("sender"), row.name("nickname"));
+            self.unmatched.add_log_row(&RoomRow::new(
+                room,
+                at,
+                sender,
+                nickname,
+                row.name("body"),
+            ))?;
         }
         let to = match table {
             "ofoffline" => "username",
@@ -113,34 +140,70 @@ impl Messages {
                     .entry(row.name(to).to_owned())
                     .or_default() += 1
             }
-            "ofmessagearchive" => {
-                let (from, to) = (row.name("fromjid"), row.name(to));
-                if from.is_empty() || to.is_empty() {
-                    self.broken += 1;
-                    return;
-                }
-                // Only the plugin stores the private messages of a room.
-                let is_private = !row.name("ispmforjid").is_empty();
-                let is_direct = is_private || domain_of(from) == domain_of(to);
-                let to = if is_direct { "" } else { to };
-                let key = (to.to_owned(), at / DAY_MS);
-                let copies = match is_private {
-                    true => {
-                        let stanza = Element::stored(row.name("stanza").trim()).ok();
-                        private_message_copies(stanza.as_ref(), "", "", String::new()).len()
-                    }
-                    false => 1,
-                };
-                *self.archived.entry(key).or_default() += copies as u64;
-            }
+            "ofmessagearchive" => self.record_plugin_row(row, at)?,
             _ => {}
         }
+        Ok(())
     }
 
-    /// Whether Openfire's own room log covers this time.
-    fn is_covered_by_room_log(&self, at: i64) -> bool {
-        self.room_log_start.is_some_and(|first| at >= first)
+    fn record_plugin_row(&mut self, row: &Row, at: i64) -> io::Result<()> {
+        let [from, to, body, stanza] =
+            ["fromjid", "tojid", "body", "stanza"].map(|name| row.name(name));
+        if from.is_empty() || to.is_empty() || (body.is_empty() && stanza.is_empty()) {
+            self.broken += 1;
+        } else if !row.name("ispmforjid").is_empty() {
+            // Only the plugin stores the private messages of a room.
+            let stanza = Element::stored(stanza.trim()).ok();
+            self.archived +=
+                private_message_copies(stanza.as_ref(), "", "", String::new()).len() as u64;
+        } else if from != to && domain_of(from) == domain_of(to) {
+            self.archived += 1;
+        } else {
+            let row = RoomRow::new(to, at, from, row.name("tojidresource"), body);
+            self.unmatched.add_plugin_row(self.plugin_rows, row)?;
+        }
+        Ok(())
     }
+
+    /// Matches the plugin's rows with the room log. The rooms must have been added.
+    pub(super) fn find_copies(&mut self) -> io::Result<()> {
+        let is_deleted =
+            |jid: &str| self.services.contains(domain_of(jid)) && !self.addresses.contains(jid);
+        let is_same_room = |id: &str, jid: &str| match self.rooms.get(id) {
+            Some(room) => room.as_str() == jid,
+            None => is_deleted(jid),
+        };
+        std::mem::take(&mut self.unmatched).match_rows(is_same_room, |(number, row), is_copy| {
+            if is_copy {
+                self.copies.insert(number);
+            } else if is_deleted(&row.room) {
+                self.orphaned += 1;
+            } else {
+                self.archived += 1;
+            }
+            self.is_reordered |= self.addresses.contains(&row.room)
+                && is_copy != was_left_out(self.room_log_start, row.at);
+        })
+    }
+
+    /// Places the plugin's row with this number.
+    pub(super) fn placement(&self, number: usize, row: &Row, order: MessageOrder) -> Placement {
+        let is_groupchat =
+            self.addresses.contains(row.name("tojid")) && row.name("ispmforjid").is_empty();
+        let sent = row.time("sentdate").filter(|_| is_groupchat);
+        let is_left_out = sent.is_some_and(|at| was_left_out(self.room_log_start, at.0));
+        match order {
+            MessageOrder::Former if !is_left_out => Placement::ByTime,
+            _ if self.copies.contains(number) => Placement::Duplicate,
+            MessageOrder::Former => Placement::Appended,
+            MessageOrder::Chronological => Placement::ByTime,
+        }
+    }
+}
+
+/// Hearth 0.4 and earlier left out all of the plugin's groupchat messages since the start of the room log.
+fn was_left_out(room_log_start: Option<i64>, at: i64) -> bool {
+    room_log_start.is_some_and(|first| at >= first)
 }
 
 /// Builds a stanza for a message of which only the body was stored.
@@ -165,23 +228,14 @@ fn full_jid(bare: &str, resource: Option<&str>) -> String {
 impl Openfire {
     pub(super) fn report_messages(&mut self) {
         let messages = &self.messages;
-        let first_day = messages.room_log_start.map(|first| first / DAY_MS);
         let (here, gone): (Vec<_>, Vec<_>) = messages
             .room_log_counts
             .iter()
             .partition(|(room, _)| messages.rooms.contains_key(*room));
-        let sum = |rooms: Vec<(&String, &u64)>| rooms.into_iter().map(|(_, count)| count).sum();
-        let (mut convert_message_row, mut orphaned): (u64, u64) = (sum(here), sum(gone));
-        for ((to, day), count) in &messages.archived {
-            let is_room = messages.services.contains(domain_of(to));
-            if is_room && first_day.is_some_and(|first| *day >= first) {
-                continue; // duplicates of Openfire's own room log
-            }
-            match !is_room || messages.addresses.contains(to) {
-                true => convert_message_row += count,
-                false => orphaned += count,
-            }
-        }
+        let sum =
+            |rooms: Vec<(&String, &u64)>| rooms.into_iter().map(|(_, count)| count).sum::<u64>();
+        let archived = sum(here) + messages.archived;
+        let orphaned = sum(gone) + messages.orphaned;
         for (count, reason) in [
             (orphaned, "were sent in rooms that no longer exist"),
             (messages.by_rooms, "were sent by rooms, not by users"),
@@ -206,8 +260,7 @@ impl Openfire {
             }
         }
         self.report.count("messages that wait", offline_message);
-        self.report
-            .count("messages of the past", convert_message_row);
+        self.report.count("messages of the past", archived);
     }
 
     /// Converts a row to messages, each with its sort key.
@@ -327,8 +380,7 @@ impl Openfire {
                 .map(|(from, to)| message(&from, &to, None))
                 .collect();
         }
-        let is_here = self.messages.addresses.contains(to);
-        if !is_here || self.messages.is_covered_by_room_log(at.0) {
+        if !self.messages.addresses.contains(to) {
             return Vec::new();
         }
         vec![message(&full_jid(to, resource), to, Some(sender))]

@@ -13,6 +13,7 @@ mod messages;
 mod nodes;
 mod packet_filter;
 mod providers;
+mod room_copies;
 mod rooms;
 mod rosters;
 mod services;
@@ -29,12 +30,13 @@ use std::path::Path;
 
 use hearth_base::jid::{Domain, Localpart};
 use hearth_service::import::line::Line;
+use messages::Placement;
 use nodes::Published;
 
 use super::account_data::{self, AccountData, Documents};
 use super::encoding_check::MojibakeDetector;
 use super::kind::DumpFormat;
-use super::merge::{self, MessageDigest};
+use super::merge::{self, MessageDigest, MessageOrder};
 use super::passwords::{self, SourceAccount};
 use super::problem::{DumpError, Result};
 use super::report::{Passwords, Report};
@@ -140,7 +142,7 @@ impl Sink for Openfire {
             table if nodes::TABLES.contains(&table) => self.nodes.add_row(table, &row),
             "ofoffline" | "ofmucconversationlog" | "ofmessagearchive" => {
                 self.messages
-                    .record(table, &row, &self.options.parts, &mut self.tally);
+                    .record(table, &row, &self.options.parts, &mut self.tally)?;
             }
             table if SMALL_TABLES.contains(&table) => match self.tables.get_mut(table) {
                 Some(rows) => rows.push(row),
@@ -207,6 +209,11 @@ impl Openfire {
 
     pub(crate) fn tally(&self) -> MessageDigest {
         self.tally.clone()
+    }
+
+    /// Whether the two [`MessageOrder`]s differ for this dump.
+    pub(crate) fn is_reordered(&self) -> bool {
+        self.messages.is_reordered
     }
 
     fn rows(&self, table: &str) -> &[Row] {
@@ -350,6 +357,7 @@ impl Openfire {
         self.report_room_vcards();
         self.convert_bookmarks(&domain);
         self.report.set_recording(true);
+        self.messages.find_copies()?;
         self.report_messages();
         self.convert_settings(&domain);
         self.report.set_recording(true);
@@ -375,6 +383,7 @@ impl Openfire {
         mut self,
         path: &Path,
         kind: &DumpFormat,
+        order: MessageOrder,
         wrap: ReaderWrapper,
         sink: &mut dyn FnMut(Line) -> Result<()>,
     ) -> Result<()> {
@@ -402,12 +411,16 @@ impl Openfire {
             account_data,
             room_vcards: Documents::new(),
             spooled: merge::MessageSpool::new(),
+            appended: merge::MessageSpool::new(),
+            order,
+            plugin_rows: 0,
         };
         read(path, kind, wrap, &mut second)?;
         let SecondPass {
             account_data,
             room_vcards,
             spooled,
+            appended,
             ..
         } = second;
         let parts = &self.options.parts;
@@ -418,6 +431,7 @@ impl Openfire {
         self.after_accounts.drain(..).try_for_each(&mut *sink)?;
         account_data::emit(room_vcards, sink)?;
         merge::emit(spooled, sink)?;
+        merge::emit(appended, sink)?;
         self.final_lines.drain(..).try_for_each(&mut *sink)?;
         let admin = passwords::upgrade_credentials(admin, iterations);
         admin.into_iter().map(Line::User).try_for_each(sink)
@@ -431,6 +445,10 @@ struct SecondPass<'o> {
     /// Lines that must follow their rooms.
     room_vcards: Documents,
     spooled: merge::MessageSpool,
+    /// Messages that follow all others.
+    appended: merge::MessageSpool,
+    order: MessageOrder,
+    plugin_rows: usize,
 }
 
 impl Sink for SecondPass<'_> {
@@ -460,8 +478,21 @@ impl Sink for SecondPass<'_> {
                 None => Ok(()),
             },
             table => {
+                let placement = if table == "ofmessagearchive" {
+                    self.plugin_rows += 1;
+                    openfire
+                        .messages
+                        .placement(self.plugin_rows, &row, self.order)
+                } else {
+                    Placement::ByTime
+                };
+                let spool = match placement {
+                    Placement::ByTime => &mut self.spooled,
+                    Placement::Appended => &mut self.appended,
+                    Placement::Duplicate => return Ok(()),
+                };
                 for (key, spooled) in openfire.convert_message_row(table, row) {
-                    self.spooled.push(key, &spooled)?;
+                    spool.push(key, &spooled)?;
                 }
                 Ok(())
             }

@@ -2,9 +2,10 @@
 
 use std::io::Write;
 
+use hearth_service::import::ImportResult;
 use hearth_service::import::line::{Line, Property};
 
-use crate::{Dump, Options};
+use crate::{Batch, Dump, Options};
 
 /// The first line of each table names its columns.
 const TABLES: [(&str, &str); 8] = [
@@ -43,8 +44,7 @@ fn read() -> (String, Vec<Line>) {
     read_with(&[])
 }
 
-/// Like [`read`], with additional rows or tables.
-fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
+fn write_dump(more: &[(&str, &str)]) -> tempfile::NamedTempFile {
     let mut tables: Vec<(&str, String)> = TABLES
         .iter()
         .map(|(table, text)| (*table, (*text).to_owned()))
@@ -61,6 +61,12 @@ fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
         let copy = format!("COPY public.{table} ({columns}) FROM stdin;\n{rows}\n\\.\n");
         file.write_all(copy.as_bytes()).unwrap();
     }
+    file
+}
+
+/// Like [`read`], with additional rows or tables.
+fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
+    let file = write_dump(more);
     let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
     let (report, mut lines) = (dump.report.to_string(), Vec::new());
     let mut take = |line| {
@@ -302,4 +308,93 @@ fn an_item_that_contacts_can_read_is_not_private_storage() {
     });
     let stored: Vec<_> = stored.collect();
     assert_eq!(stored, ["<notes xmlns=\"urn:notes\"/>"]);
+}
+
+/// The room, author, time and body of a groupchat message.
+type Groupchat = (&'static str, &'static str, i64, &'static str);
+
+/// Imports a room log and the plugin's archive. Returns the report, the times of their messages as
+/// they are sent, and whether the import has the id that 0.4 gave it.
+fn import_rooms(
+    log: &[Groupchat],
+    plugin: &[Groupchat],
+    continues_former: bool,
+) -> (String, Vec<i64>, bool) {
+    let log = log
+        .iter()
+        .map(|(id, user, at, body)| format!("{id}\t{user}@example.org/a\t{user}\t{at}\t{body}\t"));
+    let plugin = plugin.iter().map(|(room, user, at, body)| {
+        format!("{user}@example.org\t{room}@conference.example.org\t{user}\t{at}\t{body}")
+    });
+    let columns = std::iter::once("fromjid, tojid, tojidresource, sentdate, body".to_owned());
+    let file = write_dump(&[
+        ("ofmucroom", "1\t2\tdeals\t"),
+        ("ofmucconversationlog", &log.collect::<Vec<_>>().join("\n")),
+        (
+            "ofmessagearchive",
+            &columns.chain(plugin).collect::<Vec<_>>().join("\n"),
+        ),
+    ]);
+    let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+    let (report, former_id) = (dump.report.to_string(), dump.former_id);
+    let (mut times, mut has_former_id) = (Vec::new(), false);
+    let mut send = |batch: Batch| {
+        has_former_id = batch.import == former_id;
+        times.extend(batch.lines.iter().filter_map(|line| match line {
+            Line::Message(message) if message.at.0 >= 100 => Some(message.at.0),
+            _ => None,
+        }));
+        Ok(ImportResult {
+            continues_former,
+            ..ImportResult::default()
+        })
+    };
+    dump.deliver(String::new(), &|file| Box::new(file), &mut send)
+        .unwrap();
+    (report, times, has_former_id)
+}
+
+#[test]
+fn a_room_message_is_a_copy_only_with_the_same_room_author_body_and_time() {
+    for (archived, expected) in [
+        (("lobby", "ann", 201, "ok"), vec![200]),
+        (("lobby", "ann", 199, "ok"), vec![200]),
+        (("deals", "ann", 201, "ok"), vec![200, 201]),
+        (("lobby", "bob", 201, "ok"), vec![200, 201]),
+        (("lobby", "ann", 201, "no"), vec![200, 201]),
+        (("lobby", "ann", 60_201, "ok"), vec![200, 60_201]),
+    ] {
+        let (report, times, has_former_id) =
+            import_rooms(&[("1", "ann", 200, "ok")], &[archived], false);
+        assert_eq!(times, expected, "{archived:?}");
+        assert_eq!(has_former_id, expected == [200], "{archived:?}");
+        assert_reports(
+            &report,
+            &[&format!("{} archived messages\n", 2 + times.len())],
+        );
+    }
+}
+
+#[test]
+fn unlogged_room_messages_are_sorted_by_time_unless_a_former_import_continues() {
+    let log = [200, 300].map(|at| ("1", "ann", at, "ok"));
+    let plugin = [401, 301, 201, 101].map(|at| ("lobby", "ann", at, "ok"));
+    for (continues, expected) in [(false, [101, 200, 300, 401]), (true, [200, 300, 101, 401])] {
+        let (_, times, has_former_id) = import_rooms(&log, &plugin, continues);
+        assert_eq!((times, has_former_id), (expected.to_vec(), continues));
+    }
+}
+
+#[test]
+fn each_message_of_a_deleted_room_is_reported_once() {
+    let plugin = [
+        ("gone", "ann", 201, "logged"),
+        ("gone", "ann", 300, "unlogged"),
+    ];
+    let (report, times, _) = import_rooms(&[("9", "ann", 200, "logged")], &plugin, false);
+    assert!(times.is_empty());
+    assert_reports(
+        &report,
+        &["3 messages: were sent in rooms that no longer exist"],
+    );
 }

@@ -168,6 +168,9 @@ pub struct Beginning {
     pub messages: u64,
     /// A summary of what will be imported, for the audit log.
     pub about: Vec<String>,
+    /// The id under which an earlier release imported the same dump, if it sent other messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_id: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -26,6 +26,7 @@ mod tally;
 
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER_PERMISSIVE;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_state::audit::{Command as Audit, ImportId};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
@@ -234,7 +235,7 @@ impl Importer {
     async fn begin(
         &self,
         caller: &Caller,
-        import: &Import,
+        import: &mut Import,
         state: &State,
         beginning: &Beginning,
     ) -> Result<ImportResult, ServiceError> {
@@ -246,6 +247,14 @@ impl Importer {
                 format!("this cluster serves {own}, the other server {source_domain}, {reason}");
             return Err(Invalid::Import(reason).into());
         }
+        let former = beginning
+            .former_id
+            .as_deref()
+            .map(parse_former_id)
+            .transpose()?;
+        let former = former
+            .filter(|id| !state.messages.can_restore(&import.id) && state.messages.can_restore(id));
+        import.id = former.unwrap_or(import.id);
         if beginning.messages > 0 && !state.messages.can_restore(&import.id) {
             let reason = "the archive already contains other messages, so older ones cannot be imported: leave out the parts messages and history";
             return Err(Invalid::Import(reason.into()).into());
@@ -264,6 +273,7 @@ impl Importer {
         };
         Ok(ImportResult {
             messages: resume_at,
+            continues_former: former.is_some(),
             archive_days: self.archive.retention_days(),
             ..ImportResult::default()
         })
@@ -284,6 +294,12 @@ impl Importer {
             .execute(Request::audited(caller, text, end))
             .await
     }
+}
+
+fn parse_former_id(text: &str) -> Result<ImportId, Invalid> {
+    let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok();
+    let id = bytes.and_then(|bytes| bytes.try_into().ok());
+    id.ok_or_else(|| Invalid::Import("former_id must be a SHA-256 hash in hexadecimal".into()))
 }
 
 impl ImportRun<'_> {

@@ -65,6 +65,9 @@ pub struct ImportResult {
     pub messages: u64,
     /// For how many days the archive keeps messages; 0 for no limit.
     pub archive_days: u32,
+    /// Whether the archive has the import named by `former_id`, which further requests must continue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub continues_former: bool,
 }
 
 impl Tally {

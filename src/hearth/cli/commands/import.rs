@@ -136,11 +136,8 @@ impl Import {
 
     fn deliver(&self, client: &Client, dump: Dump) -> Result<ImportResult, Failure> {
         let name = self.dump.file_name().unwrap_or(self.dump.as_os_str());
-        let (source, id) = (
-            name.to_string_lossy().into_owned(),
-            HEXLOWER.encode(&dump.id),
-        );
-        let query = format!("id={id}&replace={}&dryRun={}", self.replace, self.check);
+        let source = name.to_string_lossy().into_owned();
+        let query = format!("replace={}&dryRun={}", self.replace, self.check);
         let (total, mut oldest, mut ticker) = (dump.messages, dump.oldest, Ticker::new());
         let mut send = |batch: Batch| {
             ticker.show(|| batch.progress(total))?;
@@ -197,8 +194,11 @@ fn send(client: &Client, query: &str, batch: &Batch) -> Result<ImportResult, Fai
         serde_json::to_writer(&mut bytes, line)?;
         bytes.push(b'\n');
     }
-    let before = batch.before;
-    let path = format!("{}?{query}&before={before}", path(IMPORT_TARGET, |_| None)?);
+    let (id, before) = (HEXLOWER.encode(&batch.import), batch.before);
+    let path = format!(
+        "{}?id={id}&{query}&before={before}",
+        path(IMPORT_TARGET, |_| None)?
+    );
     let mut question = build_request(IMPORT_TARGET, &path)?;
     question.body = Some(Body {
         content_type: NDJSON,
