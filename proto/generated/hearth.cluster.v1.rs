@@ -255,6 +255,11 @@ pub struct StatusResponse {
     /// What it knows to have been announced to operators.
     #[prost(message, repeated, tag = "31")]
     pub announcements: ::prost::alloc::vec::Vec<Announcement>,
+    /// The archive limits in its configuration; 0 is no limit. Absent while it starts, and before format 5.
+    #[prost(uint32, optional, tag = "32")]
+    pub archive_days: ::core::option::Option<u32>,
+    #[prost(uint64, optional, tag = "33")]
+    pub archive_messages: ::core::option::Option<u64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MemberHost {

@@ -25,6 +25,7 @@ use tonic::Code;
 use uuid::Uuid;
 
 use super::PeerClient;
+use super::archive_limits::KnownLimits;
 use super::calls::{CallHandler, Calls};
 use super::diagnostics::DiagnosticsSource;
 use super::files::{
@@ -67,6 +68,7 @@ pub struct Cluster {
     pub(super) own: LocalNode,
     pub(super) history: Arc<History>,
     pub(super) diagnostics: DiagnosticsSource,
+    pub(super) archive_limits: Arc<KnownLimits>,
     pub(super) relay: Relay,
     pub(super) calls: Arc<Calls>,
     pub(super) replicator: FileReplicator,
@@ -127,6 +129,7 @@ impl Cluster {
             views,
             pinned_snapshots,
             diagnostics: DiagnosticsSource::default(),
+            archive_limits: Arc::default(),
             pin_query: CoalescedQuery::default(),
             heartbeats,
             admin,

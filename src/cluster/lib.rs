@@ -14,6 +14,7 @@
 //! files            receipt and replication of uploaded files, which are not in the log either
 //! storage          migration, repair and compaction of the nodes' stores, and their disk space
 //! rate_limit       cluster-wide rate limits
+//! archive_limits   combines the members' limits for the message archive
 //! raft_group       traits for what the cluster logic needs from Raft, peers and time
 //! openraft_group   implements them with openraft and gRPC; the simulation in `tests` has its own
 //!                  implementation
@@ -30,6 +31,7 @@
 //!
 //! A standalone node is a Raft group with one voter, and runs the same code.
 
+mod archive_limits;
 mod calls;
 pub mod checksums;
 mod client;
@@ -59,6 +61,7 @@ mod storage;
 #[cfg(test)]
 mod tests;
 
+pub use archive_limits::ArchiveLimits;
 pub use calls::CallHandler;
 pub use client::propose::Proposer;
 pub use client::read::Reads;

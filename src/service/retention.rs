@@ -24,7 +24,7 @@ pub(crate) fn schedule<T, R>(
     expire: fn(Arc<T>, Timestamp) -> R,
 ) where
     T: Send + Sync + 'static,
-    R: Future<Output = Result<(), ServiceError>> + Send + 'static,
+    R: Future<Output = Result<Next, ServiceError>> + Send + 'static,
 {
     let (reads, started_at) = (Arc::clone(backend), Instant::now());
     let worker = Worker::leader_only(name).every(RETENTION_INTERVAL);
@@ -33,8 +33,7 @@ pub(crate) fn schedule<T, R>(
         async move {
             // A new leader may not have applied the current retention periods yet.
             let now = capped_now(&*reads.read().await?, started_at.elapsed());
-            expire(owner, now).await?;
-            Ok(Next::Idle)
+            Ok(expire(owner, now).await?)
         }
     });
 }

@@ -6,6 +6,7 @@ use hearth_base::addresses::Forwarding;
 use hearth_base::config::Config;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::telemetry::health::Findings;
+use hearth_base::worker::Next;
 use hearth_base::worker::Workers;
 use hearth_cluster::MajorityLease;
 use hearth_http::tls::NodeCertificates;
@@ -217,19 +218,19 @@ impl Service {
             backend,
             "file-retention",
             &self.files,
-            |files, now| async move { files.expire_files(now).await },
+            |files, now| async move { files.expire_files(now).await.map(|()| Next::Idle) },
         );
         retention::schedule(
             backend,
             "audit-retention",
             &self.audit,
-            |audit, now| async move { audit.expire(now).await },
+            |audit, now| async move { audit.expire(now).await.map(|()| Next::Idle) },
         );
         retention::schedule(
             backend,
             "changes-retention",
             &self.feed,
-            |feed, now| async move { feed.expire_changes(now).await },
+            |feed, now| async move { feed.expire_changes(now).await.map(|()| Next::Idle) },
         );
         jobs::start_runner(&self.jobs);
         self.users.start_cleanup();

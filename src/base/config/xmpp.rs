@@ -33,11 +33,11 @@ pub struct Xmpp {
     pub logins_per_address: usize,
     /// The maximum number of sessions per user.
     pub sessions_per_user: usize,
-    /// How many days messages are kept in the archive (MAM). 0: for ever. The leader's value
-    /// applies.
+    /// How many days messages are kept in the archive (MAM). 0: for ever. The longest value
+    /// among the nodes applies.
     pub archive_days: u32,
-    /// How many messages the archive keeps; the oldest are deleted first. 0: no limit. The leader's
-    /// value applies.
+    /// How many messages the archive keeps; the oldest are deleted first. 0: no limit. The most
+    /// generous value among the nodes applies.
     pub archive_messages: u64,
     /// How many stanzas a client may send per second. The server throttles reads from a faster
     /// client. 0: no limit.

@@ -103,6 +103,9 @@ checks! {
     /// The archive has 80% of `xmpp.archive_messages`, beyond which messages are deleted before
     /// their retention ends.
     ArchiveSize = "archive_size", Warning;
+    /// The nodes differ in `xmpp.archive_days` or `xmpp.archive_messages`, or old messages are not
+    /// purged because a member's values are unknown.
+    ArchiveRetention = "archive_retention", Warning;
     /// A node uses 80% of the memory that its machine or container allows, or a part of its memory
     /// budget has been 80% full for 10 seconds.
     Memory = "memory", Warning;
@@ -219,10 +222,11 @@ impl Finding {
 /// Whether one node, usually the leader, runs the check of this name for the whole cluster.
 pub fn is_cluster_wide(check: &str) -> bool {
     use Check::{
-        ArchiveSize, Components, Divergence, Federation, LdapSync, PendingRestart, Push,
-        UploadSpace, Webhooks,
+        ArchiveRetention, ArchiveSize, Components, Divergence, Federation, LdapSync,
+        PendingRestart, Push, UploadSpace, Webhooks,
     };
     let shared = [
+        ArchiveRetention,
         ArchiveSize,
         Components,
         Divergence,

@@ -174,6 +174,10 @@ impl Verdict {
                 message,
             ));
         }
+        if let Some(message) = overview.archive_limits_conflict() {
+            let problem = Problem::of_cluster(Check::ArchiveRetention, Severity::Warning, message);
+            verdict.problems.push(problem);
+        }
         if versions.len() > 1 {
             let versions = Vec::from_iter(versions).join(", ");
             let message = format!("the nodes run different versions: {versions}");

@@ -25,7 +25,7 @@ use uuid::Uuid;
 
 use super::{MemberStatus, NodeReport, Overview};
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
-use crate::{Cluster, RaftCallError, local_node};
+use crate::{ArchiveLimits, Cluster, RaftCallError, local_node};
 
 /// How long a node may take to respond.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -117,6 +117,8 @@ impl Cluster {
             not_acknowledging,
             hosts: hosts.collect(),
             announcements: self.announcements.encode(),
+            archive_days: self.archive_limits.own().map(|own| own.days),
+            archive_messages: self.archive_limits.own().map(|own| own.messages),
         }
     }
 
@@ -185,7 +187,7 @@ impl Cluster {
             Some(leader).filter(|leader| *leader > 0),
             self.views.load().nodes.format(),
         );
-        Overview {
+        let overview = Overview {
             cluster: identity.cluster_id,
             queried_node: identity.node_id,
             role,
@@ -195,7 +197,9 @@ impl Cluster {
             applied,
             format,
             members,
-        }
+        };
+        self.archive_limits.observe(&overview);
+        overview
     }
 
     /// A member's recent warnings, oldest first; `None` if it does not respond.
@@ -393,6 +397,10 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         flush_delay: Duration::from_millis(own.flush_delay_ms),
         unreachable: own.unreachable,
         not_acknowledging: own.not_acknowledging,
+        archive_limits: own
+            .archive_days
+            .zip(own.archive_messages)
+            .map(|(days, messages)| ArchiveLimits { days, messages }),
     }
 }
 

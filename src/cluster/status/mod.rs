@@ -13,6 +13,7 @@ use hearth_base::worker::WorkerStatus;
 use hearth_raft::NodeId;
 use uuid::Uuid;
 
+use super::ArchiveLimits;
 use super::health_report::STALL_TIMEOUT;
 
 #[derive(Clone, Debug)]
@@ -76,6 +77,8 @@ pub struct NodeReport {
     pub unreachable: Vec<NodeId>,
     /// From the leader: the members that have long acknowledged none of the entries that they lack.
     pub not_acknowledging: Vec<NodeId>,
+    /// `None` while it starts, and from releases before 0.5.
+    pub archive_limits: Option<ArchiveLimits>,
 }
 
 impl NodeReport {

@@ -5,6 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::clock::{DAY, Timestamp};
+use hearth_base::telemetry::health::Check;
+use hearth_base::worker::Next;
+use hearth_cluster::ArchiveLimits;
 use hearth_state::messages::{Command as Messages, Erasure, MAX_ERASURES_PER_COMMAND, Segment};
 use hearth_state::{Command, State};
 use hearth_store::TableReader;
@@ -17,6 +20,40 @@ use crate::properties::ARCHIVE_MAX_AGE;
 
 /// For how long an unlisted message stays in the message feed.
 const UNLISTED_RETENTION: Duration = DAY;
+/// How soon a purge that waits for a member's limits is tried again.
+const HELD_RETRY: Duration = Duration::from_secs(10);
+
+/// What has expired under some limits.
+struct Expired {
+    /// The messages before this id are purged.
+    before: u64,
+    /// The regular messages before this id are too old.
+    end: u64,
+    backfilled: Vec<Segment>,
+}
+
+impl Expired {
+    /// Whether it removes a message that `other` keeps.
+    fn exceeds(&self, other: &Self, state: &State) -> bool {
+        let mut segments = self.backfilled.iter().zip(&other.backfilled);
+        self.before > other.before
+            || segments.any(|(own, other)| {
+                (other.ids.end..own.ids.end).any(|id| is_stored_backfill(state, id))
+            })
+    }
+}
+
+fn is_stored_backfill(state: &State, id: u64) -> bool {
+    state.messages.backfill.contains(id) && !state.messages.erased.contains(id)
+}
+
+/// The property takes precedence over the configured limit.
+fn effective_days(state: &State, limits: ArchiveLimits) -> u32 {
+    let days = ARCHIVE_MAX_AGE
+        .get(state)
+        .filter(|_| state.rules().has_archiving_policy());
+    days.unwrap_or(limits.days)
+}
 
 /// Messages from before the returned time are older than `days`. 0 is unlimited.
 fn days_before(now: Timestamp, days: u32) -> Timestamp {
@@ -34,10 +71,7 @@ impl ArchiveManager {
 
     /// [`Self::retention_days`] with the properties of this state.
     pub fn retention_days_in(&self, state: &State) -> u32 {
-        let days = ARCHIVE_MAX_AGE
-            .get(state)
-            .filter(|_| state.rules().has_archiving_policy());
-        days.unwrap_or(self.backend.config().xmpp.archive_days)
+        effective_days(state, self.backend.cluster.last_archive_limits())
     }
 
     /// Messages from before the returned time have expired at `now`.
@@ -49,9 +83,33 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The disk failed, or the cluster is unavailable.
-    pub(crate) async fn purge(&self, now: Timestamp) -> Result<(), ServiceError> {
-        self.purge_expired(now).await?;
-        self.discard_unlisted(now).await
+    pub(crate) async fn purge(&self, now: Timestamp) -> Result<Next, ServiceError> {
+        let overview = self.backend.cluster.overview(false).await;
+        // Asking the members takes time, in which the property may have changed.
+        let state = self.backend.read().await?;
+        let mut expired = self
+            .expired(&state, overview.stated_archive_limits(), now)
+            .await?;
+        let mut held = None;
+        if let Some(reasons) = overview.unknown_archive_limits() {
+            // Such a member may be configured to keep everything.
+            let certain = self.expired(&state, ArchiveLimits::UNLIMITED, now).await?;
+            held = expired.exceeds(&certain, &state).then(|| format!(
+                "old messages are not purged until every member states its xmpp.archive_days and xmpp.archive_messages: {reasons}"
+            ));
+            expired = certain;
+        }
+        let next = if held.is_some() {
+            Next::After(HELD_RETRY)
+        } else {
+            Next::Idle
+        };
+        self.backend
+            .findings()
+            .set_warning(Check::ArchiveRetention, held);
+        self.purge_expired(&state, expired).await?;
+        self.discard_unlisted(now).await?;
+        Ok(next)
     }
 
     /// Runs a search on a blocking thread.
@@ -103,45 +161,56 @@ impl ArchiveManager {
 
     /// The property does not shorten the time for which a message waits for its recipient. A purge removes only the lowest
     /// ids, so it stops at such a message, and the expired ones from there on are unlisted.
-    async fn purge_expired(&self, now: Timestamp) -> Result<(), ServiceError> {
-        let (state, config) = (self.backend.local(), &self.backend.config().xmpp);
-        let cutoff = self.cutoff(now);
-        let delivery_cutoff = cutoff.min(days_before(now, config.archive_days));
+    async fn expired(
+        &self,
+        state: &Arc<State>,
+        limits: ArchiveLimits,
+        now: Timestamp,
+    ) -> Result<Expired, ServiceError> {
+        let cutoff = days_before(now, effective_days(state, limits));
+        let delivery_cutoff = cutoff.min(days_before(now, limits.days));
         let archived = state.messages.archived();
-        let over_limit_end = match config.archive_messages {
+        let over_limit_end = match limits.messages {
             0 => archived.start,
             max => archived.end.saturating_sub(max),
         };
         let (expired_end, backfilled, undelivered) = self
-            .find(&state, move |table, state| {
+            .find(state, move |table, state| {
                 let (end, backfilled) = find_expired(table, state, cutoff)?;
                 let (start, _) = find_expired(table, state, delivery_cutoff)?;
                 Ok((end, backfilled, state.undelivered(start..end).pop_first()))
             })
             .await?;
         let before = undelivered.unwrap_or(expired_end).max(over_limit_end);
-        if before > archived.start {
+        Ok(Expired {
+            before,
+            end: expired_end,
+            backfilled,
+        })
+    }
+
+    async fn purge_expired(&self, state: &State, expired: Expired) -> Result<(), ServiceError> {
+        let before = expired.before;
+        if before > state.messages.archived().start {
             self.propose(Messages::Purge { before }).await?;
             tracing::info!(before, "old messages are purged from the archive");
         }
-        if expired_end > before.max(state.messages.retained().start) {
-            self.propose(Messages::UnlistBefore(expired_end)).await?;
+        if expired.end > before.max(state.messages.retained().start) {
+            self.propose(Messages::UnlistBefore(expired.end)).await?;
         }
-        for mut segment in backfilled {
+        for mut segment in expired.backfilled {
             segment.ids.start = segment.ids.start.max(before);
-            self.erase_segment(&state, &segment).await?;
+            self.erase_segment(state, &segment).await?;
         }
         Ok(())
     }
 
     /// A purge removes only the lowest ids, so expired backfilled messages are erased individually.
     async fn erase_segment(&self, state: &State, segment: &Segment) -> Result<(), ServiceError> {
-        let messages = &state.messages;
-        let is_left = |id: &u64| messages.backfill.contains(*id) && !messages.erased.contains(*id);
         for start in segment.ids.clone().step_by(MAX_ERASURES_PER_COMMAND) {
             let ids = (start..segment.ids.end)
                 .take(MAX_ERASURES_PER_COMMAND)
-                .filter(is_left);
+                .filter(|id| is_stored_backfill(state, *id));
             let erasures: Vec<_> = ids
                 .map(|message| Erasure {
                     message,

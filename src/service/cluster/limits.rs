@@ -40,7 +40,7 @@ impl LimitChecks {
     fn archive_size(&self, state: &State) -> Option<String> {
         let (archived, limit) = (
             state.messages.archived(),
-            self.backend.config().xmpp.archive_messages,
+            self.backend.cluster.last_archive_limits().messages,
         );
         let percent = nearly_full(archived.end - archived.start, limit)?;
         Some(format!(
@@ -77,8 +77,12 @@ impl Task for LimitChecks {
     fn run(&mut self) -> impl Future<Output = RunResult> + Send {
         let memory = self.memory();
         let (findings, group) = (self.backend.findings(), self.backend.cluster.group());
-        // The leader's configuration applies to the archive, and one report is enough.
+        // These checks concern the whole cluster, so one report is enough.
         let state = (group.leader() == Some(group.me())).then(|| self.backend.local());
+        if state.is_none() {
+            // The next leader's purge reports it again.
+            findings.clear(Check::ArchiveRetention);
+        }
         findings.set_warning(Check::Memory, memory);
         findings.set_warning(
             Check::LdapTls,

@@ -14,7 +14,9 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
         Check::Migration | Check::Versions => ("Upgrading", "operations/upgrading.md"),
         Check::ArchiveIndex => ("The archive's index", "guides/archive.md#index"),
         Check::DiskSpace => ("Disk space", "operations/storage.md#disk-space"),
-        Check::ArchiveSize => ("Retention", "guides/archive.md#retention"),
+        Check::ArchiveSize | Check::ArchiveRetention => {
+            ("Retention", "guides/archive.md#retention")
+        }
         Check::Memory => (
             "Memory for work in flight",
             "operations/limits.md#memory-for-work-in-flight",

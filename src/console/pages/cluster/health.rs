@@ -61,7 +61,7 @@ pub(super) fn details(problem: &Problem) -> String {
         _ if is(Check::Certificate) => "certificates".into(),
         _ if is(Check::CommunicationRules) => "rules".into(),
         _ if is(Check::IdentityProvider) => "topic?name=sso".into(),
-        _ if is(Check::ArchiveSize) => "topic?name=messages".into(),
+        _ if is(Check::ArchiveSize) || is(Check::ArchiveRetention) => "topic?name=messages".into(),
         _ if is(Check::UploadSpace) => "topic?name=files".into(),
         _ if is(Check::PendingRestart) => "settings".into(),
         _ if is(Check::Members) => "cluster".into(),

@@ -21,7 +21,7 @@ fn period(days: u32) -> String {
 pub(super) fn hint(call: &Call, key: &str) -> Markup {
     html! {
         @if key == ARCHIVE_MAX_AGE.key && ARCHIVE_MAX_AGE.get(&call.state).is_none() {
-            p.hint { "Not set. Messages are kept " b { (period(call.service().archive.retention_days())) } ", according to this node's configuration." }
+            p.hint { "Not set. Messages are kept " b { (period(call.service().archive.retention_days())) } ", according to the nodes' configuration." }
         }
     }
 }
