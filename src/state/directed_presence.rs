@@ -7,11 +7,11 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use crate::sessions::SessionRef;
-use crate::{ReadSet, Refusal};
+use crate::{Exceeded, ReadSet, Refusal};
 
-const MAX_PER_SESSION: usize = 256;
+pub(crate) const MAX_PER_SESSION: usize = 256;
 /// The limit on the size of all recipients of one component, or of all other servers, in bytes.
-const MAX_BYTES: usize = 16 << 20;
+pub(crate) const MAX_BYTES: usize = 16 << 20;
 /// What a recipient costs besides the text of the two JIDs.
 const OVERHEAD_BYTES: usize = 32;
 
@@ -77,7 +77,7 @@ impl DirectedPresence {
         }
         let count = self.of(*serial).map_or(0, |(_, all)| all.len());
         if count >= MAX_PER_SESSION || self.bytes >= MAX_BYTES {
-            return Err(Refusal::TooMany("recipients of directed presence".into()));
+            return Err(Refusal::TooMany(Exceeded::DirectedPresence));
         }
         self.add(new);
         Ok(())

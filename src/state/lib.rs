@@ -141,6 +141,7 @@ pub use apply::command::{CollectionId, Command, Step};
 pub use apply::credential::Credential;
 pub use apply::effect::Effect;
 pub use apply::event::Event;
+pub use apply::exceeded::Exceeded;
 pub(crate) use apply::lookups::LookupResult;
 pub use apply::lookups::{Lookup, ReadSet};
 pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
-use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal};
 
 /// The maximum number of elements per user.
 pub(crate) const MAX_ELEMENTS_PER_USER: usize = 100;
@@ -75,7 +75,7 @@ impl Private {
         let elements = self.by_owner.get(&username);
         let is_new = elements.is_none_or(|elements| !elements.contains_key(&key));
         if is_new && elements.map_or(0, OrdMap::len) >= MAX_ELEMENTS_PER_USER {
-            return Err(Refusal::TooMany("private elements".into()));
+            return Err(Refusal::TooMany(Exceeded::PrivateElements));
         }
         self.by_owner
             .entry(username)
@@ -179,6 +179,7 @@ pub mod arbitrary {
     use super::*;
     use crate::pubsub;
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let username = || {
             prop::sample::select(vec!["ann", "bob", "cyd"])

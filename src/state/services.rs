@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal};
+use super::{
+    Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+};
 
 /// How many chat services there can be.
 pub(crate) const MAX_SERVICES: usize = 1_000;
@@ -89,7 +91,7 @@ impl Services {
             return Err(Refusal::ServiceExists(service.name));
         }
         if self.is_full() {
-            return Err(Refusal::TooMany("chat services".into()));
+            return Err(Refusal::TooMany(Exceeded::ChatServices));
         }
         self.by_domain.insert(domain, Arc::new(service));
         Ok(())
@@ -166,6 +168,7 @@ pub mod arbitrary {
     use super::*;
 
     /// The domain of one of few services.
+    #[inline]
     pub fn domain() -> BoxedStrategy<Domain> {
         prop::sample::select(vec!["conference.example.org", "chat.example.org"])
             .prop_map(|text| Domain::parse(text).unwrap())
@@ -178,6 +181,7 @@ pub mod arbitrary {
         domain.as_str().replace(".example.org", "").to_uppercase()
     }
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         (domain(), any::<[bool; 3]>())
             .prop_map(|(domain, [described, hidden, seed])| {
@@ -328,7 +332,7 @@ mod tests {
             services
                 .execute(&cx(), create("more"), &ReadSet::default())
                 .unwrap_err(),
-            Refusal::TooMany("chat services".into())
+            Refusal::TooMany(Exceeded::ChatServices)
         );
     }
 }

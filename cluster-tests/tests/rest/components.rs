@@ -169,7 +169,7 @@ fn there_are_at_most_100_components() {
     for number in 0..100 {
         create(&node, &format!("bot{number}"), SECRET).assert_status(201);
     }
-    let message = "There are 100 components already";
+    let message = "there are too many components: the limit is 100";
     create(&node, "irc", SECRET).assert_error(409, "TooManyException", message, "components");
 }
 

@@ -165,7 +165,7 @@ fn there_are_at_most_10000_rules() {
             });
         }
     });
-    let message = "There are 10000 federation rules already";
+    let message = "there are too many federation rules: the limit is 10000";
     set(&node, "partner.example", deny).assert_error(409, "TooManyException", message, "domains");
     set(&node, "d0-0.example", json!({ "policy": "push" })).assert_status(200);
     let page = Browser::logged_in(&node).page("federation");

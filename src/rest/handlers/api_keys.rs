@@ -7,9 +7,9 @@ use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_base::userref::path_user;
 use hearth_service::{Invalid, ServiceError};
-use hearth_state::Refusal;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
+use hearth_state::{Exceeded, Refusal};
 
 use super::permissions;
 use super::users::unknown_user;
@@ -203,11 +203,15 @@ fn api_error(error: ServiceError, name: &str) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::UserNotFound(user)) => Some(unknown_user(user)),
         ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(key_not_found(name)),
-        ServiceError::Refused(refusal @ Refusal::TooMany(what)) if what != "keys" => Some(
-            ApiError::conflict("TooManyException", refusal.to_string(), name),
-        ),
-        ServiceError::Refused(Refusal::KeyExists(_) | Refusal::TooMany(_)) => {
-            let message = "The API key exists already, or there are too many";
+        ServiceError::Refused(refusal @ Refusal::TooMany(exceeded)) => {
+            let exception = match exceeded {
+                Exceeded::ApiKeys => "KeyAlreadyExistsException",
+                _ => "TooManyException",
+            };
+            Some(ApiError::conflict(exception, refusal.to_string(), name))
+        }
+        ServiceError::Refused(Refusal::KeyExists(_)) => {
+            let message = "The API key exists already";
             Some(ApiError::conflict(
                 "KeyAlreadyExistsException",
                 message,

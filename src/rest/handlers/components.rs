@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use hearth_base::jid::Domain;
 use hearth_service::ServiceError;
-use hearth_state::components::{Component, MAX_COMPONENTS};
+use hearth_state::components::Component;
 use hearth_state::services::label;
 use hearth_state::{Refusal, State};
 
@@ -98,8 +98,8 @@ fn map_error(error: ServiceError, name: &str) -> ApiError {
             let message = "The domain already belongs to a component or to a service";
             Some(ApiError::conflict("DomainInUseException", message, domain))
         }
-        ServiceError::Refused(Refusal::TooMany(_)) => {
-            let message = format!("There are {MAX_COMPONENTS} components already");
+        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
+            let message = refusal.to_string();
             Some(ApiError::conflict(
                 "TooManyException",
                 message,

@@ -7,7 +7,7 @@ use hearth_base::jid::Domain;
 use hearth_service::ServiceError;
 use hearth_service::federation::{CheckedStep, LinkReport, link_reports};
 use hearth_state::Refusal;
-use hearth_state::federation::{LinkState, MAX_RULES, Policy, Rule};
+use hearth_state::federation::{LinkState, Policy, Rule};
 
 use crate::bodies::DateTime;
 use crate::bodies::federation::{
@@ -146,8 +146,8 @@ fn map_error(error: ServiceError, name: &str) -> ApiError {
             let message = "The domain belongs to a component or to a service of this server";
             Some(ApiError::conflict("DomainInUseException", message, domain))
         }
-        ServiceError::Refused(Refusal::TooMany(_)) => {
-            let message = format!("There are {MAX_RULES} federation rules already");
+        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
+            let message = refusal.to_string();
             Some(ApiError::conflict("TooManyException", message, "domains"))
         }
         _ => None,

@@ -191,8 +191,8 @@ fn not_found(call: &Call) -> ApiError {
 fn map_error(error: ServiceError, call: &Call) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(not_found(call)),
-        ServiceError::Refused(Refusal::TooMany(_)) => {
-            let message = "There are 100 webhooks already";
+        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
+            let message = refusal.to_string();
             Some(ApiError::conflict("TooManyException", message, "webhooks"))
         }
         ServiceError::Refused(Refusal::UserNotFound(user)) => Some(unknown_user(user)),

@@ -7,7 +7,7 @@ use hearth_base::jid::Localpart;
 use hearth_state::private::{Command as Private, SplitElement};
 use hearth_state::pubsub::config::BOOKMARKS;
 use hearth_state::pubsub::{Address, Change, Item, Revision, Split};
-use hearth_state::{Command, Refusal, State};
+use hearth_state::{Command, Exceeded, Refusal, State};
 
 use super::bookmark_list as list;
 use super::{ProfileManager, is_shared_copy};
@@ -89,7 +89,7 @@ impl ProfileManager {
             .filter(|(room, _)| !view.is_only_shared(room))
             .count();
         if own > usize::try_from(limits.items).unwrap_or(usize::MAX) {
-            return Err(Refusal::TooMany("bookmarks".into()).into());
+            return Err(Refusal::TooMany(Exceeded::Bookmarks).into());
         }
         let listed: BTreeSet<&str> = new.rooms.iter().map(|(room, _)| room.as_str()).collect();
         // Spark leaves out the shared bookmarks when it stores its list.

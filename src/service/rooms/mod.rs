@@ -17,7 +17,7 @@ use hearth_base::jid::BareJid;
 use hearth_state::messages::Posted;
 use hearth_state::rooms::{Address, Command as Chat, Definition};
 use hearth_state::services::label;
-use hearth_state::{Command, Refusal, Reply, State};
+use hearth_state::{Command, Exceeded, Refusal, Reply, State};
 pub use names::{AffiliateName, NamedRoom};
 pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
 pub use occupants::{affiliation, occupant_id, occupant_id_element, occupant_id_secret};
@@ -248,10 +248,10 @@ impl RoomManager {
 
 fn undelivered_invitations(tally: &Posted) -> ServiceError {
     let all = tally.accepted + tally.rejected;
-    Refusal::TooMany(format!(
-        "messages that wait for {} of the {all} invited users",
-        tally.rejected
-    ))
+    Refusal::TooMany(Exceeded::InviteeQueues {
+        full: tally.rejected,
+        all,
+    })
     .into()
 }
 

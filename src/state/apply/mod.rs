@@ -25,6 +25,7 @@ pub(crate) mod command;
 pub(crate) mod credential;
 pub(crate) mod effect;
 pub(crate) mod event;
+pub(crate) mod exceeded;
 mod ldap_ownership;
 pub(crate) mod lookups;
 mod offers;

@@ -14,8 +14,7 @@ impl Refusal {
     fn quotes(&mut self) -> &mut [String] {
         use Refusal::*;
         match self {
-            TooMany(text)
-            | KeyNotFound(text)
+            KeyNotFound(text)
             | KeyExists(text)
             | UserNotFound(text)
             | UserExists(text)
@@ -56,6 +55,7 @@ impl Refusal {
             ContactNotFound(_) | ContactExists(_) | RosterFull(_) => &mut [],
             RequestMismatch
             | TooLate
+            | TooMany(_)
             | PreconditionFailed
             | AdministratorsOnly
             | KeyRevoked
@@ -120,12 +120,13 @@ impl Refusal {
     }
 
     fn size(&mut self) -> usize {
-        let jid = match self {
+        let unquoted = match self {
+            Self::TooMany(exceeded) => exceeded.stored().len(),
             Self::ContactNotFound(jid) | Self::ContactExists(jid) => jid.len(),
             Self::RosterFull(name) => name.len(),
             _ => 0,
         };
-        REFUSAL_BYTES + jid + self.quotes().iter().map(String::len).sum::<usize>()
+        REFUSAL_BYTES + unquoted + self.quotes().iter().map(String::len).sum::<usize>()
     }
 }
 

@@ -1,15 +1,18 @@
 //! Why a command was refused.
 //!
 //! Every node refuses the same commands. Each protocol maps these reasons to its own errors.
+//!
+//! The values of a refusal are stored and enter the state's checksum, so a `String` holds a name or
+//! quotes the input, and is never prose. The `#[error]` messages are not stored.
 
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::scopes::Scope;
 use serde::{Deserialize, Serialize};
 
-use crate::files;
 use crate::pubsub::Fault;
 use crate::quotas::QuotaExceeded;
+use crate::{Exceeded, files, groups, nodes, properties, rosters};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
@@ -21,7 +24,7 @@ pub enum Refusal {
     #[error("the precondition failed")]
     PreconditionFailed,
     #[error("there are too many {0}")]
-    TooMany(String),
+    TooMany(Exceeded),
 
     /// An API key cannot change who can call the API.
     #[error("only administrators can do that")]
@@ -47,14 +50,14 @@ pub enum Refusal {
 
     #[error("no such property: {0}")]
     PropertyNotFound(String),
-    #[error("too many properties")]
+    #[error("there are too many properties: the limit is {max}", max = properties::MAX_PROPERTIES)]
     TooManyProperties,
 
     #[error("no such group: {0}")]
     GroupNotFound(String),
     #[error("group exists: {0}")]
     GroupExists(String),
-    #[error("group is full: {0}")]
+    #[error("the group {0} is full: the limit is {max} members", max = groups::MAX_GROUP_SIZE)]
     GroupFull(String),
 
     #[error("no such contact: {0}")]
@@ -65,7 +68,7 @@ pub enum Refusal {
     /// name.
     #[error("shared group: {0}")]
     SharedGroup(String),
-    #[error("contact list is full: {0}")]
+    #[error("the contact list of {0} is full: the limit is {max} contacts", max = rosters::CONTACTS_MAX)]
     RosterFull(Localpart),
 
     /// Only full JIDs of this server's domain can have a session.
@@ -79,7 +82,7 @@ pub enum Refusal {
     TooManySessions(String),
     #[error("node is not up: {0}")]
     NodeNotUp(String),
-    #[error("too many nodes")]
+    #[error("there are too many cluster nodes: the limit is {max}", max = nodes::MAX_NODES)]
     TooManyNodes,
 
     #[error("no such chat service: {0}")]
@@ -240,4 +243,12 @@ pub enum Refusal {
     #[error("the room {0} ends when its last occupant leaves; make it persistent first")]
     #[serde(serialize_with = "Since::<4>::variant")]
     RoomNotPersistent(String),
+}
+
+impl Refusal {
+    /// A new room is locked until its owner configures it. The released formats store this text in
+    /// place of the room's name, so it never changes.
+    pub(crate) fn room_locked() -> Self {
+        Self::RoomNotFound("it is not configured yet".into())
+    }
 }

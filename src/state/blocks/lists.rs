@@ -7,15 +7,15 @@ use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
 use super::list::{Item, List, Peer};
-use crate::Refusal;
 use crate::sessions::Session;
+use crate::{Exceeded, Refusal};
 
 /// The maximum number of lists of one account.
-const MAX_LISTS: usize = 32;
+pub(crate) const MAX_LISTS: usize = 32;
 /// The maximum number of items in one list, and so of blocked addresses.
 pub const MAX_ITEMS: usize = 1000;
 /// The maximum size of all lists of one account, from format 3 on.
-const MAX_BYTES: usize = 256 << 10;
+pub(crate) const MAX_BYTES: usize = 256 << 10;
 
 /// The name of a default list that the blocking command has created.
 const BLOCKLIST_NAME: &str = "blocked";
@@ -186,11 +186,11 @@ impl Lists {
     /// [`Refusal::TooMany`], which names the limit.
     pub fn check_limits(&self, before: &Self) -> Result<(), Refusal> {
         let exceeded = if self.by_name.len() > MAX_LISTS {
-            format!("privacy lists (the limit is {MAX_LISTS})")
+            Exceeded::PrivacyLists
         } else if self.iter().any(|(_, list)| list.items().len() > MAX_ITEMS) {
-            format!("items in one privacy list (the limit is {MAX_ITEMS})")
+            Exceeded::PrivacyListItems
         } else if self.bytes() > MAX_BYTES.max(before.bytes()) {
-            format!("bytes in privacy lists (the limit is {MAX_BYTES})")
+            Exceeded::PrivacyListBytes
         } else {
             return Ok(());
         };

@@ -7,7 +7,7 @@
 pub mod arbitrary;
 mod filter;
 mod list;
-mod lists;
+pub(crate) mod lists;
 mod request;
 #[cfg(test)]
 mod tests;
@@ -30,7 +30,8 @@ use super::encoding::{self, DecodeError};
 use super::messages::Message;
 use super::util::multimap::MultiMap;
 use super::{
-    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Collection, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal,
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -174,7 +175,7 @@ impl Blocks {
         let mut lists = self.copy_of(&owner);
         lists.block(jids);
         if lists.blocked().len() > MAX_ITEMS {
-            return Err(Refusal::TooMany("blocked addresses".into()));
+            return Err(Refusal::TooMany(Exceeded::BlockedAddresses));
         }
         self.commit_within_limits(cx, owner, lists)
     }

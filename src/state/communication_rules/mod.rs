@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 pub use self::matching::Target;
 use crate::encoding::{self, DecodeError};
 use crate::{
-    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
+    Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Reply,
 };
 
 pub const MAX_RULES: usize = 1_000;
@@ -224,8 +225,7 @@ impl Collection for CommunicationRules {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         reads.require_existing(Self::lookups(cx, &command))?;
-        let too_many =
-            || Refusal::TooMany(format!("communication rules: the limit is {MAX_RULES}"));
+        let too_many = || Refusal::TooMany(Exceeded::CommunicationRules);
         let mut output = Output::default();
         match command {
             Command::Add(_) if self.list.len() >= MAX_RULES => return Err(too_many()),

@@ -24,8 +24,8 @@ use super::directed_presence::{Directed, DirectedPresence};
 use super::encoding::{self, DecodeError};
 use super::federation::{Item, Outbound};
 use super::{
-    Collection, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    Reply, State,
+    Collection, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal, Reply, State,
 };
 use crate::limit::Limit;
 use crate::rosters::SubscriptionStanza;
@@ -206,7 +206,7 @@ impl Components {
             return Err(Refusal::DomainInUse(new.domain.to_string()));
         }
         if self.by_domain.len() >= MAX_COMPONENTS {
-            return Err(Refusal::TooMany("components".into()));
+            return Err(Refusal::TooMany(Exceeded::Components));
         }
         let component = Component {
             secret: new.secret,

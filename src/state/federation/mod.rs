@@ -10,7 +10,7 @@
 
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
-mod queue;
+pub(crate) mod queue;
 mod rules;
 mod senders;
 mod status;
@@ -34,8 +34,8 @@ use super::encoding::{self, DecodeError};
 use super::messages::Message;
 use super::sessions::Session;
 use super::{
-    Collection, CollectionId, Context, Effect, Event, Lookup, LookupResult, Output, ReadSet,
-    Records, Refusal, State,
+    Collection, CollectionId, Context, Effect, Event, Exceeded, Lookup, LookupResult, Output,
+    ReadSet, Records, Refusal, State,
 };
 
 /// The maximum number of recorded gateways. Those of removed nodes are the first to be forgotten.
@@ -168,7 +168,7 @@ impl Federation {
         returned: Vec<(u64, Option<Message>)>,
     ) -> Result<Output, Refusal> {
         if returned.len() > MAX_RETURNED {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let removed = returned.into_iter();
         let errors = removed.filter_map(|(id, error)| {
@@ -193,11 +193,11 @@ impl Federation {
         errors: Vec<Arc<str>>,
     ) -> Result<Output, Refusal> {
         if errors.len() > MAX_RETURNED {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let items: Vec<_> = errors.into_iter().map(Item::Bounce).collect();
         if !self.queues.has_room_for_bounces(link, &items) {
-            return Err(Refusal::TooMany("stanzas waiting for this server".into()));
+            return Err(Refusal::TooMany(Exceeded::LinkQueue));
         }
         let mut output = Output::default();
         for item in items {

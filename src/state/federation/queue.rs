@@ -10,20 +10,20 @@ use serde::{Deserialize, Serialize};
 
 use super::LinkId;
 use super::senders::{SenderId, Senders};
-use crate::Context;
 use crate::limit::Limit;
 use crate::rosters::SubscriptionStanza;
+use crate::{Context, Exceeded};
 
 /// The limits at which senders are refused, in stanzas.
-const MAX_PER_SENDER: Limit = Limit {
+pub(crate) const MAX_PER_SENDER: Limit = Limit {
     real: 1_000,
     reduced: 3,
 };
-const MAX_PER_LINK: Limit = Limit {
+pub(crate) const MAX_PER_LINK: Limit = Limit {
     real: 50_000,
     reduced: 5,
 };
-const MAX_TOTAL: usize = 500_000;
+pub(crate) const MAX_TOTAL: usize = 500_000;
 /// Effects cannot be refused, and one command has many messages. So a queue takes this many times its
 /// limit before it drops anything.
 const HEADROOM: usize = 2;
@@ -121,10 +121,10 @@ impl Capacity {
     pub fn check(self) -> Result<(), crate::Refusal> {
         let what = match self {
             Self::Available => return Ok(()),
-            Self::SenderFull => "of your stanzas waiting for other servers",
-            Self::LinkFull => "stanzas waiting for this server",
+            Self::SenderFull => Exceeded::SenderQueue,
+            Self::LinkFull => Exceeded::LinkQueue,
         };
-        Err(crate::Refusal::TooMany(what.into()))
+        Err(crate::Refusal::TooMany(what))
     }
 }
 

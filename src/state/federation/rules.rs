@@ -5,7 +5,7 @@ use hearth_base::jid::Domain;
 use serde::{Deserialize, Serialize};
 
 use super::Federation;
-use crate::{Event, Output, Refusal};
+use crate::{Event, Exceeded, Output, Refusal};
 
 pub const MAX_RULES: usize = 10_000;
 
@@ -43,7 +43,7 @@ impl Federation {
 
     pub(super) fn set_rule(&mut self, domain: Domain, rule: Rule) -> Result<Output, Refusal> {
         if self.rules.len() >= MAX_RULES && self.rule(&domain).is_none() {
-            return Err(Refusal::TooMany("federation rules".into()));
+            return Err(Refusal::TooMany(Exceeded::FederationRules));
         }
         self.rules.insert(domain, rule);
         Ok(Output::with_event(Event::FederationChanged))

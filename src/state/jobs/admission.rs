@@ -6,21 +6,21 @@
 use std::collections::BTreeMap;
 
 use super::{Job, Jobs};
-use crate::{Authority, FormatRules, Refusal};
+use crate::{Authority, Exceeded, FormatRules, Refusal};
 
 /// The limit on active jobs of one API key or delegated administrator, and of all administrators
 /// together. Before format 3, it applied to all callers together.
-const ACTIVE_MAX: usize = 4;
+pub(crate) const ACTIVE_MAX: usize = 4;
 /// The limit on active jobs of all API keys and delegated administrators together.
-const DELEGATED_ACTIVE_MAX: usize = 16;
+pub(crate) const DELEGATED_ACTIVE_MAX: usize = 16;
 /// The limit on stored jobs, active or finished.
 const KEPT_MAX: usize = 100;
 /// The size of all kept failures above which finished jobs are evicted.
 const KEPT_FAILURE_BYTES_MAX: usize = 16 << 20;
 /// The limit on the bytes of pending lines in all jobs together.
-const PENDING_BYTES_MAX: usize = 512 << 20;
+pub(crate) const PENDING_BYTES_MAX: usize = 512 << 20;
 /// The part of [`PENDING_BYTES_MAX`] that only administrators can use.
-const PENDING_BYTES_RESERVED: usize = 192 << 20;
+pub(crate) const PENDING_BYTES_RESERVED: usize = 192 << 20;
 
 impl Jobs {
     /// Makes room for a new job of this caller.
@@ -42,7 +42,7 @@ impl Jobs {
             >= ACTIVE_MAX
             || !authority.is_administrator() && active(&is_delegated) >= DELEGATED_ACTIVE_MAX;
         if is_full {
-            return Err(Refusal::TooMany("jobs under way".into()));
+            return Err(Refusal::TooMany(Exceeded::ActiveJobs));
         }
         if self.by_number.len() >= KEPT_MAX {
             let evicted = match rules.limits_jobs_per_caller() {

@@ -4,7 +4,7 @@
 //! chunk and records its results atomically. So no line is executed twice after a crash, and a new
 //! leader only needs to know that the job is unfinished.
 
-mod admission;
+pub(crate) mod admission;
 mod batch;
 mod by_line;
 mod job;
@@ -24,10 +24,10 @@ use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
-use super::{Collection, Context, Effect, Output, ReadSet, Records, Refusal, Reply};
+use super::{Collection, Context, Effect, Exceeded, Output, ReadSet, Records, Refusal, Reply};
 
 /// The maximum number of lines in a job.
-const MAX_LINES: u64 = 1_000_000;
+pub(crate) const MAX_LINES: u64 = 1_000_000;
 /// The maximum number of failures per job that are stored with their reason. Further ones are only
 /// counted.
 const MAX_STORED_FAILURES: u64 = 10_000;
@@ -177,14 +177,14 @@ impl Jobs {
         let added_bytes: usize = new.chunks.iter().map(|chunk| chunk.lines.len()).sum();
         let count: u64 = new.chunks.iter().map(|chunk| chunk.count).sum();
         if self.pending_bytes + added_bytes > self.max_pending_bytes(cx.rules(), new.job) {
-            return Err(Refusal::TooMany("requests waiting in jobs".into()));
+            return Err(Refusal::TooMany(Exceeded::PendingJobBytes));
         }
         let job = self.job_mut(new.job)?;
         if job.phase != Phase::Uploading || job.total != new.offset {
             return Err(Refusal::PreconditionFailed);
         }
         if job.total + count > MAX_LINES {
-            return Err(Refusal::TooMany("lines in a job".into()));
+            return Err(Refusal::TooMany(Exceeded::JobLines));
         }
         (job.total, job.changed) = (job.total + count, cx.at);
         let mut offset = new.offset;

@@ -8,17 +8,15 @@ use hearth_base::clock::Timestamp;
 
 use super::{Key, Keys};
 use crate::issuer::{Issuer, KeyId, Provenance};
-use crate::{Effect, Output, Refusal};
+use crate::{Effect, Exceeded, Output, Refusal};
 
 /// How many existing keys can know the secret of one key. Each of its login tokens lists them.
-const MAX_ISSUING_KEYS: usize = 16;
+pub(crate) const MAX_ISSUING_KEYS: usize = 16;
 
 pub(super) fn bounded(provenance: Provenance) -> Result<Provenance, Refusal> {
     match provenance.keys.len() <= MAX_ISSUING_KEYS {
         true => Ok(provenance),
-        false => Err(Refusal::TooMany(
-            "API keys that have issued or rotated this one".into(),
-        )),
+        false => Err(Refusal::TooMany(Exceeded::IssuingKeys)),
     }
 }
 

@@ -3,7 +3,7 @@
 //! Only the digest of a secret is stored. Secrets are random, so a fast hash is enough. Instead of
 //! a secret, a key can name the JWTs that stand for it; the service layer verifies those.
 
-mod issued;
+pub(crate) mod issued;
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ use super::encoding::{self, DecodeError};
 use super::issuer::Provenance;
 use super::permissions::Permissions;
 use super::{
-    Authority, Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal, reach,
+    Authority, Collection, Context, Effect, Exceeded, Item, Lookup, LookupResult, Output, ReadSet,
+    Records, Refusal, reach,
 };
 
 /// The maximum number of API keys.
@@ -279,7 +279,7 @@ impl Collection for Keys {
                 return Err(Refusal::KeyExists(name));
             }
             Command::Create { .. } | Command::CreateForJwt(_) if self.by_name.len() >= MAX_KEYS => {
-                return Err(Refusal::TooMany("keys".into()));
+                return Err(Refusal::TooMany(Exceeded::ApiKeys));
             }
             Command::Create {
                 name,
@@ -450,6 +450,7 @@ pub mod arbitrary {
         }
     }
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let key = || prop::sample::select(vec!["portal", "backup"]).prop_map(str::to_owned);
         let secret = || "[a-c]".prop_map(|text| Digest::of(&text));

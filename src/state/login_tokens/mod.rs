@@ -22,7 +22,8 @@ use super::encoding::{self, DecodeError};
 use super::issuer::{KeyId, Provenance};
 use super::keys::Digest;
 use super::{
-    Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal, Reply,
+    Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Reply,
 };
 use crate::cleanups::Slice;
 use crate::limit::Limit;
@@ -149,7 +150,7 @@ impl LoginTokens {
         let is_alike = |token: &LoginToken| token.name.is_some() == new.name.is_some();
         let is_full = tokens.iter().filter(|token| is_alike(token)).count() >= MAX_PER_USER.get();
         if is_full && new.name.is_some() {
-            return Err(Refusal::TooMany("app passwords; revoke one first".into()));
+            return Err(Refusal::TooMany(Exceeded::AppPasswords));
         }
         if let Some(oldest) = tokens.iter().position(is_alike).filter(|_| is_full) {
             tokens.remove(oldest);

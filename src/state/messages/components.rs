@@ -9,7 +9,7 @@ use super::{
     MAX_MESSAGES_PER_COMMAND, Message, Messages, NewMessage, check_communication, recipient_lookups,
 };
 use crate::components::{Component, MAX_QUEUED};
-use crate::{Context, Effect, Event, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Exceeded, Lookup, Output, ReadSet, Refusal};
 
 /// Messages from a component to local users. Those that its connection has already sent are skipped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,9 +37,7 @@ impl Inbound {
 pub(super) fn check_capacity(component: &Component) -> Result<(), Refusal> {
     match component.queue.len() < MAX_QUEUED.get() {
         true => Ok(()),
-        false => Err(Refusal::TooMany(
-            "messages that wait for the component".into(),
-        )),
+        false => Err(Refusal::TooMany(Exceeded::ComponentQueue)),
     }
 }
 
@@ -55,7 +53,7 @@ impl Messages {
         let connection = connection.and_then(|component| component.connection(inbound.serial));
         let connection = connection.ok_or_else(|| Refusal::SessionNotFound(domain.to_string()))?;
         if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let (mut output, mut last) = (Output::default(), connection.last_message);
         for (from, new) in inbound.messages {

@@ -10,11 +10,11 @@ use super::{FeedInfo, MAX_OFFLINE_MESSAGES, Message, Messages, Sent};
 use crate::sessions::{Departure, Session, carbon_recipients, permitted, recipients};
 use crate::users::User;
 use crate::util::map::update;
-use crate::{Context, Effect, Event, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Exceeded, Output, ReadSet, Refusal};
 
 /// Guests and users of other servers can fill only this much of an offline queue, so that they cannot
 /// keep out the messages of local users. So can rooms and nodes, which pass on their messages.
-pub(super) const MAX_OFFLINE_FOR_OUTSIDERS: usize = MAX_OFFLINE_MESSAGES * 4 / 5;
+pub(crate) const MAX_OFFLINE_FOR_OUTSIDERS: usize = MAX_OFFLINE_MESSAGES * 4 / 5;
 
 impl Messages {
     /// Delivers a message to a local user, or queues it as an offline message. Also returns
@@ -84,7 +84,7 @@ impl Messages {
                 false => !session.deliveries.is_full(),
             };
             if !recipients.is_empty() && !recipients.iter().any(has_room) {
-                return Err(Refusal::TooMany("messages that wait for the user".into()));
+                return Err(Refusal::TooMany(Exceeded::UserQueue));
             }
             recipients.retain(has_room);
             copied.retain(has_room);
@@ -94,7 +94,7 @@ impl Messages {
             let account = account.ok_or_else(not_found)?;
             match !cx.rules().has_optional_offline_queue() || account.has_offline_queue() {
                 true if self.offline(user) >= max_offline => {
-                    return Err(Refusal::TooMany("messages that wait for the user".into()));
+                    return Err(Refusal::TooMany(Exceeded::UserQueue));
                 }
                 true => self.enqueue(user, message),
                 // Neither the archive nor the feed would have it.

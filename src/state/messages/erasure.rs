@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Messages;
 use crate::rooms::Address;
-use crate::{Effect, Output, Refusal};
+use crate::{Effect, Exceeded, Output, Refusal};
 
 /// The maximum number of messages that one command can erase.
 pub const MAX_ERASURES_PER_COMMAND: usize = 1024;
@@ -51,7 +51,7 @@ impl Messages {
 
     pub(super) fn erase(&mut self, erasures: Vec<Erasure>) -> Result<Output, Refusal> {
         if erasures.len() > MAX_ERASURES_PER_COMMAND {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let mut output = Output::default();
         for Erasure { message, location } in erasures {

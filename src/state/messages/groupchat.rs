@@ -11,7 +11,7 @@ use super::{FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, 
 use crate::Lookup;
 use crate::communication_rules::Target;
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
-use crate::{Context, Effect, Event, IndexKey, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Event, Exceeded, IndexKey, Output, ReadSet, Refusal};
 
 /// The index key for all archived messages of a room, or for those of one occupant, by nickname or
 /// bare JID. `since` distinguishes the room from an earlier one with the same name.
@@ -73,7 +73,7 @@ impl Messages {
         if let Some(RoomMessageKind::Subject(text) | RoomMessageKind::Body(text)) = &new.room
             && text.len() > BODY_MAX
         {
-            return Err(Refusal::TooMany("bytes in one message".into()));
+            return Err(Refusal::TooMany(Exceeded::MessageBytes));
         }
         let (speaker, text, is_subject) = match &new.room {
             Some(RoomMessageKind::Subject(text)) => (room.subject_setter(serial)?, text, true),

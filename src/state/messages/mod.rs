@@ -8,7 +8,7 @@ pub mod arbitrary;
 mod archives;
 mod backfill;
 mod components;
-mod delivery;
+pub(crate) mod delivery;
 mod erased;
 mod erasure;
 mod groupchat;
@@ -19,10 +19,10 @@ mod offers;
 mod post;
 mod purpose;
 pub mod push;
-mod remote;
+pub(crate) mod remote;
 mod restore;
 mod retraction;
-mod skipped;
+pub(crate) mod skipped;
 mod snapshot;
 #[cfg(test)]
 mod tests;
@@ -65,8 +65,8 @@ use super::communication_rules::Target;
 use super::encoding::{self, DecodeError};
 use super::quotas::{DailyUsage, Quota, message_cost};
 use super::{
-    Collection, Context, Effect, Event, IndexKey, Lookup, LookupResult, Output, ReadSet, Records,
-    Refusal, Table, TablePut,
+    Collection, Context, Effect, Event, Exceeded, IndexKey, Lookup, LookupResult, Output, ReadSet,
+    Records, Refusal, Table, TablePut,
 };
 
 /// The maximum number of offline messages per user.
@@ -226,7 +226,7 @@ impl Messages {
         let sender = reads.session(from).filter(|one| one.serial == serial);
         let sender = sender.ok_or_else(|| Refusal::SessionNotFound(from.to_string()))?;
         if messages.len() > MAX_MESSAGES_PER_COMMAND {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let mut output = Output::default();
         let mut last = sender.last_message;

@@ -17,7 +17,7 @@ use crate::communication_rules::Target;
 use crate::groups::Group;
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::{Address, affiliation_of};
-use crate::{Context, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Exceeded, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// The maximum size of a group that one message can be sent to.
 pub const MAX_GROUP_RECIPIENTS: usize = 10_000;
@@ -219,7 +219,7 @@ impl Messages {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         if tombstones.len() > TOMBSTONES_MAX {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let original = tombstones.first().filter(|one| {
             room.is_none()
@@ -293,7 +293,7 @@ impl Messages {
                 let group = reads.group_recipients(name, &post.from);
                 let group = group.ok_or_else(|| Refusal::GroupNotFound(name.clone()))?;
                 let users = group_recipients(group, &post.from);
-                users.ok_or_else(|| Refusal::TooMany("members in the group".into()))?
+                users.ok_or(Refusal::TooMany(Exceeded::GroupRecipients))?
             }
         };
         self.post_to_users(cx, post, users, reads)

@@ -16,7 +16,7 @@ use super::Message;
 use crate::limit::Limit;
 use crate::rooms::Room;
 use crate::sessions::{Departure, EndReason, Session, SessionRef};
-use crate::{Context, Event, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Event, Exceeded, Lookup, Output, ReadSet, Refusal};
 
 /// The maximum number of registrations per account. A new one then replaces the oldest.
 const MAX_REGISTRATIONS: Limit = Limit {
@@ -220,7 +220,7 @@ impl Push {
                 output.events.extend(woken);
             }
             Command::Record(results) if results.len() > MAX_RESULTS => {
-                return Err(Refusal::TooMany("results in one command".into()));
+                return Err(Refusal::TooMany(Exceeded::PushResults));
             }
             Command::Record(results) => results.iter().for_each(|result| self.record(result)),
         }
@@ -239,7 +239,7 @@ impl Push {
         let user = user.ok_or_else(|| Refusal::SessionNotFound(jid.to_string()))?;
         let size = target.node.len() + target.options.as_ref().map_or(0, |form| form.len());
         if size > MAX_TARGET_BYTES {
-            return Err(Refusal::TooMany("bytes in one push registration".into()));
+            return Err(Refusal::TooMany(Exceeded::PushRegistrationBytes));
         }
         let mut all = self.of(&user).to_vec();
         let is_same = |one: &Registration| {

@@ -12,12 +12,12 @@ use super::{
 use crate::federation::{Item, LinkId, Outbound};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::remote_serial;
-use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Effect, Exceeded, Lookup, Output, ReadSet, Refusal, Reply};
 
 /// A remote domain can send as much in a day as this many accounts.
-const ACCOUNTS_PER_DOMAIN: u64 = 100;
+pub(crate) const ACCOUNTS_PER_DOMAIN: u64 = 100;
 /// The maximum number of remote domains that can send messages on one day.
-const MAX_DOMAINS: usize = 10_000;
+pub(crate) const MAX_DOMAINS: usize = 10_000;
 
 /// Messages from another server to local users and rooms.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +67,7 @@ impl Messages {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let (peer, mut output) = (&inbound.peer, Output::default());
         self.make_room_for(cx, peer)?;
@@ -85,7 +85,7 @@ impl Messages {
             let (used, cost) = (usage.bytes_at(cx.at), message_cost(&message));
             let share = used.saturating_add(cost).div_ceil(ACCOUNTS_PER_DOMAIN);
             let allowed = reads.quotas.check(Quota::MessageBytes, 0, share);
-            allowed.map_err(|_| Refusal::TooMany("message bytes from your server today".into()))?;
+            allowed.map_err(|_| Refusal::TooMany(Exceeded::RemoteMessageBytes))?;
             let serial = remote_serial(&message.from);
             output.append(match new.room {
                 Some(_) => self.send_to_room(cx, reads, serial, &new, inbound.history)?,
@@ -113,9 +113,7 @@ impl Messages {
         let all = self.received.clone().into_iter();
         let today: imbl::OrdMap<_, _> = all.filter(|(_, one)| one.bytes_at(cx.at) > 0).collect();
         if today.len() >= MAX_DOMAINS {
-            return Err(Refusal::TooMany(
-                "servers that have sent messages today".into(),
-            ));
+            return Err(Refusal::TooMany(Exceeded::RemoteSenders));
         }
         self.received = today;
         Ok(())

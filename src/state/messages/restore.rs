@@ -16,7 +16,9 @@ use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
 use super::{MAX_MESSAGES_PER_COMMAND, MAX_OFFLINE_MESSAGES, Message, Messages};
 use crate::audit::ImportId;
 use crate::rooms::{Address, GroupchatMessage};
-use crate::{Context, Effect, FormatRules, IndexKey, Lookup, Output, ReadSet, Refusal, Reply};
+use crate::{
+    Context, Effect, Exceeded, FormatRules, IndexKey, Lookup, Output, ReadSet, Refusal, Reply,
+};
 
 /// A batch of messages from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,7 +144,7 @@ impl Messages {
             return Err(Refusal::ArchiveInUse);
         }
         if batch.messages.len() > MAX_MESSAGES_PER_COMMAND {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let known = match offset {
             0 => self.resume_position(source, rules),
@@ -168,8 +170,7 @@ impl Messages {
             all.push(owners);
         }
         if skipped.gaps.len() > GAPS_MAX {
-            let what = "missing accounts and rooms in the messages of an import";
-            return Err(Refusal::TooMany(what.into()));
+            return Err(Refusal::TooMany(Exceeded::ImportGaps));
         }
         let position = known.max(offset + all.len() as u64);
         Ok(RestorePlan {

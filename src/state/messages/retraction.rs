@@ -13,7 +13,8 @@ use super::{Archived, Handling, Message, Messages, room_index_key};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::{Address, GroupchatMessage, default_nick};
 use crate::{
-    Context, Effect, IndexKey, Lookup, Output, ReadSet, Refusal, Table, TablePut, encoding,
+    Context, Effect, Exceeded, IndexKey, Lookup, Output, ReadSet, Refusal, Table, TablePut,
+    encoding,
 };
 
 /// The maximum number of tombstones that one command can write.
@@ -126,7 +127,7 @@ impl Messages {
         serial: Option<u64>,
     ) -> Result<Output, Refusal> {
         if tombstones.len() > TOMBSTONES_MAX {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         tombstones.retain(|one| {
             one.message <= self.last

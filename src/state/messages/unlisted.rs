@@ -10,7 +10,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::{Erased, MAX_ERASURES_PER_COMMAND, Messages};
-use crate::{Output, Refusal, State};
+use crate::{Exceeded, Output, Refusal, State};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Header {
@@ -81,7 +81,7 @@ impl Messages {
 
     pub(super) fn discard(&mut self, messages: &[u64]) -> Result<Output, Refusal> {
         if messages.len() > MAX_ERASURES_PER_COMMAND {
-            return Err(Refusal::TooMany("messages in one command".into()));
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         for &message in messages {
             if self.archived().contains(&message) && !self.is_listed(message) {

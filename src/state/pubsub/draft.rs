@@ -6,7 +6,7 @@ use hearth_base::jid::BareJid;
 
 use super::publish::payload_put;
 use super::{Address, Item, Limits, MAX_CACHED_PAYLOAD, NewItem, Node, NodeChange, PubSub};
-use crate::{Context, Output, Refusal, TablePut};
+use crate::{Context, Exceeded, Output, Refusal, TablePut};
 
 /// Changes to the items of one node that have not been stored.
 pub(super) struct Draft {
@@ -110,7 +110,7 @@ impl Draft {
         let kept = kept.take(usize::try_from(max_items).unwrap_or(usize::MAX));
         let bytes: u64 = kept.map(|item| u64::from(item.size)).sum();
         if self.other_bytes + bytes > limits.bytes {
-            return Err(Refusal::TooMany("bytes in all nodes".into()));
+            return Err(Refusal::TooMany(Exceeded::PepBytes));
         }
         if let Some(newest) = items.last_mut()
             && newest.payload.is_some()

@@ -19,7 +19,7 @@ mod node;
 mod publish;
 mod restore;
 mod revision;
-mod subscribers;
+pub(crate) mod subscribers;
 #[cfg(test)]
 mod tests;
 

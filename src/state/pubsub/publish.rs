@@ -8,7 +8,7 @@ use super::{
     Actor, Address, Affiliation, Config, Configuration, Creation, Fault, Host, Item, Limits,
     NewItem, Node, NodeChange, OwnerRequest, PubSub, Publication, Retraction, Setting,
 };
-use crate::{Context, Output, Refusal, Table, TablePut, encoding};
+use crate::{Context, Exceeded, Output, Refusal, Table, TablePut, encoding};
 
 impl PubSub {
     pub(super) fn find(&self, address: &Address) -> Result<Node, Fault> {
@@ -55,7 +55,7 @@ impl PubSub {
         limits: &Limits,
     ) -> Result<Node, Refusal> {
         if self.usage(&address.host).nodes >= u64::from(limits.nodes) {
-            return Err(Refusal::TooMany("nodes".into()));
+            return Err(Refusal::TooMany(Exceeded::PubSubNodes));
         }
         let mut node = Node::new(Config::default_for(address).with(settings), cx.at);
         if address.host == Host::Service {

@@ -7,7 +7,7 @@ use hearth_base::jid::{BareJid, Localpart};
 
 use super::publish::payload_put;
 use super::{Config, Fault, Host, Item, MAX_CACHED_PAYLOAD, Node, NodeChange, NodeImport, PubSub};
-use crate::{Context, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Lookup, Output, ReadSet, Refusal};
 
 /// Looks up the accounts that an imported node refers to.
 struct KnownAccounts<'f> {
@@ -93,7 +93,7 @@ impl PubSub {
         let accounts = KnownAccounts { cx, facts: reads };
         let old = self.find(&new.address).ok();
         if old.is_none() && self.usage(&new.address.host).nodes >= u64::from(new.limits.nodes) {
-            return Err(Refusal::TooMany("nodes".into()));
+            return Err(Refusal::TooMany(Exceeded::PubSubNodes));
         }
         let before = old.as_ref().map_or(0, Node::bytes);
         let mut touched: Vec<BareJid> = old
@@ -111,7 +111,7 @@ impl PubSub {
         let payloads = node.import_items(new, self.last, &accounts)?;
         let bytes = (self.usage(&new.address.host).bytes + node.bytes()).saturating_sub(before);
         if bytes > new.limits.bytes {
-            return Err(Refusal::TooMany("bytes in all nodes".into()));
+            return Err(Refusal::TooMany(Exceeded::PepBytes));
         }
         touched.extend(node.referenced_jids().cloned());
         let newest = node.items.last().cloned();

@@ -11,18 +11,18 @@ use super::{
 };
 use crate::cleanups::Slice;
 use crate::messages::{Handling, Message};
-use crate::{Context, Effect, Output, Refusal, Reply};
+use crate::{Context, Effect, Exceeded, Output, Refusal, Reply};
 
 /// The maximum number of owners that are asked to approve a subscription.
 const MAX_APPROVERS: usize = 100;
 /// The maximum size of an approval request, in bytes.
-const MAX_APPROVAL_REQUEST_BYTES: usize = 8192;
+pub(crate) const MAX_APPROVAL_REQUEST_BYTES: usize = 8192;
 /// From format 3 on, the maximum number of affiliations that XMPP clients can give one node.
-const AFFILIATIONS_MAX: usize = 10_000;
+pub(crate) const AFFILIATIONS_MAX: usize = 10_000;
 /// The same limit for administrators.
-const ADMIN_AFFILIATIONS_MAX: usize = 100_000;
+pub(crate) const ADMIN_AFFILIATIONS_MAX: usize = 100_000;
 /// How many users of other servers can subscribe themselves to one node. They have no quota.
-const REMOTE_SUBSCRIBERS_MAX: usize = 100;
+pub(crate) const REMOTE_SUBSCRIBERS_MAX: usize = 100;
 
 impl PubSub {
     pub(super) fn subscribe(
@@ -64,7 +64,7 @@ impl PubSub {
                 .count()
         };
         if is_remote(&jid) && remote(&node) >= REMOTE_SUBSCRIBERS_MAX {
-            return Err(Refusal::TooMany("subscribers from other servers".into()));
+            return Err(Refusal::TooMany(Exceeded::RemoteSubscribers));
         }
         let mut output = match subscription {
             Subscription::Pending => request_approval(cx, &address, &node, &approval_request)?,
@@ -152,14 +152,12 @@ impl PubSub {
             changed.extend(node.reconcile_subscriptions(&entity, affiliation));
             touched.push(entity);
         }
-        let max = match by {
-            Some(_) => AFFILIATIONS_MAX,
-            None => ADMIN_AFFILIATIONS_MAX,
+        let (max, exceeded) = match by {
+            Some(_) => (AFFILIATIONS_MAX, Exceeded::PubSubAffiliations),
+            None => (ADMIN_AFFILIATIONS_MAX, Exceeded::PubSubAdminAffiliations),
         };
         if cx.rules().limits_pubsub_affiliations() && node.affiliation_count() > max.max(before) {
-            return Err(Refusal::TooMany(format!(
-                "affiliations; a node can have {max}"
-            )));
+            return Err(Refusal::TooMany(exceeded));
         }
         let mut output = Output {
             reply: Some(Reply::Each(refused)),
@@ -329,7 +327,7 @@ fn request_approval(
     approval_request: &Arc<str>,
 ) -> Result<Output, Refusal> {
     if approval_request.len() > MAX_APPROVAL_REQUEST_BYTES {
-        return Err(Refusal::TooMany("bytes in one message".into()));
+        return Err(Refusal::TooMany(Exceeded::MessageBytes));
     }
     let Some(from) = address.host.jid(&cx.domain) else {
         return Ok(Output::default());

@@ -15,7 +15,7 @@ use super::settings::Settings;
 use super::{ROOMS_MAX, Rooms, invite};
 use crate::affiliations::{Affiliate, Affiliation, MAX_AFFILIATES};
 use crate::diff::difference;
-use crate::{Context, Effect, Lookup, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Exceeded, Lookup, Output, ReadSet, Refusal};
 
 /// One entry in the affiliations of a [`Definition`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +96,7 @@ impl Definition {
         match &self.service {
             _ if reads.has_service(service) => Ok(None),
             None => Err(Refusal::ServiceNotFound(service.to_string())),
-            Some(_) if reads.services_full() => Err(Refusal::TooMany("chat services".into())),
+            Some(_) if reads.services_full() => Err(Refusal::TooMany(Exceeded::ChatServices)),
             Some(name) => Ok(Some(Effect::ServiceNeeded {
                 service: service.clone(),
                 name: name.clone(),
@@ -164,7 +164,7 @@ impl Rooms {
             return Err(Refusal::RoomForbidden(address.room.to_string()));
         }
         if self.len() >= ROOMS_MAX {
-            return Err(Refusal::TooMany("chat rooms".into()));
+            return Err(Refusal::TooMany(Exceeded::Rooms));
         }
         Ok(Room::new(cx.at, cx.index))
     }
@@ -217,7 +217,7 @@ fn replace_affiliations(
         return Err(Refusal::LastOwner);
     }
     if room.affiliations.len() > MAX_AFFILIATES {
-        return Err(Refusal::TooMany("affiliations".into()));
+        return Err(Refusal::TooMany(Exceeded::RoomAffiliations));
     }
     Ok(before)
 }

@@ -13,7 +13,7 @@ use super::room::{Address, Room, check_affiliations};
 use super::settings::Password;
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
-use crate::{Context, Effect, Output, ReadSet, Refusal};
+use crate::{Context, Effect, Exceeded, Output, ReadSet, Refusal};
 
 /// The maximum number of users that can be invited at once.
 pub(crate) const INVITATIONS_MAX: usize = 10_000;
@@ -21,7 +21,7 @@ pub(crate) const INVITATIONS_MAX: usize = 10_000;
 pub(crate) const BULK_INVITATIONS_MAX: usize = 250_000;
 /// From format 3 on, the maximum total size of the invitations to one room. Both limits exceed the
 /// budget, and only matter if a group has grown since the budget was checked.
-const BYTES_MAX: usize = 128 << 20;
+pub(crate) const BYTES_MAX: usize = 128 << 20;
 
 impl Rooms {
     /// Invites users and the members of groups, each once. A directly named user who blocks the
@@ -160,7 +160,7 @@ fn invitations(
         if count >= INVITATIONS_MAX
             || cx.rules().limits_invitation_volume() && count * stanza.len() > BYTES_MAX
         {
-            return Err(Refusal::TooMany("invitations".into()));
+            return Err(Refusal::TooMany(Exceeded::Invitations));
         }
         if cx.rules().has_federation() || to.bare.local_user(&cx.domain).is_some() {
             let message = Message {

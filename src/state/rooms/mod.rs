@@ -14,14 +14,14 @@ mod erasure;
 mod event;
 mod grant;
 mod groups;
-mod invite;
+pub(crate) mod invite;
 mod legacy_formats;
 mod lost;
 mod metering;
 mod moderation;
-mod occupants;
-mod registration;
-mod remote;
+pub(crate) mod occupants;
+pub(crate) mod registration;
+pub(crate) mod remote;
 mod retraction;
 mod room;
 mod settings;
@@ -61,7 +61,7 @@ use super::cleanups::Slice;
 use super::pubsub::{Host, Revision};
 use super::util::multimap::MultiMap;
 use super::util::prefix_scan::prefix_scan;
-use super::{Context, Effect, Event, Output, ReadSet, Refusal, Reply};
+use super::{Context, Effect, Event, Exceeded, Output, ReadSet, Refusal, Reply};
 
 /// The maximum number of rooms.
 pub(crate) const ROOMS_MAX: usize = 1_000_000;
@@ -427,7 +427,7 @@ impl Rooms {
                 && definition.invite
                 && all.effects.len() > invite::BULK_INVITATIONS_MAX
             {
-                return Some(Refusal::TooMany("invitations".into()));
+                return Some(Refusal::TooMany(Exceeded::Invitations));
             }
             let defined = self.define(cx, definition, reads);
             defined.map(|output| all.append(output)).err()
@@ -439,7 +439,7 @@ impl Rooms {
 
     fn retire(&mut self, addresses: Vec<Address>) -> Result<Output, Refusal> {
         if self.retired.len() + addresses.len() > RETIRED_MAX {
-            return Err(Refusal::TooMany("retired names of rooms".into()));
+            return Err(Refusal::TooMany(Exceeded::RetiredRooms));
         }
         let is_free = |address: &Address| self.get(&address.service, &address.room).is_none();
         let free: Vec<Address> = addresses.into_iter().filter(is_free).collect();
@@ -470,7 +470,7 @@ impl Rooms {
             None => drop(self.find(reads, &address)?),
         }
         if retire && self.retired.len() >= RETIRED_MAX {
-            return Err(Refusal::TooMany("retired names of rooms".into()));
+            return Err(Refusal::TooMany(Exceeded::RetiredRooms));
         }
         let output = self.remove_and_notify(&address, cause);
         if retire {

@@ -14,7 +14,7 @@ use super::settings::{Password, Role, Settings};
 use super::{ROOMS_MAX, Rooms, is_remote_sender};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::sessions::{EndReason, Session};
-use crate::{Context, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Output, ReadSet, Refusal};
 
 /// The maximum number of sessions in a room, regardless of its settings.
 pub(crate) const OCCUPANTS_MAX: usize = 10_000;
@@ -153,7 +153,7 @@ impl Rooms {
             None => return Err(Refusal::SessionNotFound(request.session.to_string())),
         };
         if request.presence.len() > PRESENCE_MAX {
-            return Err(Refusal::TooMany("bytes in one presence".into()));
+            return Err(Refusal::TooMany(Exceeded::PresenceBytes));
         }
         if request.is_update && !self.is_inside(address, request.serial) {
             return Err(Refusal::NotAnOccupant);
@@ -219,7 +219,7 @@ impl Rooms {
             return Err(Refusal::RoomForbidden(address.room.to_string()));
         }
         if self.len() >= ROOMS_MAX {
-            return Err(Refusal::TooMany("chat rooms".into()));
+            return Err(Refusal::TooMany(Exceeded::Rooms));
         }
         let mut room = Room::new(cx.at, cx.index);
         room.settings = Arc::new(settings);
@@ -268,7 +268,7 @@ impl Rooms {
         affiliation: Option<Affiliation>,
     ) -> Result<(), Refusal> {
         if room.is_locked && affiliation != Some(Affiliation::Owner) {
-            return Err(Refusal::RoomNotFound("it is not configured yet".into()));
+            return Err(Refusal::room_locked());
         }
         let password = room.settings.required_password();
         if password.is_some() && password != request.password.as_ref() {
@@ -278,7 +278,7 @@ impl Rooms {
             return Err(Refusal::RoomFull);
         }
         if self.by_session.get(&request.serial).count() >= ROOMS_PER_SESSION_MAX {
-            return Err(Refusal::TooMany("rooms of one session".into()));
+            return Err(Refusal::TooMany(Exceeded::RoomsPerSession));
         }
         Ok(())
     }

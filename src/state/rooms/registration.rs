@@ -16,12 +16,12 @@ use super::occupants::affiliation_of;
 use super::room::{Address, Room, check_affiliations};
 use crate::affiliations::{Affiliate, Affiliation};
 use crate::messages::{Handling, Message};
-use crate::{Context, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Output, ReadSet, Refusal};
 
 /// The maximum number of admins that are asked to approve a registration.
 const MAX_APPROVERS: usize = 100;
 /// The maximum size of an approval request, in bytes.
-const MAX_APPROVAL_REQUEST_BYTES: usize = 8192;
+pub(crate) const MAX_APPROVAL_REQUEST_BYTES: usize = 8192;
 
 /// A user's request to register with a room, or to cancel the registration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,7 +91,7 @@ fn request_approval(
     approval_request: &Arc<str>,
 ) -> Result<Output, Refusal> {
     if approval_request.len() > MAX_APPROVAL_REQUEST_BYTES {
-        return Err(Refusal::TooMany("bytes in one message".into()));
+        return Err(Refusal::TooMany(Exceeded::MessageBytes));
     }
     let is_admin = |what| matches!(what, Some(Affiliation::Owner | Affiliation::Admin));
     // Occupants may be admins through a group.

@@ -11,16 +11,16 @@ use super::{Address, Occupant, Room, Rooms};
 use crate::changes::diff_maps;
 use crate::federation::{Item, LinkId, Outbound};
 use crate::limit::Limit;
-use crate::{Context, Effect, Refusal};
+use crate::{Context, Effect, Exceeded, Refusal};
 
 /// The serials of sessions are log indexes, which stay below this.
 const FIRST_REMOTE_SERIAL: u64 = 1 << 63;
 /// The limits on remote occupants, in all rooms together.
-const MAX_PER_DOMAIN: Limit = Limit {
+pub(crate) const MAX_PER_DOMAIN: Limit = Limit {
     real: 5_000,
     reduced: 3,
 };
-const MAX_TOTAL: usize = 50_000;
+pub(crate) const MAX_TOTAL: usize = 50_000;
 
 /// What stands for the serial of a session if the client is at another server.
 pub fn remote_serial(jid: &Jid) -> u64 {
@@ -68,7 +68,7 @@ impl RemoteOccupants {
         let at_domain = self.by_domain.get(domain).map_or(0, OrdSet::len);
         match at_domain < MAX_PER_DOMAIN.get() && self.count < MAX_TOTAL {
             true => Ok(()),
-            false => Err(Refusal::TooMany("occupants from other servers".into())),
+            false => Err(Refusal::TooMany(Exceeded::RemoteOccupants)),
         }
     }
 

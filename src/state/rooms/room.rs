@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::decline::SentInvitation;
 use super::settings::{AllowPm, Role, Settings};
 use crate::affiliations::{Affiliate, Affiliation, Affiliations, MAX_AFFILIATES};
-use crate::{IndexKey, Refusal, encoding};
+use crate::{Exceeded, IndexKey, Refusal, encoding};
 
 /// The JID of a room, in its parts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -301,7 +301,7 @@ pub(super) fn check_affiliations(room: &Room, owners_before: usize) -> Result<()
         return Err(Refusal::LastOwner);
     }
     if room.affiliations.len() > MAX_AFFILIATES {
-        return Err(Refusal::TooMany("affiliations".into()));
+        return Err(Refusal::TooMany(Exceeded::RoomAffiliations));
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use super::{
     Subscription, SubscriptionStanza,
 };
 use crate::cleanups::Slice;
-use crate::{Context, Event, Output, ReadSet, Refusal, Reply};
+use crate::{Context, Event, Exceeded, Output, ReadSet, Refusal, Reply};
 
 /// See [`super::Command::Update`].
 pub(super) struct Change {
@@ -386,7 +386,7 @@ fn refusal(list: &ImportedRoster, reads: &ReadSet) -> Option<Refusal> {
         return Some(Refusal::RosterFull(list.owner.clone()));
     }
     let has_too_many = list.requests.len() > REQUESTS_MAX;
-    has_too_many.then(|| Refusal::TooMany("subscription requests".into()))
+    has_too_many.then_some(Refusal::TooMany(Exceeded::SubscriptionRequests))
 }
 
 fn roster_changed(owner: Localpart, contact: BareJid, old_subscription: Subscription) -> Output {

@@ -12,7 +12,7 @@ use super::{
     Contact, ContactContext, InboundSubscription, REQUEST_SIZE_MAX, REQUESTS_MAX, Rosters,
 };
 use crate::federation::{Item, LinkId, Outbound};
-use crate::{Effect, Event, Output, Refusal};
+use crate::{Effect, Event, Exceeded, Output, Refusal};
 
 /// One side of an exchange.
 #[derive(Clone, Copy)]
@@ -182,7 +182,7 @@ impl Rosters {
     fn check_requests(&self, owner: &str, sender: &BareJid) -> Result<(), Refusal> {
         let count = self.requests(owner).count();
         if count >= REQUESTS_MAX && self.request(owner, sender).is_none() {
-            return Err(Refusal::TooMany("subscription requests".into()));
+            return Err(Refusal::TooMany(Exceeded::SubscriptionRequests));
         }
         Ok(())
     }
@@ -222,7 +222,7 @@ pub(super) fn outbound(
 
 fn check_size(children: Option<&str>) -> Result<(), Refusal> {
     match children.is_some_and(|text| text.len() > REQUEST_SIZE_MAX) {
-        true => Err(Refusal::TooMany("bytes in one presence".into())),
+        true => Err(Refusal::TooMany(Exceeded::PresenceBytes)),
         false => Ok(()),
     }
 }

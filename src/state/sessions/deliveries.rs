@@ -10,7 +10,7 @@ use crate::FormatRules;
 use crate::limit::Limit;
 
 /// A session with this many unacknowledged messages gets no new ones from the next entry on.
-const MAX_UNACKNOWLEDGED: Limit = Limit {
+pub(crate) const MAX_UNACKNOWLEDGED: Limit = Limit {
     real: 5_000,
     reduced: 4,
 };

@@ -6,7 +6,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{NewSession, Session, Sessions};
-use crate::{Context, Output, ReadSet, Refusal};
+use crate::{Context, Exceeded, Output, ReadSet, Refusal};
 
 /// An anonymous session, with the limits that the properties had when it was proposed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -61,10 +61,10 @@ impl Sessions {
     ) -> Result<Output, Refusal> {
         let neighbours = self.guests.by_network.get(&network(new.session.address));
         if neighbours.copied().unwrap_or(0) >= new.max_per_address {
-            return Err(Refusal::TooMany("guests from this address".into()));
+            return Err(Refusal::TooMany(Exceeded::GuestsPerAddress));
         }
         if self.guests.total >= new.max_total {
-            return Err(Refusal::TooMany("guests".into()));
+            return Err(Refusal::TooMany(Exceeded::Guests));
         }
         self.open(cx, new.session, reads)
     }

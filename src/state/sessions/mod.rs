@@ -9,14 +9,14 @@ pub mod arbitrary;
 mod close;
 mod collection;
 mod command;
-mod deliveries;
+pub(crate) mod deliveries;
 mod guests;
 mod handover;
 mod last_activity;
 mod lookup;
 mod open;
 pub mod recipients;
-mod session;
+pub(crate) mod session;
 #[cfg(test)]
 mod tests;
 mod updates;

@@ -7,7 +7,7 @@ use super::open::PER_USER_MAX;
 use super::session::{CHILDREN_MAX, STATUS_MAX};
 use super::*;
 use crate::testing::{World, name};
-use crate::{Applied, Collection, Command as Any, Event, Reply, lockouts, nodes, users};
+use crate::{Applied, Collection, Command as Any, Event, Exceeded, Reply, lockouts, nodes, users};
 
 const NODE: Uuid = Uuid::from_u128(7);
 
@@ -204,7 +204,7 @@ fn presence_is_size_limited_and_its_event_has_the_previous_presence() {
             children: Some("x".repeat(children).into()),
         },
     };
-    let refusal = Refusal::TooMany("bytes in one presence".into());
+    let refusal = Refusal::TooMany(Exceeded::PresenceBytes);
     assert_eq!(world.apply(send(CHILDREN_MAX + 1)).outcome, Err(refusal));
     let applied = world.apply(send(CHILDREN_MAX));
     let [Event::PresenceChanged { before, session }] = &applied.events[..] else {

@@ -6,7 +6,7 @@ use hearth_base::jid::Jid;
 
 use super::session::CHILDREN_MAX;
 use super::{Activity, Presence, Session, Sessions};
-use crate::{Context, Effect, Event, Output, Refusal};
+use crate::{Context, Effect, Event, Exceeded, Output, Refusal};
 
 impl Sessions {
     /// Changes a session, and returns its old and new version.
@@ -52,7 +52,7 @@ impl Sessions {
     ) -> Result<Output, Refusal> {
         let size = new.children.as_ref().map_or(0, |children| children.len());
         if size > CHILDREN_MAX {
-            return Err(Refusal::TooMany("bytes in one presence".into()));
+            return Err(Refusal::TooMany(Exceeded::PresenceBytes));
         }
         let set = |session: &mut Session| session.presence = new.bounded();
         let (before, session) = self.change(jid, serial, set)?;

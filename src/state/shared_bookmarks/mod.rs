@@ -17,7 +17,9 @@ use serde::{Deserialize, Serialize};
 use crate::encoding::{self, DecodeError};
 use crate::groups::Groups;
 use crate::rooms::Address;
-use crate::{Collection, Context, Effect, Event, Lookup, Output, ReadSet, Records, Refusal};
+use crate::{
+    Collection, Context, Effect, Event, Exceeded, Lookup, Output, ReadSet, Records, Refusal,
+};
 
 pub const MAX_BOOKMARKS: usize = 1_000;
 /// The maximum number of groups and users that one bookmark names.
@@ -198,14 +200,10 @@ impl Collection for SharedBookmarks {
             _ => {}
         }
         if bookmark.groups.len() + bookmark.users.len() > MAX_AUDIENCE {
-            return Err(Refusal::TooMany(format!(
-                "groups and users for one bookmark: the limit is {MAX_AUDIENCE}"
-            )));
+            return Err(Refusal::TooMany(Exceeded::BookmarkAudience));
         }
         if self.by_room.len() >= MAX_BOOKMARKS && self.get(&jid).is_none() {
-            return Err(Refusal::TooMany(format!(
-                "shared bookmarks: the limit is {MAX_BOOKMARKS}"
-            )));
+            return Err(Refusal::TooMany(Exceeded::SharedBookmarks));
         }
         Ok(self.put(jid, Some(bookmark)))
     }

@@ -10,6 +10,7 @@ mod name_reuse;
 mod ownership;
 mod preconditions;
 mod reach;
+mod refusals;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::NEWEST;

@@ -21,7 +21,8 @@ use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
 use super::reach::Reach;
 use super::{
-    Authority, Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply,
+    Authority, Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal,
+    Reply,
 };
 
 /// The maximum number of webhooks.
@@ -317,7 +318,7 @@ impl Collection for Webhooks {
         reads.require_existing(Self::lookups(cx, &command))?;
         match command {
             Command::Create { .. } if self.by_id.len() >= MAX_WEBHOOKS => {
-                return Err(Refusal::TooMany("webhooks".into()));
+                return Err(Refusal::TooMany(Exceeded::Webhooks));
             }
             Command::Create {
                 settings,
@@ -412,6 +413,7 @@ pub mod arbitrary {
     use super::*;
     use crate::permissions::arbitrary::permissions;
 
+    #[inline]
     fn position() -> impl Strategy<Value = Position> {
         (0..9_u64, prop::option::of(0..3_u32)).prop_map(|(index, event)| Position {
             epoch: Epoch::of(Uuid::nil()),
@@ -420,6 +422,7 @@ pub mod arbitrary {
         })
     }
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let key = || SigningKey([7; 32].into());
         let authority = || {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 use hearth_state::messages::Erased;
-use hearth_state::{IndexKey, Refusal, pubsub};
+use hearth_state::{Exceeded, IndexKey, Refusal, pubsub};
 use hearth_store::Order;
 
 use super::summary::{Rank, Summariser, Summary};
@@ -201,9 +201,7 @@ fn all_chats(summariser: &Summariser) -> Result<BTreeSet<IndexKey>, ServiceError
         .keys(chats, CHATS_MAX + 1)
         .map_err(ArchiveError::from)?;
     match keys.len() > CHATS_MAX {
-        true => {
-            Err(Refusal::TooMany(format!("conversations to list: the limit is {CHATS_MAX}")).into())
-        }
+        true => Err(Refusal::TooMany(Exceeded::Conversations { max: CHATS_MAX }).into()),
         false => Ok(keys),
     }
 }
