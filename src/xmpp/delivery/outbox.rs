@@ -163,8 +163,8 @@ struct OutboxQueue {
     is_stopping: bool,
     /// Whether the client has not answered pings, and the session has not noticed yet.
     is_timed_out: bool,
-    /// Whether the queue has been drained for a handover to another node.
-    is_handed_over: bool,
+    /// Whether the session has been handed over or has ended.
+    is_drained: bool,
     resumption: Option<Box<Resumption>>,
 }
 
@@ -186,7 +186,7 @@ impl Outbox {
     pub(crate) fn try_push(&self, outgoing: Outgoing) -> bool {
         let mut queue = self.lock();
         if queue.is_closed() {
-            return !queue.is_handed_over;
+            return !queue.is_drained;
         }
         queue.add(Item::Stanza(outgoing));
         drop(queue);
@@ -330,10 +330,10 @@ impl Outbox {
         self.waker.wake();
     }
 
-    /// Drains the queue for a handover to another node, and closes it.
-    pub(crate) fn drain_for_handover(&self) -> impl Iterator<Item = Item> + Send + use<> {
+    /// Takes all items, and closes the queue.
+    pub(crate) fn drain(&self) -> impl Iterator<Item = Item> + Send + use<> {
         let mut queue = self.lock();
-        queue.is_handed_over = true;
+        queue.is_drained = true;
         let (items, lists) = queue.take_all();
         items.into_iter().chain(lists.into_iter().flatten())
     }
@@ -520,7 +520,7 @@ impl OutboxQueue {
 
     /// Whether the queue rejects new items.
     fn is_closed(&self) -> bool {
-        self.is_handed_over || matches!(self.end, Some(End::Error(_)))
+        self.is_drained || matches!(self.end, Some(End::Error(_)))
     }
 
     fn stop(&mut self) -> Option<StreamEnd> {

@@ -290,6 +290,8 @@ impl std::ops::Deref for RegisteredClient {
 
 impl Drop for RegisteredClient {
     fn drop(&mut self) {
+        // A queued list can refer to its client, and would keep it in memory for ever.
+        drop(self.client.outbox.drain());
         let mut registry = self.clients.lock();
         let stream = self.client.stream;
         // The session may have moved away and back already.
@@ -319,6 +321,16 @@ mod tests {
         drop(one);
         assert!(clients.get(gone).is_none());
         assert_eq!(clients.all().len(), 1);
+    }
+
+    #[test]
+    fn a_client_that_leaves_with_an_unsent_list_is_freed() {
+        let client = Arc::new(Clients::default()).add();
+        let (own, weak) = (Arc::clone(&client), Arc::downgrade(&client));
+        let list = std::iter::once(own).filter_map(|_| None);
+        client.outbox.push_all(Box::new(list));
+        drop(client);
+        assert!(weak.upgrade().is_none());
     }
 
     #[test]

@@ -143,7 +143,7 @@ async fn a_handover_drains_everything_exactly_once() {
         outbox.try_push(stanza(1)),
         "the stanza is still included in the handover"
     );
-    assert_eq!(outbox.drain_for_handover().count(), 2 + CHUNK_SIZE + 1);
+    assert_eq!(outbox.drain().count(), 2 + CHUNK_SIZE + 1);
     assert!(!outbox.try_push(stanza(1)));
-    assert_eq!(outbox.drain_for_handover().count(), 0);
+    assert_eq!(outbox.drain().count(), 0);
 }
