@@ -31,7 +31,36 @@ static OFFSET_MS: AtomicI64 = AtomicI64::new(0);
 /// Milliseconds on a monotonic clock, counted from the first call.
 pub fn monotonic() -> i64 {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
-    millis(START.elapsed())
+    millis(START.elapsed() + skipped())
+}
+
+/// Moves the wall clock and [`monotonic`] of the whole process, for tests.
+#[cfg(feature = "testing")]
+pub mod testing {
+    use super::{AtomicI64, Duration, Ordering, millis};
+
+    static SKIPPED_MS: AtomicI64 = AtomicI64::new(0);
+
+    pub fn advance(span: Duration) {
+        SKIPPED_MS.fetch_add(millis(span), Ordering::Relaxed);
+    }
+
+    /// Returns to the real time. No node may be running.
+    pub fn reset() {
+        SKIPPED_MS.store(0, Ordering::Relaxed);
+    }
+
+    pub(super) fn skipped() -> Duration {
+        Duration::from_millis(SKIPPED_MS.load(Ordering::Relaxed).unsigned_abs())
+    }
+}
+
+#[cfg(feature = "testing")]
+use testing::skipped;
+
+#[cfg(not(feature = "testing"))]
+const fn skipped() -> Duration {
+    Duration::ZERO
 }
 
 fn millis(span: Duration) -> i64 {
@@ -119,7 +148,7 @@ impl Timestamp {
         reason = "this is the one place that reads the wall clock"
     )]
     pub fn local_now() -> Self {
-        match SystemTime::now().duration_since(SystemTime::UNIX_EPOCH) {
+        match (SystemTime::now() + skipped()).duration_since(SystemTime::UNIX_EPOCH) {
             Ok(since) => Self(millis(since)),
             Err(before) => Self(-millis(before.duration())),
         }

@@ -3,9 +3,9 @@
 
 use std::future::Future;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{self, Timestamp};
 use hearth_base::worker::{Next, Worker};
 use hearth_state::State;
 use hearth_state::messages::MAX_CLOCK_JUMP_MS;
@@ -26,13 +26,14 @@ pub(crate) fn schedule<T, R>(
     T: Send + Sync + 'static,
     R: Future<Output = Result<Next, ServiceError>> + Send + 'static,
 {
-    let (reads, started_at) = (Arc::clone(backend), Instant::now());
+    let (reads, started_at) = (Arc::clone(backend), clock::monotonic());
     let worker = Worker::leader_only(name).every(RETENTION_INTERVAL);
     backend.spawn_worker(worker, owner, move |owner| {
         let reads = Arc::clone(&reads);
         async move {
+            let uptime = Duration::from_millis(clock::monotonic().abs_diff(started_at));
             // A new leader may not have applied the current retention periods yet.
-            let now = capped_now(&*reads.read().await?, started_at.elapsed());
+            let now = capped_now(&*reads.read().await?, uptime);
             Ok(expire(owner, now).await?)
         }
     });

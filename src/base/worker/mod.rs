@@ -16,10 +16,11 @@
 
 use std::error::Error;
 use std::future::{Future, pending};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -73,6 +74,29 @@ where
 {
     fn run(&mut self) -> impl Future<Output = RunResult> + Send {
         self()
+    }
+}
+
+type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// A [`Task`] as a trait object, so that [`Runner`] is compiled once and not for each task.
+trait DynTask: Send {
+    fn run(&mut self) -> BoxFuture<'_, RunResult>;
+    fn woken(&mut self) -> BoxFuture<'_, ()>;
+    fn step_down(&mut self);
+}
+
+impl<T: Task> DynTask for T {
+    fn run(&mut self) -> BoxFuture<'_, RunResult> {
+        Box::pin(Task::run(self))
+    }
+
+    fn woken(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(Task::woken(self))
+    }
+
+    fn step_down(&mut self) {
+        Task::step_down(self);
     }
 }
 
@@ -152,6 +176,9 @@ impl WorkerStatus {
 
 type IsLeader = Arc<dyn Fn() -> bool + Send + Sync>;
 
+/// Asks for a run outside the schedule, and gets its result.
+type RunRequest = oneshot::Sender<Result<Next, String>>;
+
 /// The workers of one node. Clones are handles to the same registry.
 #[derive(Clone)]
 pub struct Workers {
@@ -162,6 +189,7 @@ pub struct Workers {
 #[derive(Default)]
 struct Registry {
     statuses: Vec<watch::Receiver<WorkerStatus>>,
+    requests: Vec<(&'static str, mpsc::Sender<RunRequest>)>,
     tasks: Vec<JoinHandle<()>>,
     is_shut_down: bool,
 }
@@ -176,13 +204,37 @@ impl Workers {
 
     /// Starts a worker on the current tokio runtime. Does nothing after [`Workers::shutdown`].
     pub fn spawn(&self, worker: Worker, task: impl Task) {
+        self.spawn_boxed(worker, Box::new(task));
+    }
+
+    fn spawn_boxed(&self, worker: Worker, task: Box<dyn DynTask>) {
         let mut registry = self.registry();
         if registry.is_shut_down {
             return;
         }
-        let runner = Runner::new(worker, Arc::clone(&self.is_leader));
+        let (requests, requested) = mpsc::channel(1);
+        let runner = Runner::new(worker, Arc::clone(&self.is_leader), requested);
+        registry.requests.push((worker.name, requests));
         registry.statuses.push(runner.status.subscribe());
         registry.tasks.push(tokio::spawn(runner.run(task)));
+    }
+
+    /// Runs a worker now, and again while it has more work. A run in progress does not count, because
+    /// it may have read an older state. A leader-only worker first waits until its node leads.
+    ///
+    /// # Errors
+    /// A run has failed, or there is no such worker.
+    pub async fn run_to_completion(&self, name: &str) -> Result<(), String> {
+        let all = self.registry().requests.clone();
+        let found = all.into_iter().find(|(own, _)| *own == name);
+        let (_, requests) = found.ok_or_else(|| format!("there is no worker {name}"))?;
+        loop {
+            let (request, result) = oneshot::channel();
+            let _ = requests.send(request).await; // a worker that is done drops the request
+            if result.await.unwrap_or(Ok(Next::Done))? != Next::Continue {
+                return Ok(());
+            }
+        }
     }
 
     /// Sorted by name.
@@ -214,21 +266,28 @@ impl Workers {
 
 /// Runs a task as a per-node worker outside any registry.
 pub async fn run_unregistered(task: impl Task) {
-    let runner = Runner::new(Worker::per_node("test"), Arc::new(|| true));
-    runner.run(task).await;
+    let runner = Runner::new(
+        Worker::per_node("test"),
+        Arc::new(|| true),
+        mpsc::channel(1).1,
+    );
+    runner.run(Box::new(task)).await;
 }
 
 struct Runner {
     worker: Worker,
     is_leader: IsLeader,
     status: watch::Sender<WorkerStatus>,
+    requests: mpsc::Receiver<RunRequest>,
+    /// The request that the next run answers.
+    request: Option<RunRequest>,
     backoff: Duration,
     /// Whether the current series of failures is in the log.
     is_logged: bool,
 }
 
 impl Runner {
-    fn new(worker: Worker, is_leader: IsLeader) -> Self {
+    fn new(worker: Worker, is_leader: IsLeader, requests: mpsc::Receiver<RunRequest>) -> Self {
         let status = WorkerStatus {
             name: worker.name.to_owned(),
             leader_only: worker.leader_only,
@@ -238,6 +297,8 @@ impl Runner {
             worker,
             is_leader,
             status: watch::Sender::new(status),
+            requests,
+            request: None,
             backoff: MIN_BACKOFF,
             is_logged: false,
         }
@@ -247,7 +308,7 @@ impl Runner {
         !self.worker.leader_only || (self.is_leader)()
     }
 
-    async fn run(mut self, mut task: impl Task) {
+    async fn run(mut self, mut task: Box<dyn DynTask>) {
         loop {
             while !self.may_run() {
                 sleep(self.worker.at_most_interval(STANDBY_POLL)).await;
@@ -257,7 +318,7 @@ impl Runner {
                     .await;
             }
             while self.may_run() {
-                if !self.run_once(&mut task).await {
+                if !self.run_once(&mut *task).await {
                     return;
                 }
             }
@@ -267,11 +328,14 @@ impl Runner {
     }
 
     /// Runs the task and waits until it is due again. Returns false if it is done.
-    async fn run_once(&mut self, task: &mut impl Task) -> bool {
+    async fn run_once(&mut self, task: &mut dyn DynTask) -> bool {
         let started = Instant::now();
         let result = task.run().await.map_err(|error| error.to_string());
         let scheduled = self.worker.interval.map(|interval| started + interval);
         self.record(&result);
+        if let Some(request) = self.request.take() {
+            let _ = request.send(result.clone()); // its caller may have given up
+        }
         match result {
             Ok(Next::Idle | Next::Skipped) => self.wait(scheduled, task.woken()).await,
             Ok(Next::After(delay)) => self.wait(Some(Instant::now() + delay), task.woken()).await,
@@ -286,8 +350,8 @@ impl Runner {
         true
     }
 
-    /// Waits for the deadline, a wake-up, or the loss of leadership.
-    async fn wait(&self, deadline: Option<Instant>, woken: impl Future<Output = ()>) {
+    /// Waits for the deadline, a wake-up, a request, or the loss of leadership.
+    async fn wait(&mut self, deadline: Option<Instant>, woken: impl Future<Output = ()>) {
         let due = async {
             match deadline {
                 Some(deadline) => sleep_until(deadline).await,
@@ -295,13 +359,14 @@ impl Runner {
             }
         };
         let deposed = async {
-            while self.may_run() {
+            while (self.is_leader)() {
                 sleep(STANDBY_POLL).await;
             }
         };
         tokio::select! {
             () = due => {}
             () = woken => {}
+            Some(request) = self.requests.recv(), if self.request.is_none() => self.request = Some(request),
             () = deposed, if self.worker.leader_only => {}
         }
     }

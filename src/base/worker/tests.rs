@@ -94,3 +94,23 @@ async fn shutdown_drops_all_tasks_and_starts_no_more() {
     let after = spawn(&workers, Worker::per_node("b"));
     assert_eq!([&before, &after].map(Arc::strong_count), [1, 1]);
 }
+
+#[tokio::test]
+async fn a_worker_runs_on_request_until_it_is_idle_or_fails() {
+    let workers = Workers::new(|| true);
+    let mut results = [
+        Ok(Next::Continue),
+        Ok(Next::Idle),
+        Ok(Next::Idle),
+        Err("disk error"),
+        Ok(Next::Done),
+    ]
+    .into_iter();
+    let task = move || std::future::ready(results.next().unwrap().map_err(Into::into));
+    let worker = Worker::leader_only("steps").initial_delay(crate::clock::DAY);
+    workers.spawn(worker, task);
+    for expected in [Ok(()), Err("disk error".to_owned()), Ok(()), Ok(())] {
+        assert_eq!(workers.run_to_completion("steps").await, expected);
+    }
+    assert!(workers.run_to_completion("other").await.is_err());
+}
