@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use hearth_raft::NodeId;
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{DiagnosticsRequest, DiagnosticsResponse};
@@ -104,11 +104,16 @@ impl Cluster {
     }
 
     /// Asks all members for their diagnostics at the same time.
-    pub async fn diagnostics(&self) -> BTreeMap<NodeId, Result<NodeDiagnostics, DiagnosticsError>> {
-        let members = self.group.members().into_iter();
-        let requests = members
-            .map(|member| async move { (member.id, self.request_diagnostics(member.id).await) });
-        join_all(requests).await.into_iter().collect()
+    pub fn diagnostics(
+        &self,
+    ) -> BoxFuture<'_, BTreeMap<NodeId, Result<NodeDiagnostics, DiagnosticsError>>> {
+        Box::pin(async move {
+            let members = self.group.members().into_iter();
+            let requests = members.map(|member| async move {
+                (member.id, self.request_diagnostics(member.id).await)
+            });
+            join_all(requests).await.into_iter().collect()
+        })
     }
 
     async fn request_diagnostics(&self, node: NodeId) -> Result<NodeDiagnostics, DiagnosticsError> {

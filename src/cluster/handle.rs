@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::Stream;
+use futures_util::future::BoxFuture;
 use hearth_actors::{PinnedSnapshots, Views};
 use hearth_base::clock::Timestamp;
 use hearth_base::config;
@@ -285,81 +286,91 @@ impl Cluster {
 
     /// Transfers leadership to the voter `to`, or else to the one with the longest log, and returns
     /// the new leader. A follower forwards the request to the leader.
-    pub async fn transfer_leadership(
+    pub fn transfer_leadership(
         &self,
         to: Option<NodeId>,
         forwarded: bool,
-    ) -> Result<NodeId, AdminError> {
-        let Some(leader) = self.forward_target(forwarded)? else {
-            return self.admin.transfer_leadership(to).await;
-        };
-        let request = TransferRequest {
-            to: to.unwrap_or(0),
-            forwarded: true,
-        };
-        let (calls, at) = self.route_to_leader(leader)?;
-        let response = calls
-            .transfer(leader, &at, request)
-            .await
-            .map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
-        response
-            .refused
-            .map_or(Ok(response.to), |reason| Err(AdminError::Refused(reason)))
+    ) -> BoxFuture<'_, Result<NodeId, AdminError>> {
+        Box::pin(async move {
+            let Some(leader) = self.forward_target(forwarded)? else {
+                return self.admin.transfer_leadership(to).await;
+            };
+            let request = TransferRequest {
+                to: to.unwrap_or(0),
+                forwarded: true,
+            };
+            let (calls, at) = self.route_to_leader(leader)?;
+            let response = calls
+                .transfer(leader, &at, request)
+                .await
+                .map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
+            response
+                .refused
+                .map_or(Ok(response.to), |reason| Err(AdminError::Refused(reason)))
+        })
     }
 
     /// Permanently removes a node from the cluster. A follower forwards the request to the leader.
     /// With `force`, the node is removed even if that leaves uploaded files under-replicated.
-    pub async fn remove_node(
+    pub fn remove_node(
         &self,
         node: NodeId,
         force: bool,
         forwarded: bool,
-    ) -> Result<(), AdminError> {
-        let Some(leader) = self.forward_target(forwarded)? else {
-            let removal = self.admin.remove_node(node);
-            return match force {
-                true => removal.await,
-                false => self.file_guard.run(Change::removal(node), removal).await,
+    ) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async move {
+            let Some(leader) = self.forward_target(forwarded)? else {
+                let removal = self.admin.remove_node(node);
+                return match force {
+                    true => removal.await,
+                    false => self.file_guard.run(Change::removal(node), removal).await,
+                };
             };
-        };
-        // A leader of a release before store format 3 does not check the files itself.
-        if !force {
-            self.file_guard.check(Change::removal(node)).await?;
-        }
-        let (calls, at) = self.route_to_leader(leader)?;
-        let response = calls
-            .remove(
-                leader,
-                &at,
-                RemoveRequest {
-                    node,
-                    forwarded: true,
-                    force,
-                },
-            )
-            .await;
-        let response =
-            response.map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
-        response
-            .refused
-            .map_or(Ok(()), |reason| Err(AdminError::Refused(reason)))
+            // A leader of a release before store format 3 does not check the files itself.
+            if !force {
+                self.file_guard.check(Change::removal(node)).await?;
+            }
+            let (calls, at) = self.route_to_leader(leader)?;
+            let response = calls
+                .remove(
+                    leader,
+                    &at,
+                    RemoveRequest {
+                        node,
+                        forwarded: true,
+                        force,
+                    },
+                )
+                .await;
+            let response =
+                response.map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
+            response
+                .refused
+                .map_or(Ok(()), |reason| Err(AdminError::Refused(reason)))
+        })
     }
 
     /// Drains a member before it is stopped, or undrains it. Returns its UUID.
-    pub async fn drain_member(&self, node: NodeId, draining: bool) -> Result<Uuid, AdminError> {
-        let unknown = || AdminError::Refused(format!("there is no node {node}"));
-        let at = self.group.address_of(node).ok_or_else(unknown)?;
-        let not_now =
-            |reason: &str| AdminError::Temporary(format!("{} {reason}", self.name_of(node)));
-        let calls = self.group.peer_client();
-        let calls = calls.map_err(|_| not_now("cannot be reached"))?;
-        match calls.drain(node, &at, DrainRequest { draining }).await {
-            Ok(_) => Ok(at.uuid),
-            Err(status) if status.code() == Code::Unimplemented => {
-                Err(not_now("runs an older release: run this command there"))
+    pub fn drain_member(
+        &self,
+        node: NodeId,
+        draining: bool,
+    ) -> BoxFuture<'_, Result<Uuid, AdminError>> {
+        Box::pin(async move {
+            let unknown = || AdminError::Refused(format!("there is no node {node}"));
+            let at = self.group.address_of(node).ok_or_else(unknown)?;
+            let not_now =
+                |reason: &str| AdminError::Temporary(format!("{} {reason}", self.name_of(node)));
+            let calls = self.group.peer_client();
+            let calls = calls.map_err(|_| not_now("cannot be reached"))?;
+            match calls.drain(node, &at, DrainRequest { draining }).await {
+                Ok(_) => Ok(at.uuid),
+                Err(status) if status.code() == Code::Unimplemented => {
+                    Err(not_now("runs an older release: run this command there"))
+                }
+                Err(_) => Err(not_now("does not answer")),
             }
-            Err(_) => Err(not_now("does not answer")),
-        }
+        })
     }
 
     fn forward_target(&self, forwarded: bool) -> Result<Option<NodeId>, AdminError> {
@@ -446,8 +457,13 @@ impl Cluster {
     }
 
     /// Streams a byte range of a file. `None` if no reachable node has an intact copy.
-    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<ChunkStream> {
-        self.replicator.read_file(file, from, length).await
+    pub fn read_file<'a>(
+        &'a self,
+        file: &'a File,
+        from: u64,
+        length: u64,
+    ) -> BoxFuture<'a, Option<ChunkStream>> {
+        Box::pin(async move { self.replicator.read_file(file, from, length).await })
     }
 
     /// Fetches files from other nodes, and returns the ones that failed.

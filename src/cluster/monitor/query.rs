@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use hearth_base::clock::Timestamp;
 use hearth_raft::NodeId;
 use hearth_transport::cluster::{HistoryEvent, HistoryRequest, HistoryResponse, HistorySeries};
@@ -25,29 +25,31 @@ impl Cluster {
     }
 
     /// The history of one member or of all, ordered by id. Empty if there is no such member.
-    pub async fn history(&self, window: Window, node: Option<NodeId>) -> Vec<NodeHistory> {
-        let (members, mut histories) = (self.members(), Vec::new());
-        for member in members
-            .iter()
-            .filter(|member| node.is_none_or(|node| node == member.id))
-        {
-            histories.push(self.member_history(member, window));
-        }
-        let mut histories = join_all(histories).await;
-        let mut recordings: Vec<_> = histories
-            .iter_mut()
-            .flat_map(|history| &mut history.recording)
-            .collect();
-        remove_repeated_findings(&mut recordings);
-        for event in recordings
-            .into_iter()
-            .flat_map(|recording| &mut recording.events)
-        {
-            if let Some(text) = with_node_name(&event.text, &members) {
-                event.text = text;
+    pub fn history(&self, window: Window, node: Option<NodeId>) -> BoxFuture<'_, Vec<NodeHistory>> {
+        Box::pin(async move {
+            let (members, mut histories) = (self.members(), Vec::new());
+            for member in members
+                .iter()
+                .filter(|member| node.is_none_or(|node| node == member.id))
+            {
+                histories.push(self.member_history(member, window));
             }
-        }
-        histories
+            let mut histories = join_all(histories).await;
+            let mut recordings: Vec<_> = histories
+                .iter_mut()
+                .flat_map(|history| &mut history.recording)
+                .collect();
+            remove_repeated_findings(&mut recordings);
+            for event in recordings
+                .into_iter()
+                .flat_map(|recording| &mut recording.events)
+            {
+                if let Some(text) = with_node_name(&event.text, &members) {
+                    event.text = text;
+                }
+            }
+            histories
+        })
     }
 
     pub(crate) fn serve_history(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
 use hearth_base::telemetry::health::{Finding, Findings, Severity};
@@ -132,74 +132,76 @@ impl Cluster {
 
     /// Asks every member for its status. With `checksums`, each also sends the checksum of its
     /// state at one log index, so that they can be compared.
-    pub async fn overview(&self, checksums: bool) -> Overview {
-        let pinned_index = if checksums {
-            timeout(PIN_TIMEOUT, self.mark())
-                .await
-                .ok()
-                .and_then(Result::ok)
-        } else {
-            None
-        };
-        let mut responses = self.collect_statuses(pinned_index).await;
-        for response in responses.values_mut() {
-            self.announcements
-                .merge(std::mem::take(&mut response.announcements));
-            for known in std::mem::take(&mut response.hosts) {
-                self.group.hosts().learn(known.node, known.host);
+    pub fn overview(&self, checksums: bool) -> BoxFuture<'_, Overview> {
+        Box::pin(async move {
+            let pinned_index = if checksums {
+                timeout(PIN_TIMEOUT, self.mark())
+                    .await
+                    .ok()
+                    .and_then(Result::ok)
+            } else {
+                None
+            };
+            let mut responses = self.collect_statuses(pinned_index).await;
+            for response in responses.values_mut() {
+                self.announcements
+                    .merge(std::mem::take(&mut response.announcements));
+                for known in std::mem::take(&mut response.hosts) {
+                    self.group.hosts().learn(known.node, known.host);
+                }
             }
-        }
-        let last = responses
-            .values()
-            .map(|own| own.last_log)
-            .max()
-            .unwrap_or(0);
-        let mut members = self.members();
-        for member in &mut members {
-            member.report = responses
-                .remove(&member.id)
-                .map(|own| report(own, last, pinned_index));
-        }
-        let misses_this_node = |member: &&MemberStatus| {
-            member
-                .report
-                .as_ref()
-                .is_some_and(|report| report.unreachable.contains(&self.group.me()))
-        };
-        self.peers.set_failing_callers(
-            members
-                .iter()
-                .filter(misses_this_node)
-                .map(|member| member.uuid)
-                .collect(),
-        );
-        members.sort_by_key(|member| member.incarnation.unwrap_or(u64::MAX));
-        let identity = self.group.node().identity();
-        let StatusResponse {
-            role,
-            term,
-            leader,
-            committed,
-            applied,
-            ..
-        } = self.own_status(None, STATUS_TIMEOUT).await;
-        let (leader, format) = (
-            Some(leader).filter(|leader| *leader > 0),
-            self.views.load().nodes.format(),
-        );
-        let overview = Overview {
-            cluster: identity.cluster_id,
-            queried_node: identity.node_id,
-            role,
-            term,
-            leader,
-            committed,
-            applied,
-            format,
-            members,
-        };
-        self.archive_limits.observe(&overview);
-        overview
+            let last = responses
+                .values()
+                .map(|own| own.last_log)
+                .max()
+                .unwrap_or(0);
+            let mut members = self.members();
+            for member in &mut members {
+                member.report = responses
+                    .remove(&member.id)
+                    .map(|own| report(own, last, pinned_index));
+            }
+            let misses_this_node = |member: &&MemberStatus| {
+                member
+                    .report
+                    .as_ref()
+                    .is_some_and(|report| report.unreachable.contains(&self.group.me()))
+            };
+            self.peers.set_failing_callers(
+                members
+                    .iter()
+                    .filter(misses_this_node)
+                    .map(|member| member.uuid)
+                    .collect(),
+            );
+            members.sort_by_key(|member| member.incarnation.unwrap_or(u64::MAX));
+            let identity = self.group.node().identity();
+            let StatusResponse {
+                role,
+                term,
+                leader,
+                committed,
+                applied,
+                ..
+            } = self.own_status(None, STATUS_TIMEOUT).await;
+            let (leader, format) = (
+                Some(leader).filter(|leader| *leader > 0),
+                self.views.load().nodes.format(),
+            );
+            let overview = Overview {
+                cluster: identity.cluster_id,
+                queried_node: identity.node_id,
+                role,
+                term,
+                leader,
+                committed,
+                applied,
+                format,
+                members,
+            };
+            self.archive_limits.observe(&overview);
+            overview
+        })
     }
 
     /// A member's recent warnings, oldest first; `None` if it does not respond.
@@ -244,18 +246,20 @@ impl Cluster {
     }
 
     /// Pins a new snapshot on every node. `None` if the log write fails or times out.
-    pub async fn pin_snapshot(&self) -> Option<Arc<State>> {
-        let cluster = self.clone();
-        let mark = move |_| {
-            let cluster = cluster.clone();
-            async move { cluster.mark().await.ok() }
-        };
-        let marked = timeout(PIN_TIMEOUT, self.pin_query.join(&self.group, mark));
-        let index = marked.await.ok().flatten().flatten()?;
-        timeout(PIN_TIMEOUT, self.group.wait_applied(index))
-            .await
-            .ok()?;
-        self.pinned_snapshots.get(index)
+    pub fn pin_snapshot(&self) -> BoxFuture<'_, Option<Arc<State>>> {
+        Box::pin(async move {
+            let cluster = self.clone();
+            let mark = move |_| {
+                let cluster = cluster.clone();
+                async move { cluster.mark().await.ok() }
+            };
+            let marked = timeout(PIN_TIMEOUT, self.pin_query.join(&self.group, mark));
+            let index = marked.await.ok().flatten().flatten()?;
+            timeout(PIN_TIMEOUT, self.group.wait_applied(index))
+                .await
+                .ok()?;
+            self.pinned_snapshots.get(index)
+        })
     }
 
     /// The statuses of the members that answer this node, that another one passes on, or that they have sent themselves. So

@@ -127,7 +127,7 @@ impl Upload {
                 batch.progress(total),
                 Arc::new(so_far.clone()),
             ));
-            let tallies = service.import.run(caller, &mut import, batch.lines, || ());
+            let tallies = service.import.run(caller, &mut import, batch.lines, &|| ());
             let tallies = state.runtime.block_on(tallies);
             let tallies = tallies.map_err(|error| DumpError::Sink(Box::new(error)))?;
             has_begun = true;

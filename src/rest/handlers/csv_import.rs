@@ -17,7 +17,7 @@ pub(crate) async fn import(call: Call) -> Result<Response> {
     let taken = call
         .service
         .csv_import
-        .run(&call.caller, list.users, rules, on_progress);
+        .run(&call.caller, list.users, rules, &on_progress);
     let taken = taken.await?;
     Ok(Response::json(
         StatusCode::OK,

@@ -19,7 +19,7 @@ pub(crate) async fn submit(call: Call) -> Result<Response> {
     let imported = call
         .service
         .import
-        .run(&call.caller, &mut import, lines, on_progress);
+        .run(&call.caller, &mut import, lines, &on_progress);
     Ok(Response::json(StatusCode::OK, &imported.await?))
 }
 

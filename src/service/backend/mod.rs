@@ -17,6 +17,7 @@ mod writes;
 use std::future::Future;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use hearth_base::config::Config;
 use hearth_base::ids::random_bytes;
 use hearth_base::jid::{BareJid, Domain, Localpart};
@@ -79,8 +80,8 @@ impl Backend {
     ///
     /// # Errors
     /// [`ServiceError::Unavailable`]
-    pub(crate) async fn read(&self) -> Result<Arc<State>, ServiceError> {
-        Ok(self.reads.linearizable().await?)
+    pub(crate) fn read(&self) -> BoxFuture<'_, Result<Arc<State>, ServiceError>> {
+        Box::pin(async { Ok(self.reads.linearizable().await?) })
     }
 
     /// Returns `checked`. If that is a validation error or refusal, a refusal from `first` takes

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use hearth_base::clock::Timestamp;
 
 use hearth_state::audit::{KeyBytes, NewEntry, PersonalDetails};
@@ -136,12 +138,20 @@ impl Backend {
             self.check_disk_space()?;
         }
         let waits_for_quorum = request.waits_for_quorum;
-        let proposal = self.proposal(request);
-        // Boxed, so that the futures of all callers stay small and shallow.
+        self.submit(caller, self.proposal(request), waits_for_quorum)
+            .await
+    }
+
+    fn submit<'a>(
+        &'a self,
+        caller: Option<&'a Caller>,
+        proposal: Proposal,
+        waits_for_quorum: bool,
+    ) -> BoxFuture<'a, Result<Reply, ServiceError>> {
         match caller {
-            Some(caller) => Ok(Box::pin(self.write(caller, proposal)).await??),
-            None if waits_for_quorum => Box::pin(self.propose_until_applied(proposal)).await,
-            None => Ok(Box::pin(self.proposer.propose(proposal)).await??),
+            Some(caller) => Box::pin(self.write(caller, proposal).map(|outcome| Ok(outcome??))),
+            None if waits_for_quorum => Box::pin(self.propose_until_applied(proposal)),
+            None => Box::pin(self.proposer.propose(proposal).map(|outcome| Ok(outcome??))),
         }
     }
 

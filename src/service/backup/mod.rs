@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use hearth_base::clock::Timestamp;
 use hearth_raft::backup::{BackupHeader, Record};
@@ -70,42 +71,48 @@ impl BackupManager {
     ///
     /// # Errors
     /// The cluster is unavailable, or this node is at its limit of concurrent backups.
-    pub async fn start(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
-        // A backup exposes all data, so the audit log must record who took it.
-        let text = AuditText::new("read a backup of everything");
-        let audited = self.backend.execute(Request::audited(
-            caller,
-            text,
-            Command::Audit(audit::Command::WriteEntry),
-        ));
-        match audited.await {
-            Err(ServiceError::Unavailable(reason)) if is_local => {
-                tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
+    pub fn start<'a>(
+        &'a self,
+        caller: &'a Caller,
+        is_local: bool,
+    ) -> BoxFuture<'a, Result<Download, ServiceError>> {
+        Box::pin(async move {
+            // A backup exposes all data, so the audit log must record who took it.
+            let text = AuditText::new("read a backup of everything");
+            let audited = self.backend.execute(Request::audited(
+                caller,
+                text,
+                Command::Audit(audit::Command::WriteEntry),
+            ));
+            match audited.await {
+                Err(ServiceError::Unavailable(reason)) if is_local => {
+                    tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
+                }
+                audited => audited?,
             }
-            audited => audited?,
-        }
-        let backup = self.backend.backups.begin().ok_or_else(too_many_backups)?;
-        let state = match is_local {
-            true => self.backend.local(),
-            false => self.backend.read().await?,
-        };
-        if !is_local {
-            self.files.await_files(&state).await?;
-        }
-        let time = Timestamp::now();
-        let head = BackupHeader {
-            release: hearth_base::version::VERSION.to_owned(),
-            format: state.nodes.format(),
-            cluster: self.backend.backups.cluster,
-            index: state.index,
-            time,
-            domain: self.backend.domain().to_string(),
-            counts: counts(&state),
-        };
-        let chunks = backup.stream(head, state).map_err(ServiceError::internal)?;
-        Ok(Download {
-            name: file_name(time),
-            chunks: chunks.boxed(),
+            let backup = self.backend.backups.begin().ok_or_else(too_many_backups)?;
+            let state = match is_local {
+                true => self.backend.local(),
+                false => self.backend.read().await?,
+            };
+            if !is_local {
+                self.files.await_files(&state).await?;
+            }
+            let time = Timestamp::now();
+            let head = BackupHeader {
+                release: hearth_base::version::VERSION.to_owned(),
+                format: state.nodes.format(),
+                cluster: self.backend.backups.cluster,
+                index: state.index,
+                time,
+                domain: self.backend.domain().to_string(),
+                counts: counts(&state),
+            };
+            let chunks = backup.stream(head, state).map_err(ServiceError::internal)?;
+            Ok(Download {
+                name: file_name(time),
+                chunks: chunks.boxed(),
+            })
         })
     }
 

@@ -9,6 +9,7 @@ mod summary;
 
 use std::sync::Arc;
 
+use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
@@ -173,53 +174,55 @@ impl CsvImporter {
     /// # Errors
     /// The removal limit would be exceeded, or the cluster is unavailable. The same list can be
     /// sent again.
-    pub async fn run(
-        &self,
-        caller: &Caller,
+    pub fn run<'a>(
+        &'a self,
+        caller: &'a Caller,
         rows: Vec<CsvUser>,
         options: CsvImportOptions,
-        on_progress: impl Fn(),
-    ) -> Result<CsvImportSummary, ServiceError> {
-        check_scopes(caller, &rows)?;
-        // An idempotency key covers a single command, and an import is idempotent without one.
-        let caller = &Caller {
-            idempotency_key: None,
-            ..caller.clone()
-        };
-        let state = self.backend.read_for(caller).await?;
-        let mut plan = Plan::new(&state, &self.backend, rows, options)?;
-        let mut summary = CsvImportSummary {
-            same: plan.same,
-            absent: plan.absent,
-            refused: std::mem::take(&mut plan.refused),
-            notices: std::mem::take(&mut plan.notices),
-            ..CsvImportSummary::default()
-        };
-        self.create_csv_users(caller, plan.new, &mut summary, &on_progress)
-            .await?;
-        self.update_csv_users(caller, plan.changes, &mut summary, &on_progress)
-            .await?;
-        let lock = options.absent == AbsentUserPolicy::Lock;
-        let leave = async |name| match lock {
-            true => self.auth.lock_user(caller, name).await,
-            false => self.users.delete_user(caller, name).await,
-        };
-        let leaving = plan.leaving.into_iter().map(|name| async {
-            let reason = refusal(leave(name.clone()).await)?;
-            on_progress();
-            Ok::<_, ServiceError>((name, reason))
-        });
-        let left: Vec<_> = stream::iter(leaving)
-            .buffered(CONCURRENT_CHANGES)
-            .try_collect()
-            .await?;
-        for (name, reason) in left {
-            match reason {
-                None => summary.left.push(name.to_string()),
-                Some(reason) => summary.refuse(0, &name, reason),
+        on_progress: &'a dyn Fn(),
+    ) -> LocalBoxFuture<'a, Result<CsvImportSummary, ServiceError>> {
+        Box::pin(async move {
+            check_scopes(caller, &rows)?;
+            // An idempotency key covers a single command, and an import is idempotent without one.
+            let caller = &Caller {
+                idempotency_key: None,
+                ..caller.clone()
+            };
+            let state = self.backend.read_for(caller).await?;
+            let mut plan = Plan::new(&state, &self.backend, rows, options)?;
+            let mut summary = CsvImportSummary {
+                same: plan.same,
+                absent: plan.absent,
+                refused: std::mem::take(&mut plan.refused),
+                notices: std::mem::take(&mut plan.notices),
+                ..CsvImportSummary::default()
+            };
+            self.create_csv_users(caller, plan.new, &mut summary, &on_progress)
+                .await?;
+            self.update_csv_users(caller, plan.changes, &mut summary, &on_progress)
+                .await?;
+            let lock = options.absent == AbsentUserPolicy::Lock;
+            let leave = async |name| match lock {
+                true => self.auth.lock_user(caller, name).await,
+                false => self.users.delete_user(caller, name).await,
+            };
+            let leaving = plan.leaving.into_iter().map(|name| async {
+                let reason = refusal(leave(name.clone()).await)?;
+                on_progress();
+                Ok::<_, ServiceError>((name, reason))
+            });
+            let left: Vec<_> = stream::iter(leaving)
+                .buffered(CONCURRENT_CHANGES)
+                .try_collect()
+                .await?;
+            for (name, reason) in left {
+                match reason {
+                    None => summary.left.push(name.to_string()),
+                    Some(reason) => summary.refuse(0, &name, reason),
+                }
             }
-        }
-        Ok(summary)
+            Ok(summary)
+        })
     }
 
     /// Converts the list to job lines and passes them to `on_line` in order, without executing them.

@@ -16,6 +16,7 @@ use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_state::{Command, State, audit};
 use hearth_store::TableReader;
@@ -112,28 +113,30 @@ impl Exporter {
     /// # Errors
     /// [`hearth_state::Refusal::UserNotFound`], the cluster is unavailable, or this node is busy
     /// with other downloads.
-    pub async fn export_user(
-        &self,
-        caller: &Caller,
+    pub fn export_user<'a>(
+        &'a self,
+        caller: &'a Caller,
         username: Localpart,
-    ) -> Result<Download, ServiceError> {
-        exists(&*self.backend.read().await?, &username)?;
-        let text = AuditText::new(format!("read all data of user {username}"));
-        self.backend
-            .execute(Request::audited(
-                caller,
-                text,
-                Command::Audit(audit::Command::WriteEntry),
-            ))
-            .await?;
-        let options = ExportOptions {
-            secrets: false,
-            is_personal: true,
-            server: false,
-        };
-        let name = file_name(&username);
-        let accounts = move |_: &State| vec![username];
-        self.export(name, accounts, options).await
+    ) -> BoxFuture<'a, Result<Download, ServiceError>> {
+        Box::pin(async move {
+            exists(&*self.backend.read().await?, &username)?;
+            let text = AuditText::new(format!("read all data of user {username}"));
+            self.backend
+                .execute(Request::audited(
+                    caller,
+                    text,
+                    Command::Audit(audit::Command::WriteEntry),
+                ))
+                .await?;
+            let options = ExportOptions {
+                secrets: false,
+                is_personal: true,
+                server: false,
+            };
+            let name = file_name(&username);
+            let accounts = move |_: &State| vec![username];
+            self.export(name, accounts, options).await
+        })
     }
 
     /// Exports everything that another server can import: all accounts with their SCRAM

@@ -27,6 +27,7 @@ mod tally;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER_PERMISSIVE;
+use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hearth_state::audit::{Command as Audit, ImportId};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
@@ -128,39 +129,41 @@ impl Importer {
     /// # Errors
     /// The import has not started or cannot start on this cluster, or the cluster is unavailable.
     /// The same lines can be sent again.
-    pub async fn run(
-        &self,
-        caller: &Caller,
-        import: &mut Import,
+    pub fn run<'a>(
+        &'a self,
+        caller: &'a Caller,
+        import: &'a mut Import,
         lines: Vec<Line>,
-        on_progress: impl Fn(),
-    ) -> Result<ImportResult, ServiceError> {
-        // An import may set an administrator's password.
-        if !caller.authority.is_administrator() {
-            return Err(Refusal::AdministratorsOnly.into());
-        }
-        // It may also lock the caller's own account, and must not stop halfway then.
-        let caller = &Caller {
-            authority: Authority::Full,
-            authenticated: None,
-            ..caller.clone()
-        };
-        let mut done = ImportResult::default();
-        let mut lines = lines.into_iter().peekable();
-        while let Some(first) = lines.next() {
-            let mut size = first.size();
-            let kind = first.kind();
-            let mut batch = vec![first];
-            while let Some(next) = lines.next_if(|next| {
-                size += next.size();
-                next.kind() == kind && batch.len() < BATCH_SIZE && size < BATCH_BYTES
-            }) {
-                batch.push(next);
+        on_progress: &'a dyn Fn(),
+    ) -> LocalBoxFuture<'a, Result<ImportResult, ServiceError>> {
+        Box::pin(async move {
+            // An import may set an administrator's password.
+            if !caller.authority.is_administrator() {
+                return Err(Refusal::AdministratorsOnly.into());
             }
-            self.import_batch(caller, import, batch, &mut done).await?;
-            on_progress();
-        }
-        Ok(done)
+            // It may also lock the caller's own account, and must not stop halfway then.
+            let caller = &Caller {
+                authority: Authority::Full,
+                authenticated: None,
+                ..caller.clone()
+            };
+            let mut done = ImportResult::default();
+            let mut lines = lines.into_iter().peekable();
+            while let Some(first) = lines.next() {
+                let mut size = first.size();
+                let kind = first.kind();
+                let mut batch = vec![first];
+                while let Some(next) = lines.next_if(|next| {
+                    size += next.size();
+                    next.kind() == kind && batch.len() < BATCH_SIZE && size < BATCH_BYTES
+                }) {
+                    batch.push(next);
+                }
+                self.import_batch(caller, import, batch, &mut done).await?;
+                on_progress();
+            }
+            Ok(done)
+        })
     }
 
     async fn import_batch(

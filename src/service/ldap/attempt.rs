@@ -2,6 +2,7 @@
 
 use std::sync::PoisonError;
 
+use futures_util::future::BoxFuture;
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
 
@@ -23,31 +24,33 @@ impl LdapManager {
     ///
     /// # Errors
     /// The directory or the cluster is unavailable.
-    pub async fn sync(
-        &self,
-        caller: Option<&Caller>,
+    pub fn sync<'a>(
+        &'a self,
+        caller: Option<&'a Caller>,
         is_confirmed: bool,
-    ) -> Result<Summary, ServiceError> {
-        let outcome = self.sync_with_failover(caller, is_confirmed).await;
-        if !caller.is_some_and(Caller::is_dry_run)
-            && self.backend.local().properties.has_directory()
-        {
-            let problem = match &outcome {
-                Ok(summary) => (!summary.held.is_empty())
-                    .then(|| format!("{SYNC_IS_HELD}: {}", summary.held.join("; "))),
-                Err(error) => Some(format!("LDAP sync failed: {error}")),
-            };
-            self.backend
-                .findings()
-                .set_warning(Check::LdapSync, problem);
-            let attempt = SyncAttempt {
-                at: Timestamp::now(),
-                error: outcome.as_ref().err().map(ToString::to_string),
-            };
-            let last = self.directory.last_attempt.lock();
-            *last.unwrap_or_else(PoisonError::into_inner) = Some(attempt);
-        }
-        outcome
+    ) -> BoxFuture<'a, Result<Summary, ServiceError>> {
+        Box::pin(async move {
+            let outcome = self.sync_with_failover(caller, is_confirmed).await;
+            if !caller.is_some_and(Caller::is_dry_run)
+                && self.backend.local().properties.has_directory()
+            {
+                let problem = match &outcome {
+                    Ok(summary) => (!summary.held.is_empty())
+                        .then(|| format!("{SYNC_IS_HELD}: {}", summary.held.join("; "))),
+                    Err(error) => Some(format!("LDAP sync failed: {error}")),
+                };
+                self.backend
+                    .findings()
+                    .set_warning(Check::LdapSync, problem);
+                let attempt = SyncAttempt {
+                    at: Timestamp::now(),
+                    error: outcome.as_ref().err().map(ToString::to_string),
+                };
+                let last = self.directory.last_attempt.lock();
+                *last.unwrap_or_else(PoisonError::into_inner) = Some(attempt);
+            }
+            outcome
+        })
     }
 
     /// The last sync that this node has run, whether scheduled or manual.

@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 
+use futures_util::future::BoxFuture;
 use hearth_base::clock::Timestamp;
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
@@ -95,46 +96,48 @@ impl LdapManager {
     }
 
     /// Like [`Self::check`], with the settings of `state`.
-    pub(super) async fn check_in(
-        &self,
-        state: &State,
-        caller: &Caller,
+    pub(super) fn check_in<'a>(
+        &'a self,
+        state: &'a State,
+        caller: &'a Caller,
         login: Option<(String, Secret)>,
-    ) -> Check {
-        let mut check = Check::default();
-        let settings = match Settings::read(state) {
-            Ok(Some(settings)) => settings,
-            Ok(None) => {
-                check.bad("settings", super::not_configured().to_string());
-                return check;
+    ) -> BoxFuture<'a, Check> {
+        Box::pin(async move {
+            let mut check = Check::default();
+            let settings = match Settings::read(state) {
+                Ok(Some(settings)) => settings,
+                Ok(None) => {
+                    check.bad("settings", super::not_configured().to_string());
+                    return check;
+                }
+                Err(error) => {
+                    check.bad("settings", error.to_string());
+                    return check;
+                }
+            };
+            let ignored: Vec<String> = ignored_property_warnings(state).collect();
+            let finding = format!("users are searched under {}", settings.bases.join(" and "));
+            let says = match ignored.is_empty() {
+                true => finding.clone(),
+                false => ignored.join("; "),
+            };
+            check.warn("settings", says, finding, ignored);
+            if let Some(mut connection) = self.check_servers(&settings, &mut check).await {
+                let is_found = check_users(&settings, &mut connection, &mut check).await
+                    && check_groups(&settings, &mut connection, &mut check).await;
+                if let Some((name, password)) = login.filter(|_| is_found) {
+                    self.check_login(
+                        caller,
+                        &settings,
+                        &mut connection,
+                        (&name, &password),
+                        &mut check,
+                    )
+                    .await;
+                }
             }
-            Err(error) => {
-                check.bad("settings", error.to_string());
-                return check;
-            }
-        };
-        let ignored: Vec<String> = ignored_property_warnings(state).collect();
-        let finding = format!("users are searched under {}", settings.bases.join(" and "));
-        let says = match ignored.is_empty() {
-            true => finding.clone(),
-            false => ignored.join("; "),
-        };
-        check.warn("settings", says, finding, ignored);
-        if let Some(mut connection) = self.check_servers(&settings, &mut check).await {
-            let is_found = check_users(&settings, &mut connection, &mut check).await
-                && check_groups(&settings, &mut connection, &mut check).await;
-            if let Some((name, password)) = login.filter(|_| is_found) {
-                self.check_login(
-                    caller,
-                    &settings,
-                    &mut connection,
-                    (&name, &password),
-                    &mut check,
-                )
-                .await;
-            }
-        }
-        check
+            check
+        })
     }
 
     /// Tests every server, since any of them may be needed for failover. Returns a connection to

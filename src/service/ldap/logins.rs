@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use futures_util::future::BoxFuture;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
@@ -46,53 +47,55 @@ impl LdapManager {
     /// # Errors
     /// The directory is down and the account has no valid cached credentials, or too many logins
     /// are queued.
-    pub(crate) async fn verify_directory_password(
-        &self,
-        state: &State,
-        name: &str,
-        password: &Secret,
-    ) -> Result<Option<Verdict>, ServiceError> {
-        let user = state.users.get(name);
-        let entry = user.and_then(|user| user.entry.as_deref());
-        let is_on = state.properties.has_directory();
-        let Ok(name) = Localpart::parse(name) else {
-            return Ok(None);
-        };
-        if entry.is_none() && (!is_on || user.is_some_and(|user| user.is_local())) {
-            return Ok(None);
-        }
-        // Servers treat a bind without a password as anonymous, and accept it.
-        if password.is_empty() {
-            return Ok(Some(Verdict::Rejected));
-        }
-        let result = match is_on {
-            // Boxed, so that the future of every request that authenticates stays small.
-            true => Box::pin(self.query_directory(state, &name, entry, password)).await?,
-            false => Err(super::not_configured()),
-        };
-        match (result, entry) {
-            (Ok(verdict), _) => {
-                if verdict == Some(Verdict::Accepted) {
-                    self.cache_credentials(&name, password).await;
+    pub(crate) fn verify_directory_password<'a>(
+        &'a self,
+        state: &'a State,
+        name: &'a str,
+        password: &'a Secret,
+    ) -> BoxFuture<'a, Result<Option<Verdict>, ServiceError>> {
+        Box::pin(async move {
+            let user = state.users.get(name);
+            let entry = user.and_then(|user| user.entry.as_deref());
+            let is_on = state.properties.has_directory();
+            let Ok(name) = Localpart::parse(name) else {
+                return Ok(None);
+            };
+            if entry.is_none() && (!is_on || user.is_some_and(|user| user.is_local())) {
+                return Ok(None);
+            }
+            // Servers treat a bind without a password as anonymous, and accept it.
+            if password.is_empty() {
+                return Ok(Some(Verdict::Rejected));
+            }
+            let result = match is_on {
+                // Boxed, so that the future of every request that authenticates stays small.
+                true => Box::pin(self.query_directory(state, &name, entry, password)).await?,
+                false => Err(super::not_configured()),
+            };
+            match (result, entry) {
+                (Ok(verdict), _) => {
+                    if verdict == Some(Verdict::Accepted) {
+                        self.cache_credentials(&name, password).await;
+                    }
+                    Ok(verdict)
                 }
-                Ok(verdict)
+                (Err(error), Some(entry)) => {
+                    let is_correct = self
+                        .verify_cached_password(state, &name, entry, password)
+                        .await?;
+                    let outcome = match is_correct {
+                        Some(true) => "accepted a login with cached credentials",
+                        Some(false) => "refused a login that does not match the cached credentials",
+                        None => "refused a login without cached credentials",
+                    };
+                    tracing::warn!(user = %name, %error, "the LDAP directory is unavailable; {outcome}");
+                    is_correct
+                        .map(|is_correct| Some(is_correct.into()))
+                        .ok_or_else(|| error.into())
+                }
+                (Err(error), None) => Err(error.into()),
             }
-            (Err(error), Some(entry)) => {
-                let is_correct = self
-                    .verify_cached_password(state, &name, entry, password)
-                    .await?;
-                let outcome = match is_correct {
-                    Some(true) => "accepted a login with cached credentials",
-                    Some(false) => "refused a login that does not match the cached credentials",
-                    None => "refused a login without cached credentials",
-                };
-                tracing::warn!(user = %name, %error, "the LDAP directory is unavailable; {outcome}");
-                is_correct
-                    .map(|is_correct| Some(is_correct.into()))
-                    .ok_or_else(|| error.into())
-            }
-            (Err(error), None) => Err(error.into()),
-        }
+        })
     }
 
     /// Waits for a permit and queries the directory. The outer error concerns this node, the inner

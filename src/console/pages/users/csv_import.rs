@@ -164,7 +164,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
                     console
                         .service
                         .csv_import
-                        .run(&caller, users, list.rules, on_progress);
+                        .run(&caller, users, list.rules, &on_progress);
                 let report = console.csv_imports.runtime.block_on(report);
                 tracing::info!(import = %list.id, succeeded = report.is_ok(), "a CSV import has ended");
                 console
@@ -241,7 +241,7 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
     let preview = call
         .service()
         .csv_import
-        .run(&dry_run, users.clone(), rules, || ());
+        .run(&dry_run, users.clone(), rules, &|| ());
     let preview = preview.await?;
     let passwords = generated.to_csv(&preview.created);
     let id = random_uuid().map_err(|error| PageError::invalid(error.to_string()))?;
