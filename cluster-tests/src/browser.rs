@@ -15,8 +15,12 @@ pub struct Browser {
 
 impl Browser {
     pub fn new(node: &Node) -> Self {
+        Self::for_address(&node.address)
+    }
+
+    pub fn for_address(address: &str) -> Self {
         Self {
-            address: node.address.clone(),
+            address: address.to_owned(),
             cookies: BTreeMap::new(),
         }
     }
@@ -24,10 +28,15 @@ impl Browser {
     /// A browser logged in as `admin`.
     #[track_caller]
     pub fn logged_in(node: &Node) -> Self {
-        let mut browser = Self::new(node);
-        let response = browser.log_in("admin", PASSWORD);
+        Self::new(node).into_admin()
+    }
+
+    /// Logs in as `admin`.
+    #[track_caller]
+    pub fn into_admin(mut self) -> Self {
+        let response = self.log_in("admin", PASSWORD);
         assert_eq!(response.status, 303, "{}", response.text());
-        browser
+        self
     }
 
     /// The same browser, at another node.

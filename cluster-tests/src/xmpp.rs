@@ -28,18 +28,23 @@ pub struct Server {
 
 impl Server {
     pub fn new(address: SocketAddr, certificate: &Path) -> Self {
-        let mut roots = RootCertStore::empty();
-        for one in CertificateDer::pem_file_iter(certificate).expect("a certificate") {
-            let one = one.expect("a certificate in PEM");
-            roots.add(one).expect("a certificate that can be trusted");
-        }
-        let config = ClientConfig::builder();
-        let config = config.with_root_certificates(roots).with_no_client_auth();
         Self {
             address,
-            tls: TlsConnector::from(Arc::new(config)),
+            tls: TlsConnector::from(trusting(certificate)),
         }
     }
+}
+
+/// TLS settings that trust the certificates in this file.
+pub fn trusting(certificate: &Path) -> Arc<ClientConfig> {
+    let mut roots = RootCertStore::empty();
+    for one in CertificateDer::pem_file_iter(certificate).expect("a certificate") {
+        let one = one.expect("a certificate in PEM");
+        roots.add(one).expect("a certificate that can be trusted");
+    }
+    let config = ClientConfig::builder();
+    let config = config.with_root_certificates(roots).with_no_client_auth();
+    Arc::new(config)
 }
 
 pub struct Incoming {

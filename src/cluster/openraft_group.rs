@@ -479,7 +479,7 @@ mod tests {
     async fn backoff_waits_although_raft_has_stopped() {
         let (dir, store) = (tempfile::tempdir().unwrap(), Store::default());
         let actors = Arc::new(Actors::start().unwrap());
-        let node = hearth_raft::open(dir.path(), &store, actors, StartMode::Standalone)
+        let node = hearth_raft::open(dir.path(), None, &store, actors, StartMode::Standalone)
             .await
             .unwrap();
         let members = OpenraftGroup::standalone(node.clone());

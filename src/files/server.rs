@@ -59,8 +59,8 @@ impl FileListener {
         Ok(Some(Self { socket, address }))
     }
 
-    pub fn port(&self) -> u16 {
-        self.address.port()
+    pub fn address(&self) -> SocketAddr {
+        self.address
     }
 }
 

@@ -13,3 +13,4 @@ mod node;
 mod otlp;
 
 pub use cli::run;
+pub use node::{Node, StartError, StartOptions};

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use hearth_actors::Replica;
+use futures_util::future::BoxFuture;
+use hearth_actors::{Actors, Replica};
 use hearth_base::config::Store;
 use hearth_base::shared::Shared;
 use hearth_base::telemetry::health::Findings;
@@ -114,7 +115,8 @@ impl StartMode {
     }
 }
 
-/// Opens the data directory `dir`, or creates it as `mode` says, and starts its node.
+/// Opens the data directory `dir`, or creates it as `mode` says, and starts its node. The default
+/// `engine` is sled.
 ///
 /// If the node is the only voter, it is the leader and has applied all committed entries when this
 /// returns. Otherwise it has applied what it knows to be committed, and learns the rest from the
@@ -124,19 +126,20 @@ impl StartMode {
 ///
 /// # Errors
 /// See [`OpenError`].
-pub async fn open<R: Replica>(
-    dir: &Path,
-    config: &Store,
-    replica: Arc<R>,
+pub fn open<'a>(
+    dir: &'a Path,
+    engine: Option<Engine>,
+    config: &'a Store,
+    actors: Arc<Actors>,
     mode: StartMode,
-) -> Result<RaftNode<R>, OpenError> {
-    let engine = Engine::Sled {
+) -> BoxFuture<'a, Result<RaftNode<Actors>, OpenError>> {
+    let engine = engine.unwrap_or(Engine::Sled {
         cache_bytes: config.cache_bytes,
-    };
-    open_with(dir, engine, config, replica, mode).await
+    });
+    Box::pin(open_with(dir, engine, config, actors, mode))
 }
 
-/// [`open`] with another log engine.
+/// [`open`] with any state machine.
 pub(super) async fn open_with<R: Replica>(
     dir: &Path,
     engine: Engine,

@@ -5,17 +5,20 @@ mod bootstrap;
 mod join;
 mod restore_access;
 
+use std::net::SocketAddr;
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use api_ports::ApiPorts;
-pub(crate) use bootstrap::StartOptions;
+pub use bootstrap::StartOptions;
 use bootstrap::domain;
+use futures_util::future::LocalBoxFuture;
 use hearth_actors::{Actors, FatalError, Views};
 use hearth_base::config::Config;
 use hearth_base::secrets::Secret;
+use hearth_base::worker::Workers;
 use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
 use hearth_console::{Console, ConsoleRouter};
 use hearth_files::{FileListener, FileServer, FileServerError};
@@ -40,7 +43,7 @@ pub(crate) const SOCKET: &str = "hearth.sock";
 
 /// Why a node cannot start. Each error is one line for the operator.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum StartError {
+pub enum StartError {
     #[error("{0}")]
     Port(std::io::Error),
     #[error(transparent)]
@@ -86,7 +89,8 @@ impl From<ServiceError> for StartError {
     }
 }
 
-pub(crate) struct Node {
+/// A running node.
+pub struct Node {
     raft: hearth_raft::Node,
     cluster: Cluster,
     service: Arc<Service>,
@@ -99,6 +103,7 @@ pub(crate) struct Node {
     xmpp: Option<Xmpp>,
     /// Runs only together with XMPP, whose certificate it uses.
     files: Option<FileServer>,
+    addresses: Vec<(&'static str, SocketAddr)>,
 }
 
 struct AbortOnDrop(JoinHandle<()>);
@@ -129,7 +134,17 @@ struct Ports {
 impl Node {
     /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
     /// runtime.
-    pub(crate) async fn start(config: Config, options: StartOptions) -> Result<Self, StartError> {
+    ///
+    /// # Errors
+    /// See [`StartError`].
+    pub fn start(
+        config: Config,
+        options: StartOptions,
+    ) -> LocalBoxFuture<'static, Result<Self, StartError>> {
+        Box::pin(Self::open(config, options))
+    }
+
+    async fn open(config: Config, options: StartOptions) -> Result<Self, StartError> {
         let bytes = hearth_base::memory::configure(config.limits.memory_bytes);
         tracing::debug!(bytes, "set the memory budget for work in flight");
         // Check now rather than when the listeners start: before that, a new node may wait long for others.
@@ -149,7 +164,7 @@ impl Node {
                 if matches!(hearth_raft::Identity::read(&config.data_dir), Ok(None)) {
                     options.check_domain(&config)?;
                 }
-                open_standalone(&config, actors).await?
+                open_standalone(&config, &options, actors).await?
             }
         };
         let raft = opened.raft.clone();
@@ -224,9 +239,11 @@ impl Node {
         };
         register_watchdog_checks(&service, raft.clone(), actors);
         service.start_workers();
+        let mut addresses = ports.xmpp.addresses()?;
         let (xmpp, files) = if service.config().xmpp.enabled {
             if let Some(listener) = &ports.files {
-                service.files.set_port(listener.port());
+                service.files.set_port(listener.address().port());
+                addresses.push(("files.listen", listener.address()));
             }
             let xmpp = Xmpp::start(&service, ports.xmpp, updates)?;
             let start = |listener| FileServer::start(&service, listener);
@@ -253,7 +270,9 @@ impl Node {
             tracing::info!("serving https://{address}{base}");
         }
         tracing::info!(domain = %service.domain(), "serving http://{rest}{base}");
+        addresses.push(("rest.listen", rest));
         Ok(Self {
+            addresses,
             raft,
             cluster,
             service,
@@ -264,6 +283,16 @@ impl Node {
             files,
             listener: members_listener,
         })
+    }
+
+    /// The bound address of the API, the file server or an XMPP port, by its configuration key.
+    pub fn address(&self, key: &str) -> Option<SocketAddr> {
+        let found = self.addresses.iter().find(|(own, _)| *own == key);
+        found.map(|(_, address)| *address)
+    }
+
+    pub fn workers(&self) -> &Workers {
+        self.service.workers()
     }
 
     /// Whether the node passes the readiness probe.
@@ -294,7 +323,7 @@ impl Node {
     ///
     /// # Errors
     /// An I/O error occurred.
-    pub(crate) async fn stop(self) -> std::io::Result<()> {
+    pub async fn stop(self) -> std::io::Result<()> {
         self.cluster.set_draining(true).await;
         if let Some(xmpp) = self.xmpp {
             let files = self.files;
@@ -332,7 +361,11 @@ fn socket(data_dir: &Path) -> Option<UnixListener> {
 }
 
 /// Opens a standalone node.
-async fn open_standalone(config: &Config, actors: Arc<Actors>) -> Result<OpenedNode, StartError> {
+async fn open_standalone(
+    config: &Config,
+    options: &StartOptions,
+    actors: Arc<Actors>,
+) -> Result<OpenedNode, StartError> {
     let (views, marks, watched) = (
         actors.views(),
         actors.pinned_snapshots(),
@@ -340,6 +373,7 @@ async fn open_standalone(config: &Config, actors: Arc<Actors>) -> Result<OpenedN
     );
     let raft = hearth_raft::open(
         &config.data_dir,
+        options.engine.clone(),
         &config.store,
         actors,
         hearth_raft::StartMode::Standalone,

@@ -17,7 +17,7 @@ mod web;
 mod websocket;
 
 use std::io;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -121,6 +121,15 @@ impl Listeners {
             web.extend(listen(address, web_key(has_tls))?.map(|listener| (listener, has_tls)));
         }
         Ok(Self { streams, web })
+    }
+
+    /// The bound addresses of the ports for XML streams, with their configuration keys.
+    ///
+    /// # Errors
+    /// The operating system does not report an address.
+    pub fn addresses(&self) -> io::Result<Vec<(&'static str, SocketAddr)>> {
+        let address = |(socket, port): &(TcpListener, Port)| Ok((port.key(), socket.local_addr()?));
+        self.streams.iter().map(address).collect()
     }
 }
 

@@ -31,6 +31,7 @@ impl State {
             let store = Store::default();
             let node = hearth_raft::open(
                 &self.data_dir,
+                None,
                 &store,
                 actors,
                 hearth_raft::StartMode::Standalone,

@@ -29,7 +29,7 @@ const SECRETS_FILE: &str = "secrets.toml";
 
 /// Start-up inputs that are not part of the configuration.
 #[derive(Debug, Default)]
-pub(crate) struct StartOptions {
+pub struct StartOptions {
     pub admin_password: Option<Secret>,
     pub api_secret: Option<Secret>,
     /// Required on every start of a clustered node.
@@ -40,6 +40,8 @@ pub(crate) struct StartOptions {
     pub restore_access: bool,
     /// Whether a new store needs a configured domain.
     pub requires_domain: bool,
+    /// Stores the log and the tables elsewhere than in the data directory. For tests.
+    pub engine: Option<hearth_raft::Engine>,
 }
 
 impl StartOptions {

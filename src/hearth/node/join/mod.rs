@@ -106,7 +106,8 @@ pub(crate) async fn open(
         advertise: advertise.clone(),
         joined,
     };
-    let node = match hearth_raft::open(dir, &config.store, actors, mode).await {
+    let engine = options.engine.clone();
+    let node = match hearth_raft::open(dir, engine, &config.store, actors, mode).await {
         Ok(node) => node,
         Err(error) => return Err(rejoin::after(error, dir, &joining_node, &dialer).await),
     };

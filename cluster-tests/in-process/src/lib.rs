@@ -1,0 +1,8 @@
+//! Tests of logic, through the REST API, the console and XMPP. Each test starts its own
+//! [`TestNode`](harness::TestNode) inside this process.
+//!
+//! They share one binary, because every binary links the whole server.
+#![cfg(test)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+
+mod harness;
