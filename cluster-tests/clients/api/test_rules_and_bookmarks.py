@@ -1,15 +1,16 @@
-"""Communication rules and shared bookmarks are managed with the API and the command line."""
+"""Communication rules and shared bookmarks on the command line and in the health checks."""
 
 import json
 
 import pytest
 
+from harness import health
+from harness.chat_api import create_group, online
 from harness.cli import cli_output, run_cli
 from harness.node import DOMAIN, Node
 from harness.rest import create_user
 
 RULES, TEA = "/communication-rules", "/bookmarks/tea"
-DENY = {"action": "deny", "from": "group:Pupils", "to": "group:Pupils"}
 
 
 @pytest.fixture(scope="module")
@@ -18,9 +19,7 @@ def school():
     for name in ("ann", "bob", "tom"):
         create_user(node, name)
     assert node.api("POST", "/groups", json={"name": "Pupils", "members": ["ann", "bob"]}).ok
-    assert node.api("POST", "/groups", json={"name": "Class", "members": ["ann", "bob", "tom"]}).ok
     assert node.api("POST", "/chatrooms", json={"roomName": "tea", "persistent": True, "membersOnly": True}).ok
-    assert node.api("POST", "/chatrooms", json={"roomName": "brief", "persistent": False}).ok
     yield node
     node.kill()
 
@@ -40,44 +39,6 @@ def rules(node):
     return call(node, "GET", RULES).json()["rules"]
 
 
-@pytest.mark.parametrize(
-    ("method", "path", "body", "status", "exception"),
-    [
-        ("POST", RULES, DENY | {"enable": False}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"id": 1}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"position": 0}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"action": "drop"}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"from": "Pupils"}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"from": f"domain:conference.{DOMAIN}"}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"description": "x" * 256}, 400, "IllegalArgument"),
-        ("POST", RULES, DENY | {"to": "user:nobody"}, 404, "UserNotFound"),
-        ("PUT", RULES, {"rules": [DENY, DENY | {"to": "group:pupils"}]}, 404, "GroupNotFound"),
-        ("PUT", RULES, {"rules": [DENY] * 1001}, 409, "TooMany"),
-        ("PUT", RULES, {}, 400, "IllegalArgument"),
-        ("PATCH", f"{RULES}/9999", {}, 400, "IllegalArgument"),
-        ("PATCH", f"{RULES}/9999", {"enabled": False}, 404, "CommunicationRuleNotFound"),
-        ("DELETE", f"{RULES}/first", None, 404, "CommunicationRuleNotFound"),
-        ("GET", f"{RULES}/check?from=ann", None, 400, "IllegalArgument"),
-        ("GET", f"{RULES}/check?from=ann&to=bob&type=chat", None, 400, "IllegalArgument"),
-        ("GET", f"{RULES}/check?from=ann&to=nobody", None, 404, "UserNotFound"),
-        ("PUT", TEA, {}, 400, "IllegalArgument"),
-        ("PUT", TEA, {"everyone": True, "autoJoin": False}, 400, "IllegalArgument"),
-        ("PUT", TEA, {"groups": ["Nobody"]}, 404, "GroupNotFound"),
-        ("PUT", TEA, {"users": ["nobody"]}, 404, "UserNotFound"),
-        ("PUT", TEA, {"users": ["ann@partner.example"]}, 404, "UserNotFound"),
-        ("PUT", "/bookmarks/no room", {"everyone": True}, 400, "IllegalArgument"),
-        ("PUT", "/bookmarks/coffee", {"everyone": True}, 404, "RoomNotFound"),
-        ("PUT", "/bookmarks/brief", {"everyone": True}, 409, "RoomNotPersistent"),
-        ("GET", TEA, None, 404, "SharedBookmarkNotFound"),
-        ("DELETE", TEA, None, 404, "SharedBookmarkNotFound"),
-    ],
-)
-def test_a_bad_request_gets_its_error_and_changes_nothing(node, method, path, body, status, exception):
-    answer = call(node, method, path, body)
-    assert (answer.status_code, answer.json()["exception"]) == (status, f"{exception}Exception"), answer.text
-    assert rules(node) == call(node, "GET", "/bookmarks").json()["bookmarks"] == []
-
-
 def test_a_key_can_read_rules_and_set_bookmarks_but_not_change_rules(node):
     key = call(node, "POST", "/keys", {"name": "portal", "scopes": ["groups:write", "rooms:write"], "expires": None}).json()["key"]
     with_key = {"HEARTH_API_SECRET": key}
@@ -87,15 +48,16 @@ def test_a_key_can_read_rules_and_set_bookmarks_but_not_change_rules(node):
     assert rules(node) == []
 
 
-def test_the_chat_api_refuses_what_a_rule_denies(node):
-    message = {"from": "ann", "body": "Hello"}
-    earlier = "/users/ann/messages/" + call(node, "POST", "/messages", message | {"to": "bob"}).json()["id"]
-    assert call(node, "POST", RULES, DENY).status_code == 201
-    for answer in (call(node, "POST", "/messages", message | {"to": "bob"}), call(node, "PATCH", earlier, {"body": "Psst"})):
-        assert answer.status_code == 409 and answer.json()["exception"] == "NotAllowedException" and "communication rules" in answer.text
-    sent = call(node, "POST", "/messages", message | {"group": "Class"}).json()
-    (rejection,) = sent["rejections"]
-    assert (sent["accepted"], rejection["username"]) == (1, "bob") and "communication rules" in rejection["reason"]
+def test_a_rule_follows_membership_and_reports_the_loss_of_its_group(node):
+    ann, bob = online(node), online(node)
+    pupils = create_group(node, ann.user, bob.user)
+    for action, to in (("allow", "user:tom"), ("deny", "anyone")):
+        assert call(node, "POST", RULES, {"action": action, "from": f"group:{pupils}", "to": to}).ok
+    assert node.api("DELETE", f"/users/{ann.user}/groups/{pupils}").ok
+    assert not any(one.error for one in ann.message(bob.jid, "<body>left school</body>").settle())
+    assert [one.body for one in bob.settle() if one.body] == ["left school"]
+    assert node.api("DELETE", f"/groups/{pupils}").ok
+    health.expect(node, "communication_rules", "warning", pupils)
 
 
 def test_the_command_line_manages_rules(node):

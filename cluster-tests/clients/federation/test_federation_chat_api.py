@@ -23,7 +23,7 @@ from harness.servers.peers import Hearth
 from harness.servers.scripted_peer import chat, scripted_peers
 from harness.waiting import eventually
 from harness.xmpp.streams import MUC
-from harness.xmpp.user import RETRACTIONS, body, create_room
+from harness.xmpp.user import RETRACTION, body, create_room
 
 pytestmark = pytest.mark.needs("dnsmasq", "namespaces")
 
@@ -59,7 +59,7 @@ def test_a_remote_user_gets_answers_edits_and_retractions_and_theirs_appear_in_t
     for name, content in [
         ("bob", body("corrected", "question")),
         ("bob", reactions(answer.get("id"), "👍")),
-        ("eve", RETRACTIONS["current"].format("question")),
+        ("eve", RETRACTION.format("question")),
         ("eve", body("forged", "question")),
     ]:
         peer.send(f"<message from='{peer.jid(name)}' to='{jid(bot)}' type='chat'>{content}</message>")

@@ -5,4 +5,9 @@
 #![cfg(test)]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod communication_rules;
 mod harness;
+mod privacy_lists;
+mod retraction;
+mod shared_bookmarks;
+mod vcard4;

@@ -11,17 +11,8 @@ from harness.xmpp.muc import MUC
 from harness.xmpp.stanzas import PING, ask, ask_with_results, exchange
 from harness.xmpp.xml_stream import Stanza
 
-RETRACT, RETRACT_0 = "urn:xmpp:message-retract:1", "urn:xmpp:message-retract:0"
-MODERATE, MODERATE_0 = "urn:xmpp:message-moderate:1", "urn:xmpp:message-moderate:0"
-FASTEN = "urn:xmpp:fasten:0"
-RETRACTIONS = {
-    "current": f"<retract xmlns='{RETRACT}' id='{{}}'/>",
-    "fastened": f"<apply-to xmlns='{FASTEN}' id='{{}}'><retract xmlns='{RETRACT_0}'/></apply-to>",
-}
-MODERATIONS = {
-    "current": f"<moderate xmlns='{MODERATE}' id='{{}}'><retract xmlns='{RETRACT}'/><reason>{{}}</reason></moderate>",
-    "fastened": f"<apply-to xmlns='{FASTEN}' id='{{}}'><moderate xmlns='{MODERATE_0}'><retract xmlns='{RETRACT_0}'/><reason>{{}}</reason></moderate></apply-to>",
-}
+RETRACT, MODERATE = "urn:xmpp:message-retract:1", "urn:xmpp:message-moderate:1"
+RETRACTION = f"<retract xmlns='{RETRACT}' id='{{}}'/>"
 BY_AUTHOR, BY_MODERATOR = "[retracted by the author]", "[removed by a moderator]"
 serials = itertools.count()
 
@@ -44,19 +35,19 @@ class User(Raw):
         """Sends a message to a room and returns its stanza id."""
         return self.message(room, content, id).expect("message", type="groupchat", id=id).all("stanza-id")[0].get("id")
 
-    def join(self, room: str, nick: str, history: str = "") -> list[Stanza]:
+    def join(self, room: str, nick: str) -> list[Stanza]:
         """Returns the history."""
-        self.send(f"<presence to='{room}/{nick}'><x xmlns='{MUC}'>{history}</x></presence>")
+        self.send(f"<presence to='{room}/{nick}'><x xmlns='{MUC}'/></presence>")
         return [one for one in self.collect("message", type="groupchat", child="subject")[:-1] if one.name == "message"]
 
     def leave(self, room: str, nick: str) -> None:
         self.send(f"<presence to='{room}/{nick}' type='unavailable'/>").expect("presence", type="unavailable", code=110)
 
-    def retract(self, to: str, id: str, version: str = "current") -> Self:
-        return self.message(to, RETRACTIONS[version].format(id), "retraction")
+    def retract(self, to: str, id: str) -> Self:
+        return self.message(to, RETRACTION.format(id), "retraction")
 
-    def moderate(self, room: str, stanza_id: str, reason: str = "spam", version: str = "current") -> Stanza:
-        return ask(self, MODERATIONS[version].format(stanza_id, reason), room, "set")
+    def moderate(self, room: str, stanza_id: str) -> Stanza:
+        return ask(self, f"<moderate xmlns='{MODERATE}' id='{stanza_id}'><retract xmlns='{RETRACT}'/><reason>spam</reason></moderate>", room, "set")
 
     def rejection(self) -> str | None:
         return self.expect("message", type="error").error
@@ -72,10 +63,6 @@ class User(Raw):
         *results, reply = ask_with_results(self, query, room, "set")
         assert reply.get("type") == "result", reply
         return {one.all("result")[0].get("id"): one.all("message")[0] for one in results}
-
-
-def features(client: Raw, to: str = "") -> set[str]:
-    return {one.get("var") for one in ask(client, "<query xmlns='http://jabber.org/protocol/disco#info'/>", to).all("feature")}
 
 
 def create_room(node: Node, owner: str, **settings: object) -> str:
