@@ -2,6 +2,7 @@
 
 import pytest
 
+from chat.samples import fill_archives
 from harness.chat_api import Dialogue
 from harness.servers.webhooks import Receiver
 
@@ -16,3 +17,13 @@ def receiver(tmp_path_factory):
 @pytest.fixture(params=["chat", "room"])
 def talk(request, nodes):
     return Dialogue(nodes, request.param)
+
+
+@pytest.fixture(scope="module")
+def owners(nodes):
+    return fill_archives(nodes[0])
+
+
+@pytest.fixture(params=["user", "room"])
+def owner(request, owners):
+    return owners[request.param]

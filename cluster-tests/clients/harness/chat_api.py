@@ -18,7 +18,7 @@ from harness.xmpp.user import User, body, create_room
 
 OLDER_AREAS = ("users", "groups", "rosters", "rooms", "sessions", "messages", "properties", "audit", "cluster", "keys", "privacy", "pubsub")
 OLDER_SCOPES = ["backup:read", *(f"{area}:write" for area in OLDER_AREAS)]
-INVALID, NOT_ALLOWED, NO_MESSAGE = (400, "IllegalArgumentException"), (409, "NotAllowedException"), (404, "MessageNotFoundException")
+INVALID, NOT_ALLOWED = (400, "IllegalArgumentException"), (409, "NotAllowedException")
 STORE = "<store xmlns='urn:xmpp:hints'/>"
 serials = itertools.count()
 

@@ -1,0 +1,16 @@
+//! The chat API (`docs/guides/chat.md`), the compliance search and the archiving policy.
+//!
+//! The tests that need several nodes, a restart or another program are in `clients/chat`.
+
+mod account_keys;
+mod addresses;
+mod archiving_policy;
+mod compliance_search;
+mod extras;
+mod feed;
+mod moderation;
+mod read_state;
+mod reading;
+mod sending;
+mod support;
+mod updates;
