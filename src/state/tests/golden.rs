@@ -245,6 +245,15 @@ fn proposals() -> Vec<Proposal> {
         state.apply(index, proposal.clone().into()).outcome.unwrap();
         log.push(proposal);
     }
+    let next = log.len() as u64 + 1;
+    for (index, command) in (next..).zip(super::reach::golden_commands(next)) {
+        let proposal = Proposal {
+            id: None,
+            ..arbitrary::command(command)
+        };
+        state.apply(index, proposal.clone().into()).outcome.unwrap();
+        log.push(proposal);
+    }
     let mut kinds = BTreeMap::<String, usize>::new();
     for _ in 0..10_000 {
         let (index, proposal) = (log.len() as u64 + 1, random());

@@ -57,6 +57,19 @@ fn takeover(world: &World, by: Authority, limit: Reach) -> webhooks::Command {
     webhooks::Command::TakeOverWithin((id, issuer(by), limit))
 }
 
+/// For the golden log, from `index` on. They leave one webhook with a recorded reach and one with a limit.
+pub(super) fn golden_commands(index: u64) -> [Command; 6] {
+    let (vendor, reach) = (Authority::Key("vendor".into()), of_account("help"));
+    [
+        webhook(Authority::Full).into(),
+        arbitrary::create("help"),
+        create("vendor", reach.to_permissions().unwrap()).into(),
+        webhook(vendor).into(),
+        Keys::Delete("vendor".into()).into(),
+        webhooks::Command::TakeOverWithin((index, issuer(Authority::Full), reach)).into(),
+    ]
+}
+
 #[test]
 fn a_webhook_keeps_the_last_reach_of_a_deleted_key() {
     let mut world = with_vendor(NEWEST, &of_areas(&[Area::Users, Area::Groups]));
@@ -147,12 +160,20 @@ fn a_key_that_ends_with_its_account_leaves_no_reach_over_the_next_holder_of_the_
 #[test]
 fn a_takeover_needs_an_administrator_and_an_existing_account() {
     let mut world = with_vendor(NEWEST, &of_account("help"));
-    let command = takeover(&world, Authority::Full, of_account("nobody"));
-    for (by, refusal) in [
-        (Authority::Key("vendor".into()), Refusal::AdministratorsOnly),
-        (Authority::Full, Refusal::UserNotFound("nobody".into())),
+    for (by, account, refusal) in [
+        (
+            Authority::Key("vendor".into()),
+            "help",
+            Refusal::AdministratorsOnly,
+        ),
+        (
+            Authority::Full,
+            "nobody",
+            Refusal::UserNotFound("nobody".into()),
+        ),
     ] {
-        assert_eq!(apply(&mut world, by, command.clone()), Err(refusal));
+        let command = takeover(&world, Authority::Full, of_account(account));
+        assert_eq!(apply(&mut world, by, command), Err(refusal));
     }
 }
 
