@@ -1,7 +1,6 @@
 //! Tests of multi-node clusters: forming, membership changes, faults and recovery.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod backup;
 mod bootstrap;
 mod consistency;
 mod jobs;

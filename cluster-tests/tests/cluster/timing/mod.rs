@@ -2,6 +2,7 @@
 //!
 //! A proxy accepts the connections of a killed node, so even a kill is detected only by a timer.
 
+mod backup;
 mod chaos;
 mod disk;
 mod membership;

@@ -5,7 +5,8 @@ use std::process::Command;
 use cluster_tests::node::{binary, run_expecting_failure};
 use cluster_tests::{Cluster, SeededRng};
 
-use crate::{CONFIG, assert_property, put};
+use super::CONFIG;
+use crate::{assert_property, put};
 
 #[test]
 fn a_lost_cluster_is_restored_from_its_backup() {
