@@ -7,12 +7,14 @@ with its status and body.
 
 import hashlib
 import json
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import requests
 
 from harness.cli import run_cli
 from harness.contents.run import KEEPING, unpack
+from harness.faults.clock import Clock
 from harness.node import DOMAIN, Node
 from harness.paths import RELEASED
 from harness.released import differences
@@ -43,6 +45,14 @@ def entries(answer):
     return listed
 
 
+def clock_of(recorded):
+    """Starts an hour after the sample was written, because its job, file and login token expire."""
+    written = datetime.fromtimestamp(max(entry["timestamp"] for entry in entries(recorded[AUDIT_LOG])), UTC)
+    clock = Clock()
+    clock.jump(written + timedelta(hours=1) - clock.now())
+    return clock
+
+
 @pytest.mark.parametrize("load", [open_store, restore_backup])
 @pytest.mark.parametrize("sample", sorted(RELEASED.glob("*/sample")), ids=lambda folder: f"format {folder.parent.name}")
 def test_the_sample_gives_the_answers_of_its_release(sample, load):
@@ -50,7 +60,7 @@ def test_the_sample_gives_the_answers_of_its_release(sample, load):
     key, file = recorded.pop("key"), recorded.pop("file")
     login = recorded.pop("login", None)
     # The sample has an API secret of its own, which this option replaces with the one of the tests.
-    node = Node(KEEPING + LISTENER, ["--restore-access"], start=False)
+    node = Node(KEEPING + LISTENER, ["--restore-access"], start=False, faults=[clock_of(recorded)])
     load(node, sample)
     node.resume()
     try:
