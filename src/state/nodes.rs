@@ -243,6 +243,7 @@ pub mod arbitrary {
     use super::*;
 
     /// Two nodes that start and end a few times.
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let node = || (0..2u128).prop_map(Uuid::from_u128);
         prop_oneof![

@@ -102,6 +102,7 @@ pub mod arbitrary {
 
     use super::*;
 
+    #[inline]
     pub fn permissions() -> impl Strategy<Value = Permissions> {
         let scope = (prop::sample::select(Area::ALL.to_vec()), any::<bool>());
         let scope = scope.prop_map(|((area, _), writes)| Scope { area, writes });

@@ -197,6 +197,7 @@ pub mod arbitrary {
     use super::*;
     use crate::pubsub;
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let username = || {
             prop::sample::select(vec!["ann", "bob", "cyd"])

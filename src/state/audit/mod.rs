@@ -314,6 +314,7 @@ pub mod arbitrary {
 
     use super::*;
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let expire = (0..9_u64).prop_map(|id| {
             let hash = [7; 32];

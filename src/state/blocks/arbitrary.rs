@@ -6,11 +6,13 @@ use super::*;
 use crate::rosters::Subscription;
 use crate::sessions;
 
+#[inline]
 fn name() -> impl Strategy<Value = Localpart> {
     prop::sample::select(vec!["ann", "bob", "cyd"])
         .prop_filter_map("a name", |name| Localpart::parse(name).ok())
 }
 
+#[inline]
 fn jid() -> impl Strategy<Value = Jid> {
     let jids = prop::sample::select(vec![
         "ann@example.org",
@@ -21,10 +23,12 @@ fn jid() -> impl Strategy<Value = Jid> {
     jids.prop_filter_map("a JID", |jid| Jid::parse(jid).ok())
 }
 
+#[inline]
 fn list_name() -> impl Strategy<Value = Arc<str>> {
     prop::sample::select(vec!["blocked", "work"]).prop_map(Arc::from)
 }
 
+#[inline]
 fn list() -> impl Strategy<Value = List> {
     use StanzaKind::*;
     let peer = prop_oneof![
@@ -45,6 +49,7 @@ fn list() -> impl Strategy<Value = List> {
 }
 
 /// Commands that every format has.
+#[inline]
 pub(crate) fn blocking_command() -> BoxedStrategy<Command> {
     let jids = || prop::collection::vec(jid(), 0..3);
     prop_oneof![
@@ -55,6 +60,7 @@ pub(crate) fn blocking_command() -> BoxedStrategy<Command> {
     .boxed()
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let change = prop_oneof![
         (list_name(), list()).prop_map(|(name, list)| Change::Put(name, list)),

@@ -183,6 +183,7 @@ pub mod arbitrary {
 
     use super::*;
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let id = (0..9_u64).prop_map(|number| FeedEntryId {
             number,

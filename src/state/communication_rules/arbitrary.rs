@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::{groups, sessions};
 
+#[inline]
 fn party() -> impl Strategy<Value = Party> {
     prop_oneof![
         1 => Just(Party::Anyone),
@@ -17,6 +18,7 @@ fn party() -> impl Strategy<Value = Party> {
     ]
 }
 
+#[inline]
 fn rule() -> impl Strategy<Value = Arc<Rule>> {
     let action = prop_oneof![Just(Action::Allow), Just(Action::Deny)];
     (action, party(), party(), "[xy]?").prop_map(|(action, from, to, description)| {
@@ -30,6 +32,7 @@ fn rule() -> impl Strategy<Value = Arc<Rule>> {
     })
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let index = || option::of(0..3_usize);
     let changes = (option::of(party()), any::<Option<bool>>(), index());

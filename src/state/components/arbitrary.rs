@@ -23,6 +23,7 @@ pub(crate) fn domain() -> Domain {
     bare("irc.example.org").to_domain()
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<crate::Command> {
     let credentials = || {
         prop::sample::select(vec!["one", "two"]).prop_map(|secret| Credentials {

@@ -5,15 +5,18 @@ use proptest::prelude::*;
 
 use super::*;
 
+#[inline]
 fn user() -> impl Strategy<Value = Localpart> {
     prop::sample::select(vec!["ann", "bob"])
         .prop_filter_map("a name", |name| Localpart::parse(name).ok())
 }
 
+#[inline]
 fn id() -> impl Strategy<Value = Uuid> {
     (1..6_u128).prop_map(Uuid::from_u128)
 }
 
+#[inline]
 fn token() -> impl Strategy<Value = Token> {
     let signed = vec![
         TokenBinding::Exporter,
@@ -29,6 +32,7 @@ fn token() -> impl Strategy<Value = Token> {
     })
 }
 
+#[inline]
 fn presented() -> impl Strategy<Value = PresentedToken> {
     let parts = (1..5_u64, option::of(0..4_u32), any::<bool>());
     parts.prop_map(|(number, count, is_last)| PresentedToken {
@@ -38,6 +42,7 @@ fn presented() -> impl Strategy<Value = PresentedToken> {
     })
 }
 
+#[inline]
 pub fn login() -> impl Strategy<Value = DeviceLogin> {
     let text = || option::of("[a-z]{0,3}".prop_map(Into::into));
     let presented = option::weighted(0.3, presented());
@@ -51,6 +56,7 @@ pub fn login() -> impl Strategy<Value = DeviceLogin> {
     })
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         4 => (user(), login(), option::of(1..9_u64)).prop_map(|(user, login, session)| {

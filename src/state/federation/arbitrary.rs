@@ -52,6 +52,7 @@ pub(crate) fn target(node: &str) -> Target {
     }
 }
 
+#[inline]
 fn session() -> impl Strategy<Value = SessionRef> {
     (1..40_u64).prop_map(|serial| SessionRef {
         jid: jid("ann@example.org/phone"),
@@ -59,6 +60,7 @@ fn session() -> impl Strategy<Value = SessionRef> {
     })
 }
 
+#[inline]
 fn push() -> impl Strategy<Value = push::Command> {
     let result = (1..40_u64, any::<bool>()).prop_map(|(id, is_rejected)| PushResult {
         user: name("ann"),
@@ -75,6 +77,7 @@ fn push() -> impl Strategy<Value = push::Command> {
     ]
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<crate::Command> {
     let policy = prop::sample::select(vec![Policy::Allow, Policy::Deny, Policy::Push]);
     let rule = (policy, any::<bool>()).prop_map(|(policy, dialback)| Rule { policy, dialback });

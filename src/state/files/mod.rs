@@ -347,6 +347,7 @@ pub mod arbitrary {
     use super::*;
     use crate::testing::name;
 
+    #[inline]
     pub fn file() -> impl Strategy<Value = File> {
         let owner = prop::sample::select(vec!["ann", "bob", "cid"]).prop_map(name);
         (0..9_u8, owner, 0..50_u64).prop_map(|(id, owner, size)| File {
@@ -360,6 +361,7 @@ pub mod arbitrary {
         })
     }
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let limits = Limits {
             total: 150,

@@ -7,10 +7,12 @@ use proptest::prelude::*;
 
 use super::{Command, Definition, GroupRename, Sharing, SyncedGroup};
 
+#[inline]
 pub(crate) fn name() -> impl Strategy<Value = String> {
     prop::sample::select(vec!["Crew", "Drivers", "Night Shift"]).prop_map(String::from)
 }
 
+#[inline]
 fn jid() -> impl Strategy<Value = BareJid> {
     let jids = [
         "ann@example.org",
@@ -21,6 +23,7 @@ fn jid() -> impl Strategy<Value = BareJid> {
     prop::sample::select(jids.to_vec()).prop_filter_map("a JID", |text| BareJid::parse(text).ok())
 }
 
+#[inline]
 fn sharing() -> impl Strategy<Value = Sharing> {
     // Two groups can share a display name, and a display name can equal another group's name.
     let title = prop::sample::select(vec!["Crew", "Friends", "Team"]).prop_map(Into::into);
@@ -34,6 +37,7 @@ fn sharing() -> impl Strategy<Value = Sharing> {
     )
 }
 
+#[inline]
 fn definition() -> impl Strategy<Value = Definition> {
     let description = option::of("[a-z]{0,3}".prop_map(Box::from));
     let jids = || option::of(vec(jid(), 0..4));
@@ -49,6 +53,7 @@ fn definition() -> impl Strategy<Value = Definition> {
     )
 }
 
+#[inline]
 fn synced_group() -> impl Strategy<Value = SyncedGroup> {
     let id = option::of(Just([1; 16]));
     (name(), vec(jid(), 0..3), vec(jid(), 0..2), id).prop_map(|(name, joined, left, id)| {
@@ -63,6 +68,7 @@ fn synced_group() -> impl Strategy<Value = SyncedGroup> {
     })
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let groups = || vec(name(), 0..3);
     prop_oneof![

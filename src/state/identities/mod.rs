@@ -244,6 +244,7 @@ pub mod arbitrary {
         }
     }
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let user = || prop::sample::select(vec!["ann", "bob"]).prop_map(name);
         let access = prop::sample::select(vec![Access::Console, Access::SelfService]);

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 
 use super::*;
 
+#[inline]
 fn user() -> impl Strategy<Value = Localpart> {
     prop::sample::select(vec!["ann", "bob"])
         .prop_filter_map("a name", |name| Localpart::parse(name).ok())
@@ -21,6 +22,7 @@ pub fn issue(user: Localpart, name: Option<&str>, lifetime_ms: u64) -> Command {
     }))
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let new = (user(), option::of(Just("phone")), 1..9_000_u64);
     let revocation = (user(), option::of(1..20_u64));

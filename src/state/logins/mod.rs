@@ -196,6 +196,7 @@ pub mod arbitrary {
 
     use super::*;
 
+    #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let username = prop::sample::select(vec!["ann", "bob"])
             .prop_filter_map("a name", |name| Localpart::parse(name).ok());

@@ -28,6 +28,7 @@ impl Erased {
     }
 }
 
+#[inline]
 fn handling() -> impl Strategy<Value = Handling> {
     any::<[bool; 4]>().prop_map(|[is_chat, has_body, is_transient, is_private]| Handling {
         is_chat,
@@ -38,15 +39,18 @@ fn handling() -> impl Strategy<Value = Handling> {
     })
 }
 
+#[inline]
 fn to() -> impl Strategy<Value = Jid> {
     let bare = |jid: Jid| Jid::from(jid.bare);
     prop_oneof![jid(), jid().prop_map(bare)]
 }
 
+#[inline]
 fn stanza() -> impl Strategy<Value = Arc<str>> {
     "[a-z]{1,8}".prop_map(|text| format!("<message><body>{text}</body></message>").into())
 }
 
+#[inline]
 pub fn message() -> impl Strategy<Value = Message> {
     (to(), to(), stanza(), handling()).prop_map(|(from, to, stanza, handling)| Message {
         from,
@@ -56,6 +60,7 @@ pub fn message() -> impl Strategy<Value = Message> {
     })
 }
 
+#[inline]
 fn new_message() -> impl Strategy<Value = NewMessage> {
     (1..9_u64, to(), stanza(), handling()).prop_map(|(number, to, stanza, handling)| NewMessage {
         number,
@@ -66,6 +71,7 @@ fn new_message() -> impl Strategy<Value = NewMessage> {
     })
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let send = (jid(), 1..20_u64, vec(new_message(), 1..4));
     let send = send.prop_map(|(from, serial, messages)| Command::Send {
@@ -100,6 +106,7 @@ pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![4 => send, 1 => retract, 1 => purge, 1 => erase, 2 => restore, 3 => post, 1 => remove].boxed()
 }
 
+#[inline]
 fn post() -> impl Strategy<Value = Post> {
     let domain = crate::testing::domain;
     let user = || jid().prop_filter_map("a user", move |jid| jid.bare.local_user(&domain()));
@@ -150,6 +157,7 @@ fn post() -> impl Strategy<Value = Post> {
     })
 }
 
+#[inline]
 fn retraction() -> impl Strategy<Value = Retraction> {
     let tombstone = (1..20_u64, message(), any::<bool>());
     let tombstone = tombstone.prop_map(|(number, message, was_subject)| Tombstone {
@@ -181,6 +189,7 @@ fn retraction() -> impl Strategy<Value = Retraction> {
     })
 }
 
+#[inline]
 fn restored() -> impl Strategy<Value = ImportedMessage> {
     let parts = (0..2_000_000_000_000_i64, message(), any::<[bool; 2]>());
     parts.prop_map(|(at, message, [waits, is_groupchat])| ImportedMessage {
@@ -191,6 +200,7 @@ fn restored() -> impl Strategy<Value = ImportedMessage> {
     })
 }
 
+#[inline]
 pub(crate) fn location() -> impl Strategy<Value = MessageLocation> {
     let user = jid().prop_filter_map("a user", |jid| {
         jid.bare.local_user(&crate::testing::domain())

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use super::*;
 
 /// Uses a few keys, some of which are children of others.
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let key = || {
         prop_oneof![

@@ -13,10 +13,12 @@ use super::*;
 /// The SHA-1 of an avatar.
 const DIGEST: &str = "111f4b3c50d7b0df729d299bc6f8e9ef9066971f";
 
+#[inline]
 fn text(texts: &'static [&'static str]) -> impl Strategy<Value = Arc<str>> {
     prop::sample::select(texts).prop_map(Into::into)
 }
 
+#[inline]
 fn node() -> impl Strategy<Value = Arc<str>> {
     let names = &[
         "tea",
@@ -28,10 +30,12 @@ fn node() -> impl Strategy<Value = Arc<str>> {
     text(names)
 }
 
+#[inline]
 fn id() -> impl Strategy<Value = Arc<str>> {
     text(&["one", "two", DIGEST])
 }
 
+#[inline]
 fn payload() -> impl Strategy<Value = Arc<str>> {
     text(&[
         "",
@@ -40,6 +44,7 @@ fn payload() -> impl Strategy<Value = Arc<str>> {
     ])
 }
 
+#[inline]
 fn address() -> impl Strategy<Value = Address> {
     let name = |name| Localpart::parse(name).map(Host::Account);
     let hosts = [Ok(Host::Service), name("ann"), name("bob")].into_iter();
@@ -47,6 +52,7 @@ fn address() -> impl Strategy<Value = Address> {
     (prop::sample::select(hosts), node()).prop_map(|(host, node)| Address { host, node })
 }
 
+#[inline]
 fn jid() -> impl Strategy<Value = Jid> {
     let jids = vec![
         "ann@example.org",
@@ -56,6 +62,7 @@ fn jid() -> impl Strategy<Value = Jid> {
     prop::sample::select(jids).prop_filter_map("a JID", |text| Jid::parse(text).ok())
 }
 
+#[inline]
 fn actor() -> impl Strategy<Value = Actor> {
     (jid(), 0..3_u64).prop_map(|(jid, session)| Actor {
         user: jid.bare,
@@ -72,6 +79,7 @@ pub(crate) const LIMITS: Limits = Limits {
     subscribers: 2,
 };
 
+#[inline]
 fn settings() -> impl Strategy<Value = Vec<Setting>> {
     let access = prop::sample::select(vec![
         AccessModel::Open,
@@ -97,6 +105,7 @@ fn settings() -> impl Strategy<Value = Vec<Setting>> {
     vec(setting, 0..3)
 }
 
+#[inline]
 fn subscription() -> impl Strategy<Value = Option<Subscription>> {
     option::of(prop::sample::select(vec![
         Subscription::Pending,
@@ -104,6 +113,7 @@ fn subscription() -> impl Strategy<Value = Option<Subscription>> {
     ]))
 }
 
+#[inline]
 fn affiliation() -> impl Strategy<Value = Option<Affiliation>> {
     option::of(prop::sample::select(vec![
         Affiliation::Owner,
@@ -114,6 +124,7 @@ fn affiliation() -> impl Strategy<Value = Option<Affiliation>> {
     ]))
 }
 
+#[inline]
 pub(crate) fn revision() -> impl Strategy<Value = Revision> {
     let change = (node(), id(), option::of(0..5_u64), option::of(payload())).prop_map(
         |(node, id, expected, payload)| Change {
@@ -132,6 +143,7 @@ pub(crate) fn revision() -> impl Strategy<Value = Revision> {
 }
 
 /// For the commands of other collections that store part of their data in PEP nodes.
+#[inline]
 pub fn split() -> impl Strategy<Value = Split> {
     let expected = prop_oneof![3 => Just(None), 1 => Just(Some(digest("A")))];
     (option::of("[A-C]"), expected, revision()).prop_map(|(rest, expected, revision)| Split {
@@ -141,6 +153,7 @@ pub fn split() -> impl Strategy<Value = Split> {
     })
 }
 
+#[inline]
 fn publication() -> impl Strategy<Value = Command> {
     let item = (id(), payload()).prop_map(|(id, payload)| NewItem { id, payload });
     let options = prop_oneof![3 => Just(Vec::new()), 1 => settings()];
@@ -157,6 +170,7 @@ fn publication() -> impl Strategy<Value = Command> {
     )
 }
 
+#[inline]
 fn restoration() -> impl Strategy<Value = Command> {
     let item = (id(), payload(), 0..5_i64, option::of(jid()));
     let item = item.prop_map(|(id, payload, at, publisher)| ImportedItem {
@@ -198,6 +212,7 @@ fn restoration() -> impl Strategy<Value = Command> {
         )
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let by = || option::weighted(0.7, actor());
     let order = || (address(), by()).prop_map(|(address, by)| OwnerRequest { address, by });

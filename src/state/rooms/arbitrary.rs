@@ -11,20 +11,24 @@ use crate::sessions::arbitrary::jid;
 
 const USERS: [&str; 4] = ["ann", "bob", "cid", "admin"];
 
+#[inline]
 fn user() -> impl Strategy<Value = BareJid> {
     prop::sample::select(USERS.to_vec())
         .prop_map(|name| BareJid::parse(&format!("{name}@example.org")).unwrap())
 }
 
 /// Usually the serial of an early session, so that the session exists.
+#[inline]
 fn serial() -> impl Strategy<Value = u64> {
     prop_oneof![3 => 2..8_u64, 1 => 1..60_u64]
 }
 
+#[inline]
 fn nick() -> impl Strategy<Value = Resource> {
     prop::sample::select(vec!["Ann", "Bob"]).prop_map(|nick| Resource::parse(nick).unwrap())
 }
 
+#[inline]
 pub fn address() -> impl Strategy<Value = Address> {
     let room =
         prop::sample::select(vec!["tea", "mug"]).prop_map(|name| Localpart::parse(name).unwrap());
@@ -32,10 +36,12 @@ pub fn address() -> impl Strategy<Value = Address> {
         .prop_map(|(service, room)| Address { service, room })
 }
 
+#[inline]
 fn affiliation() -> impl Strategy<Value = Affiliation> {
     prop::sample::select(Affiliation::ALL.to_vec())
 }
 
+#[inline]
 fn user_or_group() -> impl Strategy<Value = UserOrGroup> {
     let group = || prop::sample::select(vec!["crew", "Night Shift"]).prop_map(str::to_owned);
     prop_oneof![
@@ -47,6 +53,7 @@ fn user_or_group() -> impl Strategy<Value = UserOrGroup> {
     ]
 }
 
+#[inline]
 fn settings() -> impl Strategy<Value = Settings> {
     (any::<[bool; 4]>(), 0..4_u32, option::of("[a-z]{0,3}")).prop_map(
         |([persistent, public, members_only, moderated], max_users, text)| Settings {
@@ -65,6 +72,7 @@ fn settings() -> impl Strategy<Value = Settings> {
     )
 }
 
+#[inline]
 fn definition() -> impl Strategy<Value = Definition> {
     let entry =
         (affiliation(), user_or_group(), any::<bool>()).prop_map(|(affiliation, name, once)| {
@@ -98,6 +106,7 @@ fn definition() -> impl Strategy<Value = Definition> {
         )
 }
 
+#[inline]
 fn change() -> impl Strategy<Value = Change> {
     let role = option::of(prop::sample::select(Role::ALL.to_vec()));
     let what = prop_oneof![
@@ -113,6 +122,7 @@ fn change() -> impl Strategy<Value = Change> {
     })
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         3 => definition().prop_map(|definition| Command::Define(Box::new(definition))),

@@ -7,14 +7,17 @@ use proptest::prelude::*;
 
 use super::{Command, Contact, ImportedRoster, Subscription, SubscriptionStanza};
 
+#[inline]
 fn jid(jids: &[&'static str]) -> impl Strategy<Value = BareJid> + use<> {
     prop::sample::select(jids.to_vec()).prop_filter_map("a JID", |text| BareJid::parse(text).ok())
 }
 
+#[inline]
 fn owner() -> impl Strategy<Value = BareJid> {
     jid(&["ann@example.org", "bob@example.org", "cyd@example.org"])
 }
 
+#[inline]
 fn contact() -> impl Strategy<Value = BareJid> {
     jid(&[
         "ann@example.org",
@@ -24,10 +27,12 @@ fn contact() -> impl Strategy<Value = BareJid> {
     ])
 }
 
+#[inline]
 fn nickname() -> impl Strategy<Value = Option<Box<str>>> {
     option::of(prop::sample::select(vec!["", "Tobi"]).prop_map(Box::from))
 }
 
+#[inline]
 fn groups() -> impl Strategy<Value = Vec<Box<str>>> {
     vec(
         prop::sample::select(vec!["Crew", "Drivers", "Friends"]).prop_map(Box::from),
@@ -35,10 +40,12 @@ fn groups() -> impl Strategy<Value = Vec<Box<str>>> {
     )
 }
 
+#[inline]
 fn subscription() -> impl Strategy<Value = Subscription> {
     (any::<bool>(), any::<bool>()).prop_map(|(has_to, has_from)| Subscription::of(has_to, has_from))
 }
 
+#[inline]
 pub fn stanza() -> impl Strategy<Value = SubscriptionStanza> {
     prop::sample::select(vec![
         SubscriptionStanza::Subscribe,
@@ -48,6 +55,7 @@ pub fn stanza() -> impl Strategy<Value = SubscriptionStanza> {
     ])
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let entry = || {
         let entry = (nickname(), groups(), subscription());

@@ -8,16 +8,19 @@ use proptest::prelude::*;
 use super::*;
 use crate::devices;
 
+#[inline]
 pub fn jid() -> impl Strategy<Value = Jid> {
     ("ann|bob|cid", "phone|desk").prop_filter_map("a JID", |(name, resource)| {
         Jid::parse(&format!("{name}@example.org/{resource}")).ok()
     })
 }
 
+#[inline]
 fn serial() -> impl Strategy<Value = u64> {
     1..20_u64
 }
 
+#[inline]
 fn presence() -> impl Strategy<Value = Presence> {
     let show = prop::sample::select(vec![Show::Online, Show::Away, Show::Dnd, Show::Unknown]);
     let text = || option::of("[a-z]{0,8}");
@@ -32,6 +35,7 @@ fn presence() -> impl Strategy<Value = Presence> {
     )
 }
 
+#[inline]
 fn new_session() -> impl Strategy<Value = NewSession> {
     let device = option::weighted(0.3, devices::arbitrary::login().prop_map(Box::new));
     let parts = (
@@ -63,6 +67,7 @@ fn new_session() -> impl Strategy<Value = NewSession> {
     )
 }
 
+#[inline]
 fn kick() -> impl Strategy<Value = Command> {
     (jid(), any::<bool>()).prop_filter_map("a name", |(jid, all)| {
         Some(Command::Kick {
@@ -72,6 +77,7 @@ fn kick() -> impl Strategy<Value = Command> {
     })
 }
 
+#[inline]
 fn activity() -> impl Strategy<Value = Activity> {
     let parts = (jid(), serial(), 0..9_i64, 0..4_u64);
     parts.prop_map(|(jid, serial, active, confirmed)| Activity {
@@ -82,6 +88,7 @@ fn activity() -> impl Strategy<Value = Activity> {
     })
 }
 
+#[inline]
 fn received() -> impl Strategy<Value = Received> {
     (jid(), vec(1..9_u64, 0..4)).prop_filter_map("a name", |(jid, messages)| {
         let user = jid.bare.local_user(&crate::testing::domain())?;
@@ -89,6 +96,7 @@ fn received() -> impl Strategy<Value = Received> {
     })
 }
 
+#[inline]
 fn relocation() -> impl Strategy<Value = Move> {
     let parts = (jid(), serial(), 1..12_u64, 0..2_u128, 1..12_u64);
     parts.prop_map(|(jid, serial, from, node, incarnation)| Move {
@@ -99,6 +107,7 @@ fn relocation() -> impl Strategy<Value = Move> {
     })
 }
 
+#[inline]
 fn seen() -> impl Strategy<Value = LastSeen> {
     (jid(), 0..9_i64).prop_filter_map("a name", |(jid, at)| {
         let user = jid.bare.local_user(&crate::testing::domain())?;
@@ -107,6 +116,7 @@ fn seen() -> impl Strategy<Value = LastSeen> {
     })
 }
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         6 => new_session().prop_map(Command::Open),

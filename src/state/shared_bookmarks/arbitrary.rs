@@ -8,6 +8,7 @@ use super::*;
 use crate::testing::name;
 use crate::{groups, rooms};
 
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let remote = || {
         Just("lobby@rooms.elsewhere.org")

@@ -1,4 +1,7 @@
 //! Proptest strategies for proposals. They draw from few names, so that commands interact.
+//!
+//! Every strategy in this crate is `#[inline]`, so that only the tests that call it generate its code.
+//! Otherwise each debug build of the server would.
 
 use std::sync::Arc;
 
@@ -20,6 +23,7 @@ use crate::{
     sessions, users, vcards, webhooks,
 };
 
+#[inline]
 fn names() -> impl Strategy<Value = Localpart> {
     prop::sample::select(vec!["ann", "bob", "cid", "dee"]).prop_map(name)
 }
@@ -52,6 +56,7 @@ fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
     }
 }
 
+#[inline]
 pub(crate) fn any_command() -> BoxedStrategy<Command> {
     prop_oneof![
         4 => user().prop_map(Command::Users),
@@ -91,6 +96,7 @@ pub(crate) fn any_command() -> BoxedStrategy<Command> {
 }
 
 /// An effect on an object that the random commands also use.
+#[inline]
 pub fn effect() -> impl Strategy<Value = Effect> {
     let message = || messages::arbitrary::message().prop_map(Arc::new);
     let session = || {
@@ -272,6 +278,7 @@ pub fn config(cases: u32) -> ProptestConfig {
     }
 }
 
+#[inline]
 pub(crate) fn proposal() -> impl Strategy<Value = Proposal> {
     let precondition = prop::option::weighted(0.2, Just(no_such_group()));
     (any_command(), any::<u128>(), any::<bool>(), precondition).prop_map(
@@ -325,19 +332,23 @@ fn no_such_group() -> Box<Precondition> {
     })
 }
 
+#[inline]
 pub fn proposals(max_len: usize) -> impl Strategy<Value = Vec<Proposal>> {
     prop::collection::vec(proposal(), 0..max_len)
 }
 
+#[inline]
 fn text() -> impl Strategy<Value = Option<Box<str>>> {
     prop::option::of("[a-z]{0,3}".prop_map(Into::into))
 }
 
+#[inline]
 fn some_properties() -> impl Strategy<Value = Vec<users::Property>> {
     prop::collection::vec(("[ab]", "[a-z]{0,2}"), 0..3)
 }
 
 /// Native SCRAM credentials, or a weak hash imported from another server.
+#[inline]
 fn verifier() -> impl Strategy<Value = Verifier> {
     let weak = Credential::new(&[7; 24], 4096, &[1; 20], &[2; 20]).unwrap();
     let keys = vec![Verifier::dummy(4096), Verifier::new(weak, None)];
@@ -356,6 +367,7 @@ pub fn create(username: &str) -> Command {
     Command::Users(users::Command::Create(vec![new]))
 }
 
+#[inline]
 fn new_user() -> impl Strategy<Value = users::NewUser> {
     (names(), text(), text(), verifier(), some_properties()).prop_map(
         |(username, name, email, verifier, properties)| users::NewUser {
@@ -369,6 +381,7 @@ fn new_user() -> impl Strategy<Value = users::NewUser> {
     )
 }
 
+#[inline]
 fn changes() -> impl Strategy<Value = users::Changes> {
     let parts = (
         prop::option::of(verifier()),
@@ -384,6 +397,7 @@ fn changes() -> impl Strategy<Value = users::Changes> {
     })
 }
 
+#[inline]
 fn user() -> impl Strategy<Value = users::Command> {
     prop_oneof![
         3 => prop::collection::vec(new_user(), 1..3).prop_map(|mut new| {
@@ -414,6 +428,7 @@ fn user() -> impl Strategy<Value = users::Command> {
     ]
 }
 
+#[inline]
 fn directory_user() -> impl Strategy<Value = users::DirectoryUser> {
     let vcard = prop::option::of(pubsub::arbitrary::split().prop_map(Arc::new));
     let photo = prop::option::of(Just("two").prop_map(Into::into));
@@ -436,6 +451,7 @@ fn directory_user() -> impl Strategy<Value = users::DirectoryUser> {
     )
 }
 
+#[inline]
 fn import() -> impl Strategy<Value = audit::Command> {
     (0..10_u8, any::<bool>()).prop_map(|(id, begins)| match begins {
         true => audit::Command::BeginImport([id; 32]),
@@ -444,6 +460,7 @@ fn import() -> impl Strategy<Value = audit::Command> {
 }
 
 /// A job's number is the log index of its `Begin` command.
+#[inline]
 fn job() -> impl Strategy<Value = jobs::Command> {
     let user = user().prop_filter("lines are in format 2", |command| {
         encoding::encode(2, command).is_ok()
@@ -498,6 +515,7 @@ fn job() -> impl Strategy<Value = jobs::Command> {
     ]
 }
 
+#[inline]
 fn account() -> impl Strategy<Value = (Localpart, users::User)> {
     (names(), text(), verifier()).prop_map(|(username, name, verifier)| {
         let user = users::User {
@@ -514,6 +532,7 @@ fn account() -> impl Strategy<Value = (Localpart, users::User)> {
     })
 }
 
+#[inline]
 fn certificate() -> impl Strategy<Value = certificates::Command> {
     let set = |chain: String| {
         let key = format!("key of {chain}");
@@ -525,6 +544,7 @@ fn certificate() -> impl Strategy<Value = certificates::Command> {
     ]
 }
 
+#[inline]
 fn lockout() -> impl Strategy<Value = lockouts::Command> {
     prop_oneof![
         names().prop_map(lockouts::Command::Lock),
@@ -533,6 +553,7 @@ fn lockout() -> impl Strategy<Value = lockouts::Command> {
 }
 
 /// The list of administrators changes when an account is deleted or renamed.
+#[inline]
 fn admins() -> impl Strategy<Value = properties::Command> {
     let value = prop::sample::select(vec![
         "",
