@@ -206,7 +206,7 @@ pub(crate) fn with_log(dir: &Path, write: impl AsyncFnOnce(&Log)) {
         let actors = Arc::new(Actors::start().expect("actors"));
         let store = Store::default();
         let views = actors.views();
-        let node = raft::open(dir, &store, actors, raft::StartMode::Standalone)
+        let node = raft::open(dir, None, &store, actors, raft::StartMode::Standalone)
             .await
             .expect("the directory opens");
         let log = Log {
