@@ -9,11 +9,11 @@ import socket
 import pytest
 
 from harness.cli import run_cli
+from harness.imports import NULL, decisions, notes
 from harness.metrics import metric
 from harness.node import DOMAIN, Node
 from harness.openfire import ADMIN, run, run_import, write_dump
 from harness.waiting import TIMEOUT
-from migration.support import NULL, decisions, notes
 
 DEFAULT_SECRET = {"xmpp.component.defaultSecret": "the default"}
 

@@ -6,10 +6,10 @@ import socket
 import pytest
 
 from harness.cli import cli_output
+from harness.imports import EXTERNAL_USERS, LDAP, ROOM, SERVICE, compare, counts, decisions, notes
 from harness.node import DOMAIN, Node
 from harness.openfire import ADMIN, run, run_import, write_dump
 from harness.rest import create_user
-from migration.support import EXTERNAL_USERS, LDAP, ROOM, SERVICE, compare, counts, decisions, notes
 
 RULES, BOOKMARKS = "communication rules", "shared bookmarks"
 ARCHIVING, MAX_AGE = "conversation.messageArchiving", "conversation.maxAge"

@@ -11,11 +11,11 @@ import pytest
 
 from harness.cli import run_cli
 from harness.console import Visitor
+from harness.imports import NULL, decisions, notes
 from harness.node import DOMAIN, Node
 from harness.openfire import ADMIN, run, run_import, write_dump
 from harness.rest import create_user
 from harness.xmpp.client import Raw
-from migration.support import NULL, decisions, notes
 
 PERMISSION = "xmpp.server.permission"
 

@@ -3,12 +3,12 @@
 import pytest
 
 from harness.directory import change
+from harness.imports import EXTERNAL_USERS, LDAP, ROOM, SERVICE, archive, compare, counts, group_jid, message
 from harness.node import DOMAIN, Node
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.servers import slapd as directory
 from harness.servers.slapd import OPEN, entry
-from migration.support import EXTERNAL_USERS, LDAP, ROOM, SERVICE, archive, compare, counts, group_jid, message
 
 ADMINS = "admin.authorizedJIDs"
 RIGHTS = (ADMINS, "xmpp.muc.sysadmin.jid", "xmpp.muc.create.jid", "xmpp.pubsub.sysadmin.jid", "xmpp.pubsub.create.jid")

@@ -8,6 +8,7 @@ import re
 import pytest
 import requests
 
+from harness.imports import LDAP, decisions, message
 from harness.node import DOMAIN, PASSWORD, Node
 from harness.openfire import ADMIN, DUMP, SECURITY, run, run_import, write_dump
 from harness.rest import create_user
@@ -15,7 +16,6 @@ from harness.servers import slapd as directory
 from harness.servers.slapd import OPEN, entry
 from harness.xmpp.client import Raw
 from harness.xmpp.stanzas import ask
-from migration.support import LDAP, decisions, message
 
 
 def set_property(node, key, value):

@@ -9,12 +9,12 @@ import requests
 
 from harness.browser import WebBrowser
 from harness.cluster import start_cluster
+from harness.imports import EXTERNAL_USERS, ROOM, SERVICE, archive, compare, counts, group_jid, login, message, page
 from harness.node import DOMAIN, PASSWORD, Node
 from harness.openfire import ADMIN, run, write_dump
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.stanzas import finish
-from migration.support import EXTERNAL_USERS, ROOM, SERVICE, archive, compare, counts, group_jid, login, message, page
 
 EXTERNAL_GROUPS = {"provider.group.className": "org.jivesoftware.openfire.group.JDBCGroupProvider"}
 DAY = 24 * 3600

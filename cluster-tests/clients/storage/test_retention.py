@@ -9,12 +9,12 @@ import pytest
 from harness.chat_api import archived, bodies
 from harness.cluster import start_cluster
 from harness.health import overview
+from harness.imports import EXTERNAL_USERS, message
 from harness.metrics import is_leader, metric
 from harness.node import OLD
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.waiting import eventually
-from migration.support import EXTERNAL_USERS, message
 
 UNLIMITED = "[xmpp]\narchive_days = 0\narchive_messages = 0\n"
 AGES = {"old": 400, "recent": 2, "newer": 1, "newest": 0}

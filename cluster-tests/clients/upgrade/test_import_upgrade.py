@@ -12,11 +12,11 @@ import requests
 
 from harness.chat_api import send
 from harness.cli import cli_environment
+from harness.imports import EXTERNAL_USERS, SERVICE, archive, compare, counts
 from harness.node import DOMAIN, OLD, Node, jid
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.waiting import TIMEOUT
-from migration.support import EXTERNAL_USERS, SERVICE, archive, compare, counts
 
 pytestmark = pytest.mark.needs("release")
 
