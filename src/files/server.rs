@@ -131,7 +131,7 @@ mod tests {
         let mut config = Config::default();
         config.files.listen = Some("127.0.0.1:0".parse().unwrap());
         let bound = FileListener::bind(&config).unwrap().unwrap();
-        assert_ne!(bound.port(), 0);
+        assert_ne!(bound.address().port(), 0);
         config.files.listen = Some(bound.address);
         let error = FileListener::bind(&config).unwrap_err().to_string();
         assert!(error.contains(&bound.address.to_string()), "{error}");
