@@ -44,7 +44,7 @@ fn encode_with_capacity<T: Serialize>(
     check(format)?;
     let mut bytes = Vec::with_capacity(capacity);
     bytes.push(format);
-    formats::with_format(format, || postcard::to_extend(value, bytes)).map_err(|error| {
+    formats::with_format(format, || postcard::to_io(value, bytes)).map_err(|error| {
         formats::take_required().map_or_else(
             || DecodeError::Corrupt(error.to_string()),
             DecodeError::NeedsFormat,
