@@ -17,6 +17,7 @@ from harness.cli import run_cli
 from harness.node import DOMAIN, PASSWORD, Node, is_listening
 from harness.paths import ROOT
 from harness.ports import free_ports
+from harness.servers.peers import ERLANG
 from harness.waiting import eventually
 from harness.xmpp.client import HEADER, Raw, wait_for_pubsub
 from harness.xmpp.stanzas import ask, change, finish
@@ -133,7 +134,7 @@ def test_everyone_logs_in_to_ejabberd(source, tmp_path):
     }
     # This is the function behind `ejabberdctl import_piefxis`, which would need a system user and epmd.
     load = 'io:format("imported: ~p~n", [catch ejabberd_piefxis:import_file(<<"users.xml">>)])'
-    with running(["erl", "-noinput", "-mnesia", "dir", '"database"', "-s", "ejabberd", "-eval", load], tmp_path, environment) as output:
+    with running([*ERLANG, "-mnesia", "dir", '"database"', "-s", "ejabberd", "-eval", load], tmp_path, environment) as output:
         assert eventually(lambda: re.search("imported: (.*)\n", output()), "the import")[1] == "ok"
         sessions = check_accounts(port)
         assert "eve@example.com" in ask(sessions["ann"], "<blocklist xmlns='urn:xmpp:blocking'/>")

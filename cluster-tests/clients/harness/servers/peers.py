@@ -20,6 +20,8 @@ from harness.waiting import eventually
 from harness.xmpp.streams import BackgroundClient
 
 COMPONENT_SECRET = "a component's secret"
+# One scheduler that does not spin while it is idle. With the defaults, a start takes minutes on a busy machine.
+ERLANG = ("erl", "-noinput", "+S", "1", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none")
 serials = itertools.count()
 
 
@@ -289,12 +291,10 @@ class Ejabberd(ThirdParty):
               {"mod_s2s_dialback: {}" if self.dialback else ""}
               {"mod_shared_roster: {}" if self.everybody else ""}
         """)
-        # One scheduler that does not spin while it is idle.
-        frugal = ["+S", "1", "+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]
         options = '[{label, <<"Everybody">>}, {all_users, true}, {displayed_groups, [<<"all">>]}]'
         group = ["-eval", f'mod_shared_roster:create_group(<<"{self.domain}">>, <<"all">>, {options})'] if self.everybody else []
         self.run(
-            *["erl", "-noinput", *frugal, "-mnesia", "dir", f'"{self.folder}"', "-s", "ejabberd", *group],
+            *[*ERLANG, "-mnesia", "dir", f'"{self.folder}"', "-s", "ejabberd", *group],
             ERL_LIBS=str(self.libraries.parent),
             EJABBERD_CONFIG_PATH=str(config),
             EJABBERD_LOG_PATH=str(self.folder / "ejabberd.log"),
