@@ -25,8 +25,8 @@ def receiver(tmp_path):
 def start(receiver):
     nodes = []
 
-    def start(config="", **more):
-        nodes.append(Node(allowing(receiver) + config, **more).serving())
+    def start(**more):
+        nodes.append(Node(allowing(receiver), **more).serving())
         return ready(nodes)[-1]
 
     yield start
@@ -91,16 +91,6 @@ def test_a_webhook_keeps_the_scopes_of_its_deleted_key(start, receiver):
     assert failure(call(node, "PUT", f"/webhooks/{webhook}", json=wider)) == INVALID
     cli_output(node, "webhook", "take-over", webhook, "--scope", "users:read,groups:read")
     succeeds(call(node, "PUT", f"/webhooks/{webhook}", json=wider))
-
-
-def test_format_4_allows_only_an_unlimited_takeover(start, receiver):
-    node = start("[cluster]\nformat = 4\n")
-    key, webhook = vendor(node, receiver, account(node))
-    refused = take_over(node, webhook)
-    assert refused.status_code == 503 and "store format 5" in refused.text
-    succeeds(call(node, "DELETE", f"/keys/{key}"))
-    assert failure(take_over(node, webhook)) == INVALID
-    succeeds(take_over(node, webhook, unlimited=True))
 
 
 @pytest.mark.needs("release")
