@@ -160,7 +160,7 @@ export HEARTH_TEST_SEED ?= 0
 export PROPTEST_RNG_SEED ?= $(HEARTH_TEST_SEED)
 
 # Tests that start processes often wait, so more of them run at once than there are cores.
-WORKERS ?= 5
+WORKERS ?= 4
 PYTEST_SUITE := $(PYTEST) -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder --durations 10 cluster-tests/clients
 THREADS := --test-threads 3
 # The names of the ignored Rust tests whose reason starts with $(1).
@@ -170,7 +170,7 @@ EXTENDED = --ignored $(addprefix --skip ,$(call ignored,slow) $(call ignored,wri
 # Also compiles the black-box tests, which run later.
 crate-tests:
 	$(ALL_TESTS) --tests --no-run
-	$(ALL_TESTS) --lib -- --skip timing::
+	$(ALL_TESTS) --lib -- $(THREADS) --skip timing::
 
 crate-tests-extended:
 	$(ALL_TESTS) --lib -- $(EXTENDED) --skip timing::
