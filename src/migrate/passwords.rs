@@ -15,7 +15,7 @@ use hearth_base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Ve
 use hearth_service::import::line::Account;
 use hearth_xml::Element;
 use sha1::Sha1;
-use sha2::{Digest, Sha256, Sha512};
+use sha2::{Digest, Sha256};
 
 use super::problem::{DumpError, Result};
 
@@ -78,9 +78,8 @@ impl SecretDecryptor {
             return Self::default();
         };
         let salt = security.and_then(|security| security.salt.as_ref());
-        let salted = salt.map(|salt| {
-            pbkdf2::pbkdf2_hmac_array::<Sha512, 32>(key.as_bytes(), salt, KDF_ITERATIONS).to_vec()
-        });
+        let salted = salt
+            .map(|salt| hearth_kdf::pbkdf2_sha512(key.as_bytes(), salt, KDF_ITERATIONS).to_vec());
         let plain = Sha1::digest(key.as_bytes()).to_vec();
         Self {
             keys: [plain].into_iter().chain(salted).collect(),
@@ -122,14 +121,7 @@ impl SecretDecryptor {
 fn matches_password(credential: &Credential, password: &str) -> bool {
     let hash = credential.hash();
     let (salt, rounds) = (credential.salt(), credential.iterations());
-    let salted = match hash {
-        ScramHash::Sha1 => {
-            pbkdf2::pbkdf2_hmac_array::<Sha1, 20>(password.as_bytes(), salt, rounds).to_vec()
-        }
-        ScramHash::Sha256 => {
-            pbkdf2::pbkdf2_hmac_array::<Sha256, 32>(password.as_bytes(), salt, rounds).to_vec()
-        }
-    };
+    let salted = hash.salted(password.as_bytes(), salt, rounds);
     hash.digest(&hash.hmac(&salted, b"Client Key")) == credential.stored_key()
 }
 

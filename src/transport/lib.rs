@@ -7,6 +7,7 @@
 //! connections, resolver         HTTP/2 over mutual TLS; a caching DNS resolver
 //! credentials, names            node certificates, derived from the cluster's secret, and their
 //!                               names
+//! router                        routes a request to its gRPC service
 //! key_cache                     for tests: shares the key that is derived from that secret
 //! raft, cluster, files, relay   the generated messages and gRPC services
 //! ```
@@ -17,10 +18,12 @@ mod credentials;
 mod key_cache;
 mod names;
 mod resolver;
+mod router;
 
 pub use connections::{Dialer, Incoming, Peer};
 pub use credentials::Credentials;
 pub use names::{NodeName, PeerName};
+pub use router::Router;
 
 #[allow(missing_docs, clippy::all, clippy::pedantic, clippy::unwrap_used)]
 pub mod raft {

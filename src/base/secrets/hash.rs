@@ -1,8 +1,6 @@
 //! The hash functions of the SCRAM mechanisms.
 
 use ring::{digest, hmac};
-use sha1::Sha1;
-use sha2::Sha256;
 
 /// The hash of a SCRAM mechanism. The weaker one is first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,12 +33,10 @@ impl ScramHash {
     }
 
     /// `Hi(password, salt, iterations)`. It is slow on purpose.
-    pub(super) fn salted(self, password: &[u8], salt: &[u8], iterations: u32) -> Vec<u8> {
+    pub fn salted(self, password: &[u8], salt: &[u8], iterations: u32) -> Vec<u8> {
         match self {
-            Self::Sha1 => pbkdf2::pbkdf2_hmac_array::<Sha1, 20>(password, salt, iterations).into(),
-            Self::Sha256 => {
-                pbkdf2::pbkdf2_hmac_array::<Sha256, 32>(password, salt, iterations).into()
-            }
+            Self::Sha1 => hearth_kdf::pbkdf2_sha1(password, salt, iterations).into(),
+            Self::Sha256 => hearth_kdf::pbkdf2_sha256(password, salt, iterations).into(),
         }
     }
 

@@ -56,8 +56,7 @@ async fn member(dir: &Path, config: &Store, joined: Option<Identity>) -> Member 
     let incoming = Incoming::accept(listener, &credentials).unwrap();
     let server = tokio::spawn(async move {
         Server::builder()
-            .add_service(service)
-            .serve_with_incoming(incoming)
+            .serve_with_incoming(service, incoming)
             .await
             .unwrap()
     });

@@ -19,7 +19,7 @@ use hearth_cluster::{
 };
 use hearth_http::tls::NodeCertificates;
 use hearth_raft::{Identity, OpenError, StartMode};
-use hearth_transport::{Credentials, Dialer, Incoming, NodeName};
+use hearth_transport::{Credentials, Dialer, Incoming, NodeName, Router};
 use tokio::net::TcpListener;
 use tonic::transport::Server as Grpc;
 use uuid::Uuid;
@@ -193,11 +193,11 @@ async fn start_rpc_server(
         Arc::default(),
         Arc::new(known.map_or_else(OnceLock::new, OnceLock::from)),
     );
-    let services = grpc_server()
-        .add_service(hearth_raft::RaftService::new(Arc::clone(&raft)))
-        .add_service(RelayService::new(Arc::clone(&cluster)))
-        .add_service(FileService::new(Arc::clone(&cluster)))
-        .add_service(ClusterService::new(
+    let services = Router::default()
+        .with(hearth_raft::RaftService::new(Arc::clone(&raft)))
+        .with(RelayService::new(Arc::clone(&cluster)))
+        .with(FileService::new(Arc::clone(&cluster)))
+        .with(ClusterService::new(
             Arc::clone(&cluster),
             Arc::clone(&identity),
             uuid,
@@ -205,7 +205,7 @@ async fn start_rpc_server(
             config.cluster.newest_format(),
         ));
     let task = AbortOnDrop(tokio::spawn(async move {
-        if let Err(error) = services.serve_with_incoming(incoming).await {
+        if let Err(error) = grpc_server().serve_with_incoming(services, incoming).await {
             tracing::error!(%error, "the cluster listener has stopped");
         }
     }));

@@ -395,8 +395,8 @@ async fn a_burst_of_cancelled_calls_leaves_the_connection_open() {
     client.write_all(&burst).await.unwrap();
 
     let incoming = stream::iter([std::io::Result::Ok(connection)]).chain(stream::pending());
-    let server = grpc_server().add_service(RelayService::new(Arc::default()));
-    tokio::spawn(server.serve_with_incoming(incoming));
+    let services = Router::default().with(RelayService::new(Arc::default()));
+    tokio::spawn(grpc_server().serve_with_incoming(services, incoming));
     let last_response = async {
         loop {
             let mut head = [0; 9];
