@@ -97,8 +97,12 @@ fn client_key(hash: ScramHash, password: &str, salt: &[u8], iterations: u32) -> 
 fn salted(hash: ScramHash, password: &str, salt: &[u8], iterations: u32) -> Vec<u8> {
     let password = password.as_bytes();
     match hash {
-        ScramHash::Sha1 => hearth_kdf::pbkdf2_sha1(password, salt, iterations).into(),
-        ScramHash::Sha256 => hearth_kdf::pbkdf2_sha256(password, salt, iterations).into(),
+        ScramHash::Sha1 => {
+            pbkdf2::pbkdf2_hmac_array::<sha1::Sha1, 20>(password, salt, iterations).into()
+        }
+        ScramHash::Sha256 => {
+            pbkdf2::pbkdf2_hmac_array::<sha2::Sha256, 32>(password, salt, iterations).into()
+        }
     }
 }
 
