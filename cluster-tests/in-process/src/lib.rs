@@ -1,5 +1,5 @@
 //! Tests of logic, through the REST API, the console and XMPP. Each test starts its own
-//! [`TestNode`](harness::TestNode) inside this process.
+//! `TestNode` inside this process.
 //!
 //! They share one binary, because every binary links the whole server.
 #![cfg(test)]
