@@ -25,7 +25,12 @@ spec:
   successfulJobsHistoryLimit: 1
   jobTemplate:
     spec:
-      backoffLimit: 3
+      backoffLimit: 6
+      # After status 7, the backup has been written without data that no node has, which another attempt would lack too.
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: {containerName: backup, operator: In, values: [7]}
       template:
         metadata:
           labels:

@@ -3,6 +3,7 @@
 //! It is written under a temporary name and renamed when complete, so a partial file is never
 //! mistaken for a backup.
 
+use std::cmp::Ordering;
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
@@ -131,22 +132,32 @@ fn folder(path: &Path) -> &Path {
     parent.unwrap_or(Path::new("."))
 }
 
-/// Deletes all but the newest `count` backups in the directory of `backup`. Only files with
-/// generated names are considered.
+/// Keeps `backup` and the `count - 1` before it in its directory, and deletes older ones. Only files
+/// with generated names are considered. A later name comes from a wrong clock, and nothing shows
+/// which clock that was, so such a file is neither counted nor deleted.
 ///
 /// # Errors
 /// An I/O error occurred.
 pub(crate) fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
-    let mut all = Vec::new();
+    let mut older = Vec::new();
     for entry in fs::read_dir(folder(backup))? {
         let entry = entry?;
-        if is_generated_name(&entry.file_name().to_string_lossy()) {
-            all.push(entry.path());
+        let (name, path) = (entry.file_name(), entry.path());
+        if !is_generated_name(&name.to_string_lossy()) {
+            continue;
+        }
+        match Some(name.as_os_str()).cmp(&backup.file_name()) {
+            Ordering::Less => older.push(path),
+            Ordering::Equal => {}
+            Ordering::Greater => eprintln!(
+                "hearth: {} is dated in the future, so --keep leaves it alone; check the clock",
+                path.display()
+            ),
         }
     }
-    all.sort();
-    let old = all.len().saturating_sub(count);
-    all.iter().take(old).try_for_each(fs::remove_file)
+    older.sort();
+    let mut surplus = older.iter().rev().skip(count.saturating_sub(1));
+    surplus.try_for_each(fs::remove_file)
 }
 
 /// Whether `name` has the format of [`file_name`].
@@ -200,6 +211,19 @@ mod tests {
         target.write_all(b"x").unwrap();
         assert_eq!(target.finish().unwrap(), None);
         assert!(!fs::metadata("/dev/null").unwrap().is_file());
+    }
+
+    #[test]
+    fn a_backup_from_the_future_displaces_no_other() {
+        let dir = tempfile::tempdir().unwrap();
+        let all = [1, 2, 3, 900].map(|day| file_name(Timestamp(day * 86_400_000)));
+        for name in &all {
+            fs::write(dir.path().join(name), "").unwrap();
+        }
+        for count in [2, 1] {
+            keep_newest(&dir.path().join(&all[2]), count).unwrap();
+            assert_eq!(names(dir.path()), all[3 - count..]);
+        }
     }
 
     #[test]
