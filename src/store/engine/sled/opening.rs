@@ -146,7 +146,35 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCop
         mebibytes = length >> 20,
         "the disk has no room for a copy of the log, so it is recovered in place"
     );
-    copy_contents(&path, &OpenOptions::new().write(true).open(&path)?).map(|()| None)
+    let file = OpenOptions::new().write(true).open(&path)?;
+    #[cfg(target_os = "linux")]
+    if is_copy_on_write(rustix::fs::fstatfs(&file)?.f_type.into()) {
+        return drop_cached_pages(&file).map(|()| None);
+    }
+    copy_contents(&path, &file).map(|()| None)
+}
+
+/// Whether the file system of this type (statfs(2)) writes changes to new blocks. While a snapshot holds the old
+/// ones, rewriting a file takes as much space as copying it.
+#[cfg(target_os = "linux")]
+fn is_copy_on_write(magic: i128) -> bool {
+    const BTRFS: i128 = 0x9123_683E;
+    const ZFS: i128 = 0x2FC1_2FC1;
+    const BCACHEFS: i128 = 0xCA45_1A4E;
+    // The width and the sign of the field depend on the platform.
+    matches!(magic & 0xFFFF_FFFF, BTRFS | ZFS | BCACHEFS)
+}
+
+/// Makes sled read what is on the disk, as after a power failure, and not what a failed write has left in memory.
+#[cfg(target_os = "linux")]
+fn drop_cached_pages(file: &File) -> io::Result<()> {
+    file.sync_all()?;
+    Ok(rustix::fs::fadvise(
+        file,
+        0,
+        None,
+        rustix::fs::Advice::DontNeed,
+    )?)
 }
 
 /// Checks that sled can open a file of this length, and returns the space that is free besides.
