@@ -302,8 +302,9 @@ bench-federation: bench-binaries venv ## Benchmark federation against Prosody (n
 bench-overload: bench-binaries venv ## Benchmark login waves, failures and floods (needs root, Prosody, ejabberd and dnsmasq; BENCH, HEARTH_BEFORE)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
 
-bench-storage: bench-binaries venv ## Benchmark the archive's disk use, the start and a cold search (HEARTH_BEFORE, MESSAGES)
+bench-storage: bench-binaries venv ## Benchmark the archive's disk use, the start, a cold search and a join (HEARTH_BEFORE, MESSAGES)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
+	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_join.py
 
 clean: ## Remove the build output
 	$(CARGO) clean

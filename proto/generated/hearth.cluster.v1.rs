@@ -255,11 +255,33 @@ pub struct StatusResponse {
     /// What it knows to have been announced to operators.
     #[prost(message, repeated, tag = "31")]
     pub announcements: ::prost::alloc::vec::Vec<Announcement>,
-    /// The archive limits in its configuration; 0 is no limit. Absent while it starts, and before format 5.
-    #[prost(uint32, optional, tag = "32")]
+    /// Absent before format 5.
+    #[prost(message, optional, tag = "32")]
+    pub config: ::core::option::Option<SharedConfig>,
+    /// The inodes of its data disk. The total is 0 if they are unlimited or unknown.
+    #[prost(uint64, tag = "33")]
+    pub inodes_free: u64,
+    #[prost(uint64, tag = "34")]
+    pub inodes_total: u64,
+}
+/// The keys of a node's configuration that affect the whole cluster.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SharedConfig {
+    /// Absent if the key is omitted; 0 is no limit.
+    #[prost(uint32, optional, tag = "1")]
     pub archive_days: ::core::option::Option<u32>,
-    #[prost(uint64, optional, tag = "33")]
+    #[prost(uint64, optional, tag = "2")]
     pub archive_messages: ::core::option::Option<u64>,
+    #[prost(message, repeated, tag = "3")]
+    pub digests: ::prost::alloc::vec::Vec<KeyDigest>,
+}
+/// Lets nodes compare a value without disclosing it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeyDigest {
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    #[prost(fixed32, tag = "2")]
+    pub digest: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MemberHost {
@@ -455,6 +477,9 @@ pub struct ReadTableRequest {
     /// The receiver first applies the log up to this index.
     #[prost(uint64, tag = "4")]
     pub index: u64,
+    /// Whether the receiver may leave out records that it lacks. Releases before format 5 would not notice that.
+    #[prost(bool, tag = "5")]
+    pub detects_gaps: bool,
 }
 /// The first records of the range. Only an empty response means that there are no more.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -468,6 +493,47 @@ pub struct TableRecord {
     pub key: u64,
     #[prost(bytes = "bytes", tag = "2")]
     pub value: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TableRange {
+    #[prost(uint32, tag = "1")]
+    pub space: u32,
+    #[prost(uint64, tag = "2")]
+    pub start: u64,
+    #[prost(uint64, tag = "3")]
+    pub end: u64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FindDamageRequest {
+    /// The receiver first applies the log up to this index.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    /// The records that it reads, besides those that it suspects itself.
+    #[prost(message, repeated, tag = "2")]
+    pub suspected: ::prost::alloc::vec::Vec<TableRange>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FindDamageResponse {
+    #[prost(message, repeated, tag = "1")]
+    pub damage: ::prost::alloc::vec::Vec<TableRange>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ScrubRequest {
+    /// The receiver begins a scrub, unless it has begun one since it applied this log entry.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ScrubResponse {
+    #[prost(uint32, tag = "1")]
+    pub percent: u32,
+    #[prost(bool, tag = "2")]
+    pub finished: bool,
+    #[prost(uint64, tag = "3")]
+    pub repairs: u64,
+    /// What is still damaged afterwards, or why the scrub has failed.
+    #[prost(string, optional, tag = "4")]
+    pub problem: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CompactRequest {
@@ -997,6 +1063,53 @@ pub mod cluster_client {
                 .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "CheckRejoin"));
             self.inner.unary(req, path, codec).await
         }
+        /// Verifies everything on the receiver's disk, and returns the progress. Releases before format 5 implement neither this nor the next.
+        pub async fn scrub(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ScrubRequest>,
+        ) -> std::result::Result<tonic::Response<super::ScrubResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/Scrub",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "Scrub"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns the records that the receiver lacks.
+        pub async fn find_damage(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FindDamageRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::FindDamageResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.cluster.v1.Cluster/FindDamage",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.cluster.v1.Cluster", "FindDamage"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -1123,6 +1236,19 @@ pub mod cluster_server {
             request: tonic::Request<super::CheckRejoinRequest>,
         ) -> std::result::Result<
             tonic::Response<super::CheckRejoinResponse>,
+            tonic::Status,
+        >;
+        /// Verifies everything on the receiver's disk, and returns the progress. Releases before format 5 implement neither this nor the next.
+        async fn scrub(
+            &self,
+            request: tonic::Request<super::ScrubRequest>,
+        ) -> std::result::Result<tonic::Response<super::ScrubResponse>, tonic::Status>;
+        /// Returns the records that the receiver lacks.
+        async fn find_damage(
+            &self,
+            request: tonic::Request<super::FindDamageRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::FindDamageResponse>,
             tonic::Status,
         >;
     }
@@ -1923,6 +2049,94 @@ pub mod cluster_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = CheckRejoinSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/Scrub" => {
+                    #[allow(non_camel_case_types)]
+                    struct ScrubSvc<T: Cluster>(pub Arc<T>);
+                    impl<T: Cluster> tonic::server::UnaryService<super::ScrubRequest>
+                    for ScrubSvc<T> {
+                        type Response = super::ScrubResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ScrubRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::scrub(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ScrubSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.cluster.v1.Cluster/FindDamage" => {
+                    #[allow(non_camel_case_types)]
+                    struct FindDamageSvc<T: Cluster>(pub Arc<T>);
+                    impl<
+                        T: Cluster,
+                    > tonic::server::UnaryService<super::FindDamageRequest>
+                    for FindDamageSvc<T> {
+                        type Response = super::FindDamageResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FindDamageRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cluster>::find_damage(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FindDamageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -11,6 +11,7 @@ use std::sync::mpsc;
 use bytes::Bytes;
 use hearth_state::files::FileHash;
 use hearth_state::messages::Erased;
+use hearth_state::tables::RequiredKeys;
 use hearth_state::{State, Table};
 use tokio::sync::oneshot;
 
@@ -115,6 +116,10 @@ impl FrozenState for Arc<State> {
 
     fn table_keys(&self, table: Table) -> Range<u64> {
         State::table_keys(self, table)
+    }
+
+    fn required_keys(&self, table: Table) -> RequiredKeys {
+        State::required_keys(self, table)
     }
 
     fn erased(&self) -> Erased {

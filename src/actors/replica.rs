@@ -11,6 +11,7 @@ pub use hearth_state::Applied;
 use hearth_state::Table;
 use hearth_state::files::FileHash;
 use hearth_state::messages::Erased;
+use hearth_state::tables::RequiredKeys;
 
 /// A broken invariant. The state can no longer be trusted, so the node must stop.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -24,6 +25,9 @@ pub trait FrozenState: Send + 'static {
 
     /// The range of keys in a table that this state refers to.
     fn table_keys(&self, table: Table) -> Range<u64>;
+
+    /// The keys of that range that must have a record.
+    fn required_keys(&self, table: Table) -> RequiredKeys;
 
     /// The erased messages within that range.
     fn erased(&self) -> Erased;

@@ -1,48 +1,148 @@
-//! Combines the limits that the members' configurations set for the message archive.
+//! Derives the limits of the message archive from the stored ones and the members' configurations.
 //!
-//! A purge deletes messages on all nodes, so it must not depend on which node leads. Each member states
-//! its limits in its status, and the most generous ones apply.
+//! A purge deletes messages on all nodes, so it must depend neither on which node leads nor on one node's file:
+//!
+//! - A limit starts as the longest value among the members, where an omitted key has its default.
+//! - Any member's stated value lengthens it. It shortens only when all members state a shorter one.
+//! - After a restore or a recovery, it shortens only once an administrator has confirmed that.
+//!
+//! Older formats store no limits. The first rule then applies each time, and a member whose value is unknown may
+//! keep everything.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::fmt::Display;
 
-use crate::{Cluster, MemberStatus, Overview};
+use hearth_base::config::Xmpp;
+use hearth_raft::Identity;
+use hearth_state::nodes::{ArchiveLimits, Retention};
+use hearth_state::{FormatRules, State};
+use hearth_transport::cluster::SharedConfig;
 
-/// `xmpp.archive_days` and `xmpp.archive_messages`. In both, 0 is no limit.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ArchiveLimits {
-    pub days: u32,
-    pub messages: u64,
+use crate::raft_group::RaftMember;
+use crate::{Cluster, Overview};
+
+/// One limit. Zero, the default of `T`, is unlimited.
+struct Limit<T> {
+    key: &'static str,
+    initial: T,
+    stated: fn(&SharedConfig) -> Option<T>,
+    stored: fn(ArchiveLimits) -> T,
 }
 
-impl ArchiveLimits {
-    pub const UNLIMITED: Self = Self {
-        days: 0,
-        messages: 0,
-    };
+const DAYS: Limit<u32> = Limit {
+    key: "xmpp.archive_days",
+    initial: Xmpp::DEFAULT_ARCHIVE_DAYS,
+    stated: |config| config.archive_days,
+    stored: |limits| limits.days,
+};
 
-    /// The limits that keep whatever either of the two keeps.
-    fn longest(self, other: Self) -> Self {
-        Self {
-            days: std::cmp::max_by_key(self.days, other.days, |days| (*days == 0, *days)),
-            messages: std::cmp::max_by_key(self.messages, other.messages, |count| {
-                (*count == 0, *count)
-            }),
+const MESSAGES: Limit<u64> = Limit {
+    key: "xmpp.archive_messages",
+    initial: Xmpp::DEFAULT_ARCHIVE_MESSAGES,
+    stated: |config| config.archive_messages,
+    stored: |limits| limits.messages,
+};
+
+fn longest<T: Copy + Default + Ord>(values: impl IntoIterator<Item = T>) -> T {
+    let length = |value: &T| (*value == T::default(), *value);
+    values.into_iter().max_by_key(length).unwrap_or_default()
+}
+
+impl<T: Copy + Default + Display + Ord> Limit<T> {
+    fn current(&self, overview: &Overview) -> Option<T> {
+        overview
+            .retention
+            .map(|stored| (self.stored)(stored.limits))
+    }
+
+    fn requested(&self, overview: &Overview) -> T {
+        let current = self.current(overview);
+        longest(overview.members.iter().map(|member| match member.config() {
+            Some(config) => (self.stated)(config).or(current).unwrap_or(self.initial),
+            None => current.unwrap_or_default(),
+        }))
+    }
+
+    fn effective(&self, overview: &Overview) -> T {
+        let requested = self.requested(overview);
+        match overview.may_shorten() {
+            true => requested,
+            false => longest([requested, self.current(overview).unwrap_or_default()]),
         }
+    }
+
+    /// Says why the limit is not what the file of some member suggests.
+    fn finding(&self, overview: &Overview) -> Option<String> {
+        let (key, effective, requested) =
+            (self.key, self.effective(overview), self.requested(overview));
+        let kept = match effective == T::default() {
+            true => format!("{key} stays 0 (unlimited)"),
+            false => format!("{key} stays {effective}"),
+        };
+        if requested != effective {
+            return Some(format!(
+                "{kept} after a restore or a recovery, until `hearth cluster confirm-retention` shortens it to {requested}"
+            ));
+        }
+        let groups = overview.members_by(|config| Some((self.stated)(config)));
+        if groups
+            .keys()
+            .all(|value| value.unwrap_or(self.initial) == effective)
+        {
+            return None;
+        }
+        let groups = groups.iter().map(|(value, names)| match value {
+            Some(value) => format!("{value} on {}", names.join(", ")),
+            None => format!("not set on {}", names.join(", ")),
+        });
+        let groups: Vec<_> = groups.chain(overview.unknown_archive_limits()).collect();
+        Some(format!(
+            "{kept} until all nodes state the same value ({})",
+            groups.join("; ")
+        ))
     }
 }
 
-fn stated_by(member: &MemberStatus) -> Option<ArchiveLimits> {
-    member.report.as_ref()?.archive_limits
+/// What follows from the stored limits and the members' configurations.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RetentionPlan {
+    /// The limits that a purge applies.
+    pub effective: ArchiveLimits,
+    /// Shorter than `effective` while that needs a confirmation.
+    pub requested: ArchiveLimits,
+    /// What the state should hold, if anything can be stored yet.
+    pub to_store: Option<Retention>,
 }
 
 impl Overview {
-    /// The longest limits among the members that state theirs.
-    pub fn stated_archive_limits(&self) -> ArchiveLimits {
-        let stated = self.members.iter().filter_map(stated_by);
-        stated
-            .reduce(ArchiveLimits::longest)
-            .unwrap_or(ArchiveLimits::UNLIMITED)
+    pub fn retention_plan(&self) -> RetentionPlan {
+        let effective = ArchiveLimits {
+            days: DAYS.effective(self),
+            messages: MESSAGES.effective(self),
+        };
+        let can_begin = FormatRules::of(self.format).stores_archive_limits()
+            && self.may_shorten()
+            && self.unknown_archive_limits().is_none();
+        let cluster = self.retention.map(|stored| stored.cluster);
+        let cluster = cluster.or(can_begin.then_some(self.cluster));
+        RetentionPlan {
+            effective,
+            requested: ArchiveLimits {
+                days: DAYS.requested(self),
+                messages: MESSAGES.requested(self),
+            },
+            to_store: cluster.map(|cluster| Retention {
+                limits: effective,
+                cluster,
+            }),
+        }
+    }
+
+    /// False from a restore or a recovery until the confirmation.
+    fn may_shorten(&self) -> bool {
+        match self.retention {
+            Some(stored) => stored.cluster == self.cluster,
+            None => !Identity::has_inherited_data(self.cluster),
+        }
     }
 
     /// Names the members whose limits are unknown, if there are any, each with the reason.
@@ -50,86 +150,138 @@ impl Overview {
         let unknown = self
             .members
             .iter()
-            .filter(|member| stated_by(member).is_none());
+            .filter(|member| member.config().is_none());
         let reasons: Vec<_> = unknown
             .map(|member| match &member.report {
                 None => format!("{} does not answer", member.name),
-                Some(_) => format!("{} is starting or runs a release before 0.5", member.name),
+                Some(_) => format!("{} runs a release before 0.5", member.name),
             })
             .collect();
         (!reasons.is_empty()).then(|| reasons.join(", "))
     }
 
-    /// The message of the finding, if the members state different limits.
-    pub(crate) fn archive_limits_conflict(&self) -> Option<String> {
-        let mut names = BTreeMap::<ArchiveLimits, Vec<&str>>::new();
-        for member in &self.members {
-            if let Some(limits) = stated_by(member) {
-                names.entry(limits).or_default().push(&member.name);
-            }
-        }
-        let groups: Vec<_> = names
-            .iter()
-            .map(|(ArchiveLimits { days, messages }, names)| {
-                format!("{days} and {messages} on {}", names.join(", "))
-            })
+    /// The message of the finding, if a limit is not what some member's file suggests.
+    pub(crate) fn retention_finding(&self) -> Option<String> {
+        let findings: Vec<_> = [DAYS.finding(self), MESSAGES.finding(self)]
+            .into_iter()
+            .flatten()
             .collect();
-        (groups.len() > 1).then(|| format!(
-            "the nodes differ in xmpp.archive_days or xmpp.archive_messages ({}), so the values that keep the most apply; set the same on all nodes",
-            groups.join("; ")
-        ))
-    }
-}
-
-/// This node's limits, and the longest that it has last seen among the members.
-#[derive(Default)]
-pub(crate) struct KnownLimits {
-    own: OnceLock<ArchiveLimits>,
-    longest: Mutex<ArchiveLimits>,
-}
-
-impl KnownLimits {
-    pub(crate) fn own(&self) -> Option<ArchiveLimits> {
-        self.own.get().copied()
-    }
-
-    pub(crate) fn observe(&self, overview: &Overview) {
-        let (stated, mut longest) = (overview.stated_archive_limits(), self.lock());
-        *longest = match overview.unknown_archive_limits() {
-            Some(_) => longest.longest(stated),
-            None => stated,
-        };
-    }
-
-    fn lock(&self) -> MutexGuard<'_, ArchiveLimits> {
-        self.longest.lock().unwrap_or_else(PoisonError::into_inner)
+        if findings.is_empty() {
+            return None;
+        }
+        Some(
+            match self
+                .unknown_archive_limits()
+                .filter(|_| self.retention.is_none())
+            {
+                Some(reasons) => format!(
+                    "{} and {} delete nothing until every member's values are known: {reasons}",
+                    DAYS.key, MESSAGES.key
+                ),
+                None => findings.join("; "),
+            },
+        )
     }
 }
 
 impl Cluster {
-    /// Sets the limits that this node states. Only the first call has an effect.
-    pub fn set_archive_limits(&self, own: ArchiveLimits) {
-        if self.archive_limits.own.set(own).is_ok() {
-            *self.archive_limits.lock() = own;
-        }
+    /// The plan of the last [`Overview`], which is a few seconds old at most. A purge needs a new one.
+    pub fn last_retention_plan(&self) -> RetentionPlan {
+        *self.retention_plan.borrow()
     }
 
-    /// The cluster's limits as last seen, for reports. A purge needs a new [`Overview`].
-    pub fn last_archive_limits(&self) -> ArchiveLimits {
-        *self.archive_limits.lock()
+    /// The limits of the archive, without asking the members.
+    pub fn archive_limits(&self, state: &State) -> ArchiveLimits {
+        let stored = state.nodes.retention().map(|stored| stored.limits);
+        stored.unwrap_or_else(|| self.last_retention_plan().effective)
+    }
+
+    /// Whether this process has created the cluster, and it lacks members that the bootstrap expected.
+    pub fn lacks_founding_members(&self) -> bool {
+        self.group.members().len() < self.own.founding_members
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use uuid::{Builder, Uuid};
+
     use super::*;
+    use crate::health_report::tests::overview;
+
+    const OMITTED: i64 = -1;
+    const DOWN: i64 = -2;
+
+    fn cluster(stored: Option<u32>, stated: [i64; 3]) -> Overview {
+        let mut overview = overview(3, |_| ());
+        overview.format = hearth_base::formats::NEWEST;
+        overview.retention = stored.map(|days| Retention {
+            limits: ArchiveLimits {
+                days,
+                messages: MESSAGES.initial,
+            },
+            cluster: overview.cluster,
+        });
+        for (member, days) in overview.members.iter_mut().zip(stated) {
+            member.report.take_if(|_| days == DOWN);
+            if let Some(report) = &mut member.report {
+                report.config.get_or_insert_default().archive_days = days.try_into().ok();
+            }
+        }
+        overview
+    }
 
     #[test]
-    fn each_archive_limit_is_the_longest_and_zero_is_unlimited() {
-        for case in [[(30, 9), (365, 5), (365, 9)], [(0, 5), (365, 0), (0, 0)]] {
-            let [one, other, longest] =
-                case.map(|(days, messages)| ArchiveLimits { days, messages });
-            assert_eq!([one.longest(other), other.longest(one)], [longest; 2]);
+    fn one_member_lengthens_a_limit_and_only_all_shorten_it() {
+        for (stored, stated, days, is_finding) in [
+            (None, [OMITTED; 3], 365, false),
+            (None, [30, OMITTED, 30], 365, true),
+            (None, [30, 0, 900], 0, true),
+            (Some(365), [365, OMITTED, DOWN], 365, false),
+            (Some(30), [30, 60, DOWN], 60, true),
+            (Some(30), [30, 30, OMITTED], 30, true),
+            (Some(0), [OMITTED; 3], 0, true),
+            (Some(0), [30, 30, OMITTED], 0, true),
+            (Some(90), [30, 30, DOWN], 90, true),
+            (Some(90), [30, 30, 60], 60, true),
+            (Some(0), [30; 3], 30, false),
+        ] {
+            let overview = cluster(stored, stated);
+            let plan = overview.retention_plan();
+            let found = (plan.effective.days, overview.retention_finding().is_some());
+            assert_eq!(found, (days, is_finding), "{stored:?} {stated:?}");
+            assert_eq!(plan.to_store.map(|new| new.limits), Some(plan.effective));
+        }
+    }
+
+    #[test]
+    fn nothing_is_stored_in_an_older_format_or_before_all_members_have_answered() {
+        let incomplete = cluster(None, [30, 30, DOWN]);
+        assert_eq!(incomplete.retention_plan(), RetentionPlan::default());
+        let old = Overview {
+            format: 4,
+            ..cluster(None, [30, 60, 30])
+        }
+        .retention_plan();
+        assert_eq!((old.effective.days, old.to_store), (60, None));
+    }
+
+    #[test]
+    fn a_restored_cluster_lengthens_a_limit_but_does_not_shorten_it() {
+        for (stored, stated, days) in [
+            (Some(90), 30, (90, 30)),
+            (Some(90), 120, (120, 120)),
+            (Some(0), OMITTED, (0, 0)),
+            (None, OMITTED, (0, 365)),
+        ] {
+            let mut overview = cluster(stored, [stated; 3]);
+            overview.cluster = Builder::from_custom_bytes([1; 16]).into_uuid();
+            let plan = overview.retention_plan();
+            assert_eq!((plan.effective.days, plan.requested.days), days);
+            assert_eq!(
+                plan.to_store.map(|new| new.cluster),
+                stored.map(|_| Uuid::nil())
+            );
         }
     }
 }

@@ -26,7 +26,7 @@ use tonic::Code;
 use uuid::Uuid;
 
 use super::PeerClient;
-use super::archive_limits::KnownLimits;
+use super::archive_limits::RetentionPlan;
 use super::calls::{CallHandler, Calls};
 use super::diagnostics::DiagnosticsSource;
 use super::files::{
@@ -69,7 +69,7 @@ pub struct Cluster {
     pub(super) own: LocalNode,
     pub(super) history: Arc<History>,
     pub(super) diagnostics: DiagnosticsSource,
-    pub(super) archive_limits: Arc<KnownLimits>,
+    pub(super) retention_plan: watch::Sender<RetentionPlan>,
     pub(super) relay: Relay,
     pub(super) calls: Arc<Calls>,
     pub(super) replicator: FileReplicator,
@@ -100,6 +100,8 @@ impl LocalNode {
             formats: (formats::OLDEST, config.newest_format()),
             data_dir: data_dir.to_owned(),
             certificate_overrides: Vec::new(),
+            config: None,
+            founding_members: 0,
             draining: Arc::default(),
             is_stalled: Arc::default(),
         }
@@ -130,7 +132,7 @@ impl Cluster {
             views,
             pinned_snapshots,
             diagnostics: DiagnosticsSource::default(),
-            archive_limits: Arc::default(),
+            retention_plan: watch::Sender::default(),
             pin_query: CoalescedQuery::default(),
             heartbeats,
             admin,

@@ -14,7 +14,8 @@
 //! files            receipt and replication of uploaded files, which are not in the log either
 //! storage          migration, repair and compaction of the nodes' stores, and their disk space
 //! rate_limit       cluster-wide rate limits
-//! archive_limits   combines the members' limits for the message archive
+//! archive_limits   derives the archive's limits from the members' configurations
+//! shared_config    compares the other keys that one node applies for the whole cluster
 //! raft_group       traits for what the cluster logic needs from Raft, peers and time
 //! openraft_group   implements them with openraft and gRPC; the simulation in `tests` has its own
 //!                  implementation
@@ -56,12 +57,13 @@ pub mod restart;
 mod rpc;
 pub mod scheduling;
 mod server;
+mod shared_config;
 mod status;
 mod storage;
 #[cfg(test)]
 mod tests;
 
-pub use archive_limits::ArchiveLimits;
+pub use archive_limits::RetentionPlan;
 pub use calls::CallHandler;
 pub use client::propose::Proposer;
 pub use client::read::Reads;
@@ -79,8 +81,10 @@ pub use rate_limit::Quota;
 pub use relay::{Delivery, RelayError};
 pub use rpc::client::PeerClient;
 pub use server::{ClusterService, FileService, RelayService};
+pub use shared_config::shared_config;
+pub use status::waiting::StartupWait;
 pub use status::{MemberStatus, Overview, Upgrade};
-pub use storage::Compaction;
+pub use storage::{Compaction, Scrub};
 
 /// Why the cluster cannot serve a request right now. A write may or may not have been executed, so
 /// a retry must use the same request id.

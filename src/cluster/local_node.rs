@@ -12,6 +12,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::jid::Domain;
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::{Authority, Command, LogEntry, Proposal, RequestId};
+use hearth_transport::cluster::SharedConfig;
 use uuid::Uuid;
 
 use super::raft_group::{RaftCallError, RaftClient};
@@ -28,6 +29,10 @@ pub struct LocalNode {
     pub data_dir: PathBuf,
     /// The keys of its configuration that take precedence over the cluster certificate.
     pub certificate_overrides: Vec<String>,
+    /// The keys of its configuration that affect the whole cluster.
+    pub config: Option<SharedConfig>,
+    /// If this process has created the cluster, the number of members that it expects.
+    pub founding_members: usize,
     /// Whether this node is draining. A draining node must not become the leader again.
     pub draining: Arc<AtomicBool>,
     /// Whether its disk has stalled. Then it must not become the leader either.

@@ -117,7 +117,7 @@ impl Dump {
             DumpContents::Openfire(openfire, _) => (openfire.report(), openfire.tally()),
             DumpContents::Accounts(accounts) => (accounts.report(), accounts.tally()),
         };
-        let days = Xmpp::default().archive_days;
+        let days = Xmpp::DEFAULT_ARCHIVE_DAYS;
         let begin = Timestamp::now().earlier(DAY * days);
         if let Some(oldest) = tally.oldest.filter(|oldest| *oldest < begin) {
             let age = Timestamp::now()

@@ -5,11 +5,14 @@
 //! node.json   the node's identity
 //! log/        the Raft log; before store format 4 also the tables
 //! tables/     the audit log, the archive, PubSub payloads and the change feed
-//! snapshots/  the newest snapshot
+//! snapshots/  the newest snapshot; twice on a node that is the only voter
 //! index/      the index of archived messages; rebuilt if missing
 //! files/      uploaded files; missing ones are fetched from other nodes
 //! applying    which entries are being applied, to report a crash loop
 //! diverged    why the node must not start, if it has diverged from its cluster
+//! transfer    how far the tables of an incoming snapshot have arrived
+//! unrepaired  the damaged records that a start checks again
+//! accepted-losses  what `hearth recover` has accepted, until it is in the log
 //! hearth.sock the CLI's socket to the running node
 //! set-aside-* damaged data that a repair has replaced
 //! ```
@@ -23,14 +26,14 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hearth_store::engine::{Engine, LogEngine, TableReader, damaged};
+use hearth_store::engine::{Batch, Engine, LogEngine, TableReader};
 use hearth_store::file_ownership::{DataDirLock, first_inaccessible};
 use hearth_store::files::FILES_DIR;
 use hearth_store::writer::Writer;
 
 use super::identity::{IDENTITY_FILE, Identity};
 use super::log_store::{CacheLimits, RecoveredLog};
-use super::snapshot::SnapshotStore;
+use super::snapshot::{NeededSnapshot, SnapshotStore};
 use super::types::NodeId;
 
 pub(super) const LOG_DIR: &str = "log";
@@ -47,6 +50,15 @@ pub enum OpenError {
         "the store in {dir} is damaged ({reason}); nothing was changed: restore it from a backup, or run `hearth recover` to save what is readable"
     )]
     Damaged { dir: PathBuf, reason: String },
+    /// The log and the identity are intact, but no snapshot covers the purged entries. Another member's would do.
+    #[error(
+        "the store in {dir} is damaged ({reason}); nothing was changed: restore it from a backup, or, in a cluster, add another member to the seeds"
+    )]
+    SnapshotMissing {
+        dir: PathBuf,
+        reason: String,
+        needed: NeededSnapshot,
+    },
     /// There is an identity but no log.
     #[error(
         "{file} says this is node {node_id}, but its log is gone; a node must not reuse its id without its log: restore it from a backup, or run `hearth recover` to save what is readable"
@@ -79,7 +91,10 @@ impl OpenError {
     pub const fn is_damage(&self) -> bool {
         matches!(
             self,
-            Self::Damaged { .. } | Self::LogMissing { .. } | Self::IdentityMissing(_)
+            Self::Damaged { .. }
+                | Self::SnapshotMissing { .. }
+                | Self::LogMissing { .. }
+                | Self::IdentityMissing(_)
         )
     }
 
@@ -125,8 +140,7 @@ impl DataDir {
             Some(identity) => check_identity(dir, identity, log),
             None => new().map_err(|error| OpenError::disk(dir, error)),
         };
-        // The node will vouch for its log before it writes anything.
-        Self::open_then(dir, engine, decide, |engine| engine.activate())
+        Self::open_then(dir, engine, decide, activate)
     }
 
     /// Opens the directory, which stays unchanged until the first write. `decide` gets the saved identity, if any, and the log, and returns the
@@ -136,14 +150,17 @@ impl DataDir {
         engine: &Engine,
         decide: impl FnOnce(Option<Identity>, &RecoveredLog) -> Result<Identity, OpenError>,
     ) -> Result<Self, OpenError> {
-        Self::open_then(dir, engine, decide, |_| Ok(()))
+        Self::open_then(dir, engine, decide, |_, _, _| Ok(())).map_err(|error| match error {
+            OpenError::SnapshotMissing { dir, reason, .. } => OpenError::Damaged { dir, reason },
+            error => error,
+        })
     }
 
     fn open_then(
         dir: &Path,
         engine: &Engine,
         decide: impl FnOnce(Option<Identity>, &RecoveredLog) -> Result<Identity, OpenError>,
-        once_verified: fn(&mut dyn LogEngine) -> io::Result<()>,
+        once_verified: fn(&mut dyn LogEngine, &mut RecoveredLog, &SnapshotStore) -> io::Result<()>,
     ) -> Result<Self, OpenError> {
         let disk = |error| OpenError::disk(dir, error);
         fs::create_dir_all(dir).map_err(disk)?;
@@ -159,17 +176,19 @@ impl DataDir {
         }
         let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)).map_err(disk)?;
         let read = |reader: &dyn TableReader| RecoveredLog::read(reader, CacheLimits::default());
-        let (mut engine, log) = engine
+        let (mut engine, mut log) = engine
             .open_verified(&dir.join(LOG_DIR), read)
             .map_err(disk)?;
         let reader = engine.reader();
-        check_snapshot(&snapshots, &log).map_err(disk)?;
         let is_new = saved.is_none();
-        if is_new && !(log.is_empty() && snapshots.newest().is_none()) {
+        if is_new
+            && !(log.is_empty() && snapshots.newest().is_none() && snapshots.damage().is_none())
+        {
             return Err(OpenError::IdentityMissing(dir.to_owned()));
         }
         let identity = decide(saved, &log)?;
-        once_verified(&mut *engine).map_err(disk)?;
+        check_snapshot(dir, &snapshots, &log, &*reader)?;
+        once_verified(&mut *engine, &mut log, &snapshots).map_err(disk)?;
         snapshots.delete_leftovers().map_err(disk)?;
         let writer = Writer::start(engine).map_err(disk)?;
         Ok(Self {
@@ -182,6 +201,25 @@ impl DataDir {
             is_new,
         })
     }
+}
+
+/// Makes a verified directory ready for Raft, which vouches for its log before it writes anything.
+fn activate(
+    engine: &mut dyn LogEngine,
+    log: &mut RecoveredLog,
+    snapshots: &SnapshotStore,
+) -> io::Result<()> {
+    let last = snapshots
+        .newest()
+        .and_then(|newest| newest.meta.last_log_id);
+    let ops = last.map_or(Ok(Vec::new()), |last| log.continue_after(last))?;
+    engine.activate()?;
+    if !ops.is_empty() {
+        engine.write(Batch { ops })?;
+        engine.sync()?;
+        *log = RecoveredLog::read(&*engine.reader(), CacheLimits::default())?;
+    }
+    snapshots.discard_damaged()
 }
 
 pub(super) fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
@@ -216,20 +254,34 @@ fn log_missing(dir: &Path, identity: &Identity) -> OpenError {
 }
 
 /// The snapshot must cover the purged part of the log.
-fn check_snapshot(snapshots: &SnapshotStore, log: &RecoveredLog) -> io::Result<()> {
-    let Some(purged) = log.purged() else {
+fn check_snapshot(
+    dir: &Path,
+    snapshots: &SnapshotStore,
+    log: &RecoveredLog,
+    reader: &dyn TableReader,
+) -> Result<(), OpenError> {
+    let Some((purged, committed)) = log.purged().zip(log.committed_or_purged()) else {
         return Ok(());
     };
-    match snapshots.newest().and_then(|kept| kept.meta.last_log_id) {
-        Some(covered) if covered.index >= purged => Ok(()),
-        Some(covered) => Err(damaged(format_args!(
-            "the log begins after entry {purged}, but the snapshot ends at {}",
-            covered.index
-        ))),
-        None => Err(damaged(format_args!(
-            "the log begins after entry {purged}, but there is no snapshot of the earlier entries"
-        ))),
+    let gap = match snapshots.newest().and_then(|kept| kept.meta.last_log_id) {
+        Some(covered) if covered.index >= purged => return Ok(()),
+        Some(covered) => format!("the snapshot ends at {}", covered.index),
+        None => "there is no snapshot of the earlier entries".to_owned(),
+    };
+    let reason = snapshots
+        .damage()
+        .unwrap_or_else(|| format!("the log begins after entry {purged}, but {gap}"));
+    let dir = dir.to_owned();
+    // Another node's snapshot may refer to records that this one lacks, and tables in sled cannot be repaired.
+    if reader.disk().is_some_and(|disk| !disk.is_segmented()) {
+        return Err(OpenError::Damaged { dir, reason });
     }
+    let needed = NeededSnapshot { purged, committed };
+    Err(OpenError::SnapshotMissing {
+        dir,
+        reason,
+        needed,
+    })
 }
 
 /// The log also records the node's identity, and is written before the identity file.

@@ -15,6 +15,7 @@ use hearth_state::Table;
 use hearth_state::messages::is_same_message;
 use hearth_store::engine::Keyspace;
 use hearth_store::index_keys;
+use hearth_store::segments::Damage;
 use tonic::Status;
 
 use super::node::RaftNode;
@@ -130,7 +131,10 @@ impl<R: Replica> SnapshotCheck<R> {
             Keyspace::Archive => index_keys::split(value.clone())?.0,
             _ => value.clone(),
         };
-        let ours = self.node.tables().get(space, key)?;
+        let ours = match self.node.tables().get(space, key) {
+            Err(error) if Damage::of(&error).is_some() => None,
+            ours => ours?,
+        };
         let is_tombstone =
             |ours: &[u8]| space == Keyspace::Archive && is_same_message(ours, &theirs);
         if ours.is_none_or(|ours| ours == theirs || is_tombstone(&ours)) {
@@ -156,7 +160,7 @@ impl<R: Replica> SnapshotCheck<R> {
 }
 
 /// Whether no log can contain both positions. Terms never decrease along a log.
-fn conflicts(ours: LogId, theirs: LogId) -> bool {
+pub(crate) fn conflicts(ours: LogId, theirs: LogId) -> bool {
     match theirs.index.cmp(&ours.index) {
         Ordering::Less => theirs.leader_id > ours.leader_id,
         Ordering::Equal => theirs.leader_id != ours.leader_id,

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use hearth_base::clock::Timestamp;
 use hearth_base::ids::random_uuid;
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
+use uuid::{Builder, Uuid, Version};
 
 use super::types::NodeId;
 
@@ -84,13 +84,23 @@ impl Identity {
         .filter(|identity| identity.fingerprint() == fingerprint)
     }
 
-    /// The same node in a new cluster.
+    /// Whether a restore or a recovery has created the cluster with this id. The version of the UUID
+    /// records that, so that all members know it in any store format.
+    pub fn has_inherited_data(cluster_id: Uuid) -> bool {
+        matches!(
+            cluster_id.get_version(),
+            Some(Version::Custom | Version::Sha1)
+        )
+    }
+
+    /// The same node in a new cluster that inherits the data of another.
     ///
     /// # Errors
     /// The system's random number generator failed.
     pub(crate) fn in_new_cluster(&self) -> io::Result<Self> {
+        let random = random_uuid().map_err(io::Error::other)?;
         Ok(Self {
-            cluster_id: random_uuid().map_err(io::Error::other)?,
+            cluster_id: Builder::from_custom_bytes(random.into_bytes()).into_uuid(),
             ..self.clone()
         })
     }

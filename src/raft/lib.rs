@@ -19,7 +19,11 @@
 //! network, server           Raft RPCs to and from other nodes
 //! address, peer_addresses   the addresses of the members
 //! election_hints            hints from vote requests that an election may be needed
-//! storage, upkeep           migration, repair and compaction; flushes and the scrub in the background
+//! storage, upkeep           migration and compaction; flushes and snapshots in the background
+//! scrub, repair, transfer   find damaged records; replace them; store those that come with a snapshot
+//! known_gaps                unrepaired damage and accepted losses, kept across a restart
+//! small_file                a value in a file, with a checksum
+//! log_repair                verifies the log of a running node, and rewrites a damaged one
 //! set_aside                 moves damaged data out of the way
 //! backup                    writes and restores backups
 //! recovery                  disaster recovery after the quorum or the only copy is lost
@@ -40,21 +44,27 @@ mod divergence_guard;
 mod election_hints;
 mod entry_info;
 mod identity;
+mod known_gaps;
+mod log_repair;
 mod log_store;
 mod network;
 mod node;
 mod peer_addresses;
 mod progress;
 mod recovery;
+mod repair;
 mod retention;
+mod scrub;
 mod server;
 mod set_aside;
+mod small_file;
 mod snapshot;
 mod start;
 mod state_machine;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod transfer;
 mod types;
 mod upkeep;
 
@@ -65,11 +75,15 @@ pub use entry_info::EntryInfo;
 pub use hearth_store::engine::{Engine, report_sled_panic};
 pub use hearth_store::segments::Damage;
 pub use identity::Identity;
+pub use known_gaps::suspect_at_start;
 pub(crate) use node::RaftNode;
 pub use peer_addresses::PeerAddresses;
 pub use recovery::{Salvage, StoppedNode, salvage};
+pub use scrub::ScrubPace;
 pub use server::RaftService;
 pub use set_aside::{check_room_to_rejoin, set_aside};
+pub use snapshot::table_space;
+pub use snapshot::{FetchFailure, NeededSnapshot};
 pub use start::{BOOTSTRAP_NODE_ID, StartMode, open};
 pub use types::{LogId, NodeId, Payload};
 pub use {peer_addresses::member_addresses, progress::ApplyProgress, start::raft_config};

@@ -9,13 +9,15 @@ use hearth_base::shared::Shared;
 use hearth_base::telemetry::health::Findings;
 use hearth_base::worker::Workers;
 use hearth_state::Table;
+use hearth_store::checked::{CheckedTables, TableValues};
 use hearth_store::engine::TableReader;
 use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::file_ownership::DataDirLock;
 use hearth_store::files::FileStore;
 use hearth_store::index::ArchiveIndex;
+use hearth_store::segments::Damage;
 use hearth_store::sweeper::UsedPayloads;
-use hearth_store::tables::{TableValues, Tables};
+use hearth_store::tables::Tables;
 use hearth_store::writer::Writer;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::{Mutex, watch};
@@ -53,6 +55,7 @@ pub(super) struct Inner<R: Replica> {
     pub raft: Raft<R>,
     pub replica: Arc<R>,
     pub tables: Tables,
+    pub checked: CheckedTables,
     pub index: ArchiveIndex,
     pub files: FileStore,
     pub snapshots: Arc<SnapshotStore>,
@@ -90,7 +93,7 @@ impl<R: Replica> RaftNode<R> {
 
     /// The tables. A write is visible once its client has the response. Reads block on the disk.
     pub fn tables(&self) -> Arc<dyn TableReader> {
-        Arc::new(TableValues(self.inner.tables.clone()))
+        Arc::new(TableValues(self.inner.checked.clone()))
     }
 
     /// Finds archived messages by index key.
@@ -123,7 +126,10 @@ impl<R: Replica> RaftNode<R> {
     /// Records beyond the state's range do not count. They came with a snapshot that was never
     /// installed, and a different history may have followed since.
     pub(super) fn table_end(&self, table: Table) -> io::Result<u64> {
-        let end = self.inner.tables.end(table)?;
+        let end = match self.inner.tables.end(table) {
+            Err(error) if Damage::of(&error).is_some() => u64::MAX,
+            end => end?,
+        };
         Ok(end.min(self.inner.replica.table_keys(table).end))
     }
 

@@ -8,11 +8,12 @@ use futures_util::{Stream, StreamExt, stream};
 use hearth_actors::Replica;
 use hearth_state::Table;
 use hearth_store::engine;
+use hearth_store::tables::blocking;
 use hearth_transport::raft::raft_server::{Raft, RaftServer};
 use hearth_transport::raft::snapshot_part::Part;
 use hearth_transport::raft::{
-    AppendRequest, AppendResponse, LedgerEndsRequest, LedgerEndsResponse, SnapshotPart,
-    SnapshotResponse, TransferRequest, TransferResponse, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, FetchSnapshotRequest, LedgerEndsRequest, LedgerEndsResponse,
+    SnapshotPart, SnapshotResponse, TransferRequest, TransferResponse, VoteRequest, VoteResponse,
 };
 use hearth_transport::{NodeName, Peer};
 use openraft::Snapshot;
@@ -24,7 +25,9 @@ use super::codec;
 use super::divergence::SnapshotCheck;
 use super::network::{MAX_MESSAGE_BYTES, convert};
 use super::node::RaftNode;
+use super::snapshot::fetch::Chunks;
 use super::snapshot::{SnapshotFile, SnapshotReceiver, table_space};
+use super::transfer::TableReceiver;
 use super::types::{NodeId, SnapshotMeta, TypeConfig};
 
 /// How many received snapshot parts may wait to be written.
@@ -139,14 +142,26 @@ impl<R: Replica> Raft for RaftService<R> {
         let node = node.clone();
         let ends = move || -> io::Result<LedgerEndsResponse> {
             Ok(LedgerEndsResponse {
-                audit: node.first_wanted(Table::Audit)?,
-                archive: node.first_wanted(Table::Archive)?,
-                payloads: node.first_wanted(Table::Payloads)?,
-                changes: node.first_wanted(Table::Changes)?,
+                audit: node.transfer_start(Table::Audit)?,
+                archive: node.transfer_start(Table::Archive)?,
+                payloads: node.transfer_start(Table::Payloads)?,
+                changes: node.transfer_start(Table::Changes)?,
+                detects_gaps: true,
             })
         };
         let ends = tokio::task::spawn_blocking(ends).await.map_err(stopped)?;
         Ok(Response::new(ends.map_err(stopped)?))
+    }
+
+    type FetchSnapshotStream = Chunks;
+
+    async fn fetch_snapshot(
+        &self,
+        request: Request<FetchSnapshotRequest>,
+    ) -> Result<Response<Chunks>, Status> {
+        let (node, _) = self.authorize(&request)?;
+        let chunks = node.stream_snapshot(request.get_ref().index).await;
+        chunks.map(Response::new).map_err(stopped)
     }
 
     async fn install_snapshot(
@@ -181,6 +196,10 @@ impl<R: Replica> Raft for RaftService<R> {
             .await
             .map_err(stopped)?;
         check.installed()?;
+        let node = node.clone();
+        blocking(move || node.end_transfer())
+            .await
+            .map_err(stopped)?;
         Ok(Response::new(SnapshotResponse {
             vote: Some(convert::vote(&response.vote)),
         }))
@@ -237,15 +256,9 @@ async fn receive<R: Replica>(
     check: Arc<SnapshotCheck<R>>,
 ) -> Result<io::Result<SnapshotFile>, Status> {
     let (forward, received) = mpsc::channel(SNAPSHOT_QUEUE_CAPACITY);
-    let snapshots = Arc::clone(node.snapshots());
-    let writing = tokio::task::spawn_blocking(move || {
-        write(
-            SnapshotReceiver::begin(&snapshots, length)?,
-            &meta,
-            received,
-            &check,
-        )
-    });
+    let node = node.clone();
+    let writing =
+        tokio::task::spawn_blocking(move || write(&node, length, &meta, received, &check));
     while let Some(part) = parts.message().await? {
         if forward.send(part).await.is_err() {
             break;
@@ -256,22 +269,36 @@ async fn receive<R: Replica>(
 }
 
 fn write<R: Replica>(
-    mut receiver: SnapshotReceiver,
+    node: &RaftNode<R>,
+    length: u64,
     meta: &SnapshotMeta,
     mut parts: mpsc::Receiver<SnapshotPart>,
     check: &SnapshotCheck<R>,
 ) -> io::Result<SnapshotFile> {
-    while let Some(part) = parts.blocking_recv() {
-        match part.part {
-            Some(Part::File(bytes)) => receiver.add_file_part(&bytes)?,
-            Some(Part::Records(records)) => {
-                let space = u8::try_from(records.space).map_err(engine::damaged)?;
-                for record in &records.records {
-                    check.record(table_space(space)?, record.key, &record.value)?;
-                    receiver.add_record(space, record.key, &record.value)?;
-                }
+    let mut parts = std::iter::from_fn(|| parts.blocking_recv().map(|part| part.part)).peekable();
+    let mut file = SnapshotReceiver::begin(node.snapshots(), length)?;
+    while let Some(Some(Part::File(bytes))) =
+        parts.next_if(|part| matches!(part, Some(Part::File(_))))
+    {
+        file.add_file_part(&bytes)?;
+    }
+    let snapshot = file.finish(meta)?;
+    let mut tables = TableReceiver::begin(node, &snapshot)?;
+    for part in parts {
+        match part {
+            Some(Part::Records(part)) => {
+                let space = table_space(part.space)?;
+                let records = Vec::from_iter(
+                    part.records
+                        .into_iter()
+                        .map(|record| (record.key, record.value)),
+                );
+                records
+                    .iter()
+                    .try_for_each(|(key, value)| check.record(space, *key, value))?;
+                tables.add(space, records)?;
             }
-            Some(Part::End(true)) => return receiver.finish(meta),
+            Some(Part::End(true)) => return tables.save().map(|()| snapshot),
             _ => {
                 return Err(engine::damaged(
                     "a snapshot transfer contains an unknown message type",
@@ -279,5 +306,6 @@ fn write<R: Replica>(
             }
         }
     }
+    tables.save()?;
     Err(engine::damaged("the snapshot is truncated"))
 }

@@ -1,6 +1,7 @@
 //! Moves damaged data out of the way without deleting it.
 //!
-//! The data directory may be a mount point, so its parts move into a subdirectory.
+//! The data directory may be a mount point, so its parts move into a subdirectory. Uploaded files stay: they are named
+//! by their hashes, and so are as good for the new member as for the old one.
 
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -10,7 +11,6 @@ use std::path::{Path, PathBuf};
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::metrics::process;
 use hearth_store::file_ownership::dir_size;
-use hearth_store::files::FILES_DIR;
 use hearth_store::segments::TABLES_DIR;
 
 use super::crash_loop::Crash;
@@ -20,17 +20,13 @@ use super::identity::IDENTITY_FILE;
 const PREFIX: &str = "set-aside-";
 
 /// The identity moves last. Until then a start finds the directory damaged, and finishes the move.
-const PARTS: [&str; 6] = [
-    LOG_DIR,
-    TABLES_DIR,
-    SNAPSHOTS_DIR,
-    INDEX_DIR,
-    FILES_DIR,
-    IDENTITY_FILE,
-];
+const PARTS: [&str; 5] = [LOG_DIR, TABLES_DIR, SNAPSHOTS_DIR, INDEX_DIR, IDENTITY_FILE];
 
-/// A joining node first stores the tables without compression, which takes about this many times their size.
-const TRANSFER_FACTOR: u64 = 3;
+/// What a joining node needs at most, as a percentage of the data's size.
+const TRANSFER_PERCENT: u64 = 130;
+
+/// Belongs to the file system of a mount point.
+const LOST_AND_FOUND: &str = "lost+found";
 
 /// Creates a new directory for data that is set aside.
 pub(crate) fn create_dir(dir: &Path) -> io::Result<PathBuf> {
@@ -56,7 +52,7 @@ pub(crate) fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
 /// It has not. The text says how much is missing.
 pub fn check_room_to_rejoin(dir: &Path) -> Result<(), String> {
     let size = |part: &&str| dir_size(&dir.join(part));
-    let needed = PARTS.iter().map(size).sum::<u64>() + TRANSFER_FACTOR * size(&TABLES_DIR);
+    let needed = PARTS.iter().map(size).sum::<u64>() / 100 * TRANSFER_PERCENT;
     match process::disk(dir) {
         Some([free, _]) if free < needed => Err(format!(
             "its disk has {} MiB free, but a second copy of the data needs {} MiB",
@@ -67,7 +63,7 @@ pub fn check_room_to_rejoin(dir: &Path) -> Result<(), String> {
     }
 }
 
-/// Sets the node's identity and all its replicated data aside, so that it starts as a new node. Returns where they are.
+/// Sets the node's identity and its replicated data other than uploads aside, so that it starts as a new node. Returns where they are.
 /// Blocks.
 ///
 /// # Errors
@@ -79,7 +75,7 @@ pub fn set_aside(dir: &Path) -> Result<PathBuf, OpenError> {
         Crash::clear(dir)?;
         for part in PARTS {
             if dir.join(part).try_exists()? {
-                fs::rename(dir.join(part), aside.join(part))?;
+                move_path(&dir.join(part), &aside.join(part))?;
                 File::open(&aside)?.sync_all()?;
                 File::open(dir)?.sync_all()?;
             }
@@ -87,4 +83,32 @@ pub fn set_aside(dir: &Path) -> Result<PathBuf, OpenError> {
         Ok(aside)
     };
     moved().map_err(|error| OpenError::disk(dir, error))
+}
+
+/// Moves a file or a directory. A mount point, or a link to a directory, stays and is emptied.
+pub(crate) fn move_path(from: &Path, to: &Path) -> io::Result<()> {
+    use io::ErrorKind::{CrossesDevices, ResourceBusy};
+    if !(from.is_symlink() && from.is_dir()) {
+        match fs::rename(from, to) {
+            Err(error) if matches!(error.kind(), CrossesDevices | ResourceBusy) => {}
+            moved => return moved,
+        }
+    }
+    if !from.is_dir() {
+        fs::copy(from, to)?;
+        File::open(to)?.sync_all()?;
+        File::open(to.with_file_name("."))?.sync_all()?;
+        return fs::remove_file(from);
+    }
+    DirBuilder::new().mode(0o700).create(to)?;
+    File::open(to.join(".."))?.sync_all()?;
+    for entry in fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()? {
+        if entry.file_name() != LOST_AND_FOUND {
+            move_path(&entry.path(), &to.join(entry.file_name()))?;
+        }
+    }
+    File::open(to)?.sync_all()?;
+    File::open(from)?.sync_all()?;
+    let _ = fs::remove_dir(from); // fails for those that must stay
+    Ok(())
 }

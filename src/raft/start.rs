@@ -36,6 +36,7 @@ use super::data_dir::{DataDir, INDEX_DIR, OpenError};
 use super::divergence_guard::{DivergenceGuard, check_not_diverged};
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
+use super::known_gaps::checked_tables;
 use super::log_store::{LogStore, META_IDENTITY};
 use super::network::Network;
 use super::node::{Inner, Raft, RaftNode, Running};
@@ -87,7 +88,7 @@ impl StartMode {
             Self::Clustered { dialer, .. } => Network::new(
                 identity.cluster_id,
                 dialer.clone(),
-                Arc::new(deps.tables.clone()),
+                deps.checked.clone(),
                 deps.expired.retracted.subscribe(),
                 addresses,
             ),
@@ -196,10 +197,12 @@ async fn start<R: Replica>(
         .await
         .map_err(disk)?;
     let tables = Tables::new(reader);
+    let checked = checked_tables(dir, tables.clone(), &replica).map_err(disk)?;
     let deps = Dependencies {
         replica,
         writer,
-        index: ArchiveIndex::new(&dir.join(INDEX_DIR), tables.clone()),
+        index: ArchiveIndex::new(&dir.join(INDEX_DIR), checked.clone()),
+        checked,
         tables,
         snapshots: Arc::new(snapshots),
         growth: Arc::clone(&growth),
@@ -247,6 +250,7 @@ async fn start<R: Replica>(
         raft,
         replica: deps.replica,
         tables: deps.tables,
+        checked: deps.checked,
         index: deps.index,
         files,
         snapshots: deps.snapshots,

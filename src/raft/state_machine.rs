@@ -14,11 +14,12 @@ use futures_util::{FutureExt, Stream, TryStreamExt};
 use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
 use hearth_base::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
 use hearth_state::{Table, TablePut};
+use hearth_store::checked::CheckedTables;
 use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::index::ArchiveIndex;
 use hearth_store::segments::FlushScope;
 use hearth_store::sweeper::UsedPayloads;
-use hearth_store::tables::{StagedWrites, Tables, blocking};
+use hearth_store::tables::{StagedWrites, Tables, blocking, keyspace_of};
 use hearth_store::writer::Writer;
 use openraft::storage::{EntryResponder, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, Snapshot};
@@ -30,7 +31,6 @@ use super::crash_loop::ApplyTracker;
 use super::log_store::LogStore;
 use super::progress::ApplyProgress;
 use super::snapshot::{SnapshotFile, SnapshotStore, StoredSnapshot};
-use super::storage::needs_segments;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 const SNAPSHOT_RETRY_PAUSE: Duration = Duration::from_secs(10);
@@ -49,6 +49,7 @@ pub struct Dependencies<R> {
     pub replica: Arc<R>,
     pub writer: Writer,
     pub tables: Tables,
+    pub checked: CheckedTables,
     pub index: ArchiveIndex,
     pub snapshots: Arc<SnapshotStore>,
     pub growth: Arc<LogGrowth>,
@@ -64,6 +65,7 @@ impl<R> Clone for Dependencies<R> {
             replica: Arc::clone(&self.replica),
             writer: self.writer.clone(),
             tables: self.tables.clone(),
+            checked: self.checked.clone(),
             index: self.index.clone(),
             snapshots: Arc::clone(&self.snapshots),
             growth: Arc::clone(&self.growth),
@@ -331,17 +333,11 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         meta: &SnapshotMeta,
         snapshot: SnapshotFile,
     ) -> io::Result<()> {
-        if let Some(received) = snapshot.tables() {
-            let file = snapshot.clone();
-            let first = blocking(move || file.records()?.next().transpose()).await?;
-            if first.is_some_and(|(_, record)| needs_segments(&record)) {
-                self.deps.tables.migrate_if_empty(&self.deps.writer).await?;
-            }
+        let old_ends = snapshot
+            .is_received()
+            .then(|| Table::ALL.map(|table| (table, self.deps.replica.table_keys(table).end)));
+        if snapshot.is_received() {
             self.deps.index.invalidate();
-            self.deps
-                .tables
-                .import(&self.deps.writer, received.records()?)
-                .await?;
             self.deps.expired.record_import();
         }
         let store = Arc::clone(&self.deps.snapshots);
@@ -355,6 +351,10 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
             .growth
             .installed_snapshot(index, stored.file.size());
         self.deps.note_tables();
+        // The sender may have lacked some of the new records.
+        for (table, end) in old_ends.into_iter().flatten() {
+            self.deps.checked.suspect(keyspace_of(table), end..u64::MAX);
+        }
         self.deps.index.wake_indexer();
         Ok(())
     }

@@ -1,19 +1,17 @@
-//! What the cluster and its operators can ask of a node's storage: migration, repair and compaction.
+//! What the cluster and its operators can ask of a node's storage: migration, snapshots and compaction.
 
 use std::io;
-use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use hearth_actors::{FrozenState, Replica};
 use hearth_state::{FormatRules, Table, encoding};
-use hearth_store::engine::{Keyspace, Order, PAGE_BYTES, TableReader};
+use hearth_store::engine::{Keyspace, Order, TableReader};
 use hearth_store::erasure::delete_erased;
 use hearth_store::expiry::delete_expired;
 use hearth_store::file_ownership::dir_size;
-use hearth_store::segments::{Damage, FlushScope, Segments};
+use hearth_store::segments::Segments;
 use hearth_store::sweeper::sweep_all;
 use hearth_store::tables::{blocking, keyspace_of};
 use tokio::time::{sleep, timeout};
@@ -22,18 +20,9 @@ use super::data_dir::LOG_DIR;
 use super::node::RaftNode;
 use super::set_aside;
 
-const TABLES: [Table; 4] = [
-    Table::Audit,
-    Table::Archive,
-    Table::Payloads,
-    Table::Changes,
-];
 /// openraft ignores a request for a snapshot while it builds one, so the request is repeated.
 const SNAPSHOT_RETRY: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The first records of a range of keys.
-type Page = Vec<(u64, Bytes)>;
 
 /// Whether a record of a snapshot or a backup is of a format whose tables are in segments.
 pub(crate) fn needs_segments(record: &[u8]) -> bool {
@@ -44,8 +33,12 @@ pub(crate) fn needs_segments(record: &[u8]) -> bool {
 impl<R: Replica> RaftNode<R> {
     /// `None` while the tables are in sled.
     pub fn segments(&self) -> Option<&Arc<Segments>> {
-        let disk = self.inner.tables.disk()?;
-        disk.is_segmented().then(|| disk.segments())
+        self.inner.checked.segments()
+    }
+
+    /// Whether the tables are still in sled.
+    pub fn has_old_layout(&self) -> bool {
+        self.inner.tables.has_old_layout()
     }
 
     /// The size of sled's files. Blocks.
@@ -90,64 +83,6 @@ impl<R: Replica> RaftNode<R> {
             Some(disk) => disk.defragment(&self.inner.writer).await,
             None => Ok(()),
         }
-    }
-
-    /// The first stored records of `keys`, for a peer, once the log is applied up to `index`.
-    ///
-    /// # Errors
-    /// The keyspace is not a table, or the records cannot be read.
-    pub async fn read_for_repair(
-        &self,
-        space: u8,
-        keys: Range<u64>,
-        index: u64,
-    ) -> io::Result<Page> {
-        let (space, tables) = (
-            crate::snapshot::table_space(space)?,
-            self.inner.tables.clone(),
-        );
-        self.progress().wait(index).await;
-        blocking(move || tables.page(space, keys, usize::MAX, PAGE_BYTES)).await
-    }
-
-    /// Replaces damaged records with those of a peer, durably. `fetch` calls [`RaftNode::read_for_repair`] there. Returns
-    /// whether all of them are repaired: those that the state does not refer to yet have to wait.
-    ///
-    /// # Errors
-    /// That of `fetch`, or the disk failed.
-    pub async fn repair<F: Future<Output = io::Result<Page>>>(
-        &self,
-        Damage { space, keys }: &Damage,
-        fetch: impl Fn(Range<u64>, u64) -> F,
-    ) -> io::Result<bool> {
-        let table = TABLES
-            .into_iter()
-            .find(|table| keyspace_of(*table) == *space);
-        let Some((table, segments)) = table.zip(self.segments()) else {
-            return Ok(false);
-        };
-        let used = self.inner.replica.table_keys(table);
-        let mut rest = keys.start..keys.end.min(used.end);
-        while !rest.is_empty() {
-            // While nothing is flushed, the peer is at least as new as the segments.
-            let exclusive = segments.lock().await;
-            let mut page = fetch(rest.clone(), self.progress().applied()).await?;
-            let end = page.last().map_or(rest.end, |(last, _)| {
-                last.saturating_add(1).clamp(rest.start + 1, rest.end)
-            });
-            page.retain(|(key, _)| used.contains(key));
-            exclusive.repair(*space, &(rest.start..end), page)?;
-            drop(exclusive);
-            rest.start = end;
-            self.inner.tables.wait_for_room(&self.inner.writer).await?;
-        }
-        // The peer may still have had erased messages.
-        self.inner.expired.record_import();
-        self.inner
-            .tables
-            .flush(&self.inner.writer, FlushScope::All)
-            .await?;
-        Ok(keys.end <= used.end)
     }
 
     /// Whether the newest snapshot has failed a verification.
@@ -218,7 +153,7 @@ impl<R: Replica> RaftNode<R> {
         );
         let (erased, firsts) = (
             state.erased(),
-            TABLES.map(|table| (table, state.table_keys(table).start)),
+            Table::ALL.map(|table| (table, state.table_keys(table).start)),
         );
         drop(state);
         delete_erased(tables, &self.inner.index, writer, &erased).await?;

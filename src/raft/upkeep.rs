@@ -1,13 +1,11 @@
-//! The background tasks that flush the tables, scrub the store, and keep old data from staying on disk.
+//! The background tasks that flush the tables, and keep old data from staying on disk.
 
-use std::io;
 use std::time::Duration;
 
 use hearth_actors::Replica;
-use hearth_base::clock::DAY;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::Table;
-use hearth_store::engine::{Keyspace, TableReader};
+use hearth_store::engine::TableReader;
 use hearth_store::segments::FlushScope;
 use hearth_store::tables::blocking;
 
@@ -19,11 +17,6 @@ const SNAPSHOT_INTERVAL: Duration = Duration::from_secs(3600);
 const INDEX_INTERVAL: Duration = Duration::from_secs(60);
 /// The index is compacted when this many of its messages have expired, and they are the majority.
 const MIN_EXPIRED_MESSAGES: u64 = 1000;
-/// The first scrub leaves the disk to a node that has just started.
-const SCRUB_DELAY: Duration = Duration::from_secs(60);
-const SCRUB_BYTES_PER_S: u64 = 8 << 20;
-/// The pause after a step of the scrub whose size is not known.
-const SCRUB_PAUSE: Duration = Duration::from_millis(250);
 
 impl<R: Replica> RaftNode<R> {
     pub(super) fn start_upkeep(&self) {
@@ -48,16 +41,7 @@ impl<R: Replica> RaftNode<R> {
             Worker::per_node("index-compaction").every(INDEX_INTERVAL),
             compaction,
         );
-        let scrub = Scrub {
-            node: self.clone(),
-            position: Position::Snapshot,
-        };
-        self.workers().spawn(
-            Worker::per_node("scrub")
-                .every(DAY)
-                .initial_delay(SCRUB_DELAY),
-            scrub,
-        );
+        self.start_scrub();
     }
 
     async fn flush_due(self) -> RunResult {
@@ -108,62 +92,5 @@ impl<R: Replica> Task for IndexCompaction<R> {
             self.first = kept.start;
         }
         Ok(Next::Idle)
-    }
-}
-
-/// Reads all stored data, so that damage is found while other nodes still have a good copy.
-struct Scrub<R: Replica> {
-    node: RaftNode<R>,
-    position: Position,
-}
-
-#[derive(Clone)]
-enum Position {
-    Snapshot,
-    /// The number of the table, and its next key.
-    Table(usize, u64),
-    Index(Vec<u8>),
-}
-
-impl Position {
-    /// Verifies what is here. Returns the next position and the pause before it. Blocks.
-    fn verify<R: Replica>(self, node: &RaftNode<R>) -> io::Result<Option<(Self, Duration)>> {
-        let pause = |bytes: u64| Duration::from_millis(bytes * 1000 / SCRUB_BYTES_PER_S);
-        Ok(match self {
-            Self::Snapshot => {
-                if let Some(newest) = node.snapshots().newest() {
-                    newest.file.scrub();
-                }
-                node.segments()
-                    .map_or(Ok(()), |segments| segments.scrub_manifests())?;
-                Some((Self::Table(0, 0), Duration::ZERO))
-            }
-            Self::Table(number, from) => {
-                Some(match Keyspace::TABLES.get(number).zip(node.segments()) {
-                    Some((space, segments)) => match segments.scrub(*space, from)? {
-                        Some((next, bytes)) => (Self::Table(number, next), pause(bytes)),
-                        None => (Self::Table(number + 1, 0), Duration::ZERO),
-                    },
-                    None => (Self::Index(Vec::new()), Duration::ZERO),
-                })
-            }
-            Self::Index(from) => node
-                .archive_index()
-                .scrub(&from)?
-                .map(|next| (Self::Index(next), SCRUB_PAUSE)),
-        })
-    }
-}
-
-impl<R: Replica> Task for Scrub<R> {
-    async fn run(&mut self) -> RunResult {
-        let (node, position) = (self.node.clone(), self.position.clone());
-        let next = blocking(move || position.verify(&node)).await?;
-        let (position, next) = next
-            .map_or((Position::Snapshot, Next::Idle), |(position, pause)| {
-                (position, Next::After(pause))
-            });
-        self.position = position;
-        Ok(next)
     }
 }

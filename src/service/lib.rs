@@ -32,8 +32,9 @@
 //! properties                   the catalog of system properties
 //! property_manager             changes to system properties
 //! reach, communication_rules   who may address whom; the rules that administrators set for it
-//! quotas, audit, retention     per-account quotas; the audit log; the schedule for expiring old data
+//! quotas, audit, retention     per-account quotas; the audit log; the expiry of old data
 //! cluster, backup              cluster administration, health checks and metrics; backups
+//! undelete                     brings deleted accounts, groups and rooms back from a backup
 //! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
 //! date_time, blocking          timestamps in JSON bodies; work that blocks a thread
 //! ```
@@ -79,7 +80,7 @@ pub mod pubsub;
 pub mod push;
 pub mod quotas;
 pub mod reach;
-mod retention;
+pub mod retention;
 pub mod rooms;
 pub mod rosters;
 pub mod search;
@@ -87,6 +88,7 @@ mod service;
 pub mod sessions;
 pub mod shared_bookmarks;
 pub mod stun_turn;
+pub mod undelete;
 pub mod users;
 pub mod webhooks;
 

@@ -6,7 +6,6 @@ use hearth_base::addresses::Forwarding;
 use hearth_base::config::Config;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::telemetry::health::Findings;
-use hearth_base::worker::Next;
 use hearth_base::worker::Workers;
 use hearth_cluster::MajorityLease;
 use hearth_http::tls::NodeCertificates;
@@ -43,16 +42,16 @@ use crate::property_manager::PropertyManager;
 use crate::pubsub::PubSubManager;
 use crate::push::PushManager;
 use crate::quotas::QuotaManager;
+use crate::retention::RetentionManager;
 use crate::rooms::RoomManager;
 use crate::rosters::RosterManager;
 use crate::search::SearchRunner;
 use crate::sessions::SessionManager;
 use crate::shared_bookmarks::SharedBookmarkManager;
+use crate::undelete::Undeleter;
 use crate::users::UserManager;
 use crate::webhooks::WebhookManager;
-use crate::{
-    Backend, Caller, ServiceError, files, jobs, ldap, profiles, retention, rooms, webhooks,
-};
+use crate::{Backend, Caller, ServiceError, files, jobs, ldap, profiles, rooms, webhooks};
 
 /// This node's entry point for the protocols: the state to read, and a manager for each domain.
 ///
@@ -91,11 +90,13 @@ pub struct Service {
     pub pubsub: Arc<PubSubManager>,
     pub push: Arc<PushManager>,
     pub quotas: Arc<QuotaManager>,
+    pub retention: Arc<RetentionManager>,
     pub rooms: Arc<RoomManager>,
     pub rosters: Arc<RosterManager>,
     pub search: Arc<SearchRunner>,
     pub sessions: Arc<SessionManager>,
     pub shared_bookmarks: Arc<SharedBookmarkManager>,
+    pub undelete: Arc<Undeleter>,
     pub users: Arc<UserManager>,
     pub webhooks: Arc<WebhookManager>,
 }
@@ -139,6 +140,7 @@ impl Service {
         let webhooks = WebhookManager::new(&backend, &feed);
         let jobs = JobManager::new(&backend, &api_keys);
         let backup = BackupManager::new(&backend, &files);
+        let undelete = Undeleter::new(&backend, &audit, &archive);
         let export = Exporter::new(&backend, &archive);
         let import = Importer::new(
             &backend,
@@ -151,7 +153,8 @@ impl Service {
         );
         let csv_import = CsvImporter::new(&backend, &groups, &users, &auth);
         let pagination = Paginator::new(&backend, &feed);
-        let cluster = ClusterManager::new(&backend, &feed, &messages);
+        let retention = RetentionManager::new(&backend, &archive, &files, &audit, &feed);
+        let cluster = ClusterManager::new(&backend, &feed, &messages, &retention);
         Ok(Self {
             forwarding: backend.config.proxies.forwarding(),
             backend,
@@ -185,11 +188,13 @@ impl Service {
             pubsub,
             push,
             quotas,
+            retention,
             rooms,
             rosters,
             search,
             sessions,
             shared_bookmarks,
+            undelete,
             users,
             webhooks,
         })
@@ -206,32 +211,10 @@ impl Service {
         }
         backend.cluster.start_state_comparison();
         backend.cluster.start_storage_tasks();
+        self.cluster.start_recording_losses();
         self.api_keys.start_key_usage();
         start_upkeep(&self.certificates);
-        retention::schedule(
-            backend,
-            "archive-retention",
-            &self.archive,
-            |archive, now| async move { archive.purge(now).await },
-        );
-        retention::schedule(
-            backend,
-            "file-retention",
-            &self.files,
-            |files, now| async move { files.expire_files(now).await.map(|()| Next::Idle) },
-        );
-        retention::schedule(
-            backend,
-            "audit-retention",
-            &self.audit,
-            |audit, now| async move { audit.expire(now).await.map(|()| Next::Idle) },
-        );
-        retention::schedule(
-            backend,
-            "changes-retention",
-            &self.feed,
-            |feed, now| async move { feed.expire_changes(now).await.map(|()| Next::Idle) },
-        );
+        self.retention.start_workers();
         jobs::start_runner(&self.jobs);
         self.users.start_cleanup();
         files::start_workers(&self.files);

@@ -119,6 +119,9 @@ impl Slice {
 /// The names under which a command may create accounts.
 fn new_names(command: &super::Command) -> Vec<&Localpart> {
     match command {
+        super::Command::Undeletions(crate::undeletions::Command::Undelete((new, _))) => {
+            Vec::from_iter(new.account().map(|account| &account.name))
+        }
         super::Command::Users(command) => match command {
             users::Command::Create(new) => new.iter().map(|user| &user.username).collect(),
             users::Command::Rename { to, .. } => vec![to],

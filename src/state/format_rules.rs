@@ -292,6 +292,12 @@ since! {
 
     /// A webhook records the reach of an owner whose permissions end, and a takeover limits it to a reach.
     keeps_webhook_reach,
+    /// The state lists the records of tables whose loss an operator has accepted.
+    records_losses,
+    /// The limits that the members' configurations set for the archive are in the state.
+    stores_archive_limits,
+    /// Accounts, groups and rooms can be undeleted. The audit entry of a deletion names the account's archive.
+    has_undeletion,
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@
 //! ```text
 //! apply                how an entry is applied: commands, lookups, effects, events and refusals
 //! replicated_state     `State` and its checksum
+//! tables               which records the tables on disk must have
 //! encoding, requests   the encoding of entries and records; request deduplication
 //! format_rules         what each store format changed
 //! budget, quotas       the cost limit of one entry; per-account quotas
@@ -29,7 +30,7 @@
 //!
 //! ```text
 //! accounts         users, lockouts, devices, login_tokens, vcards, private (XML storage), cleanups
-//!                  (of deleted accounts and revoked keys)
+//!                  (of deleted accounts and revoked keys), undeletions
 //! contacts         groups, rosters, blocks (privacy lists and blocklists), communication_rules
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
 //!                  federation, shared_bookmarks
@@ -77,6 +78,7 @@ macro_rules! collections {
             federation: Federation = 28,
             communication_rules: CommunicationRules = 29,
             shared_bookmarks: SharedBookmarks = 30,
+            undeletions: Undeletions = 31,
         }
     };
 }
@@ -118,6 +120,7 @@ pub mod sessions;
 pub mod shared_bookmarks;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+pub mod undeletions;
 pub mod users;
 mod util;
 pub mod vcards;
@@ -129,6 +132,7 @@ pub mod encoding;
 pub mod quotas;
 mod replicated_state;
 pub mod requests;
+pub mod tables;
 
 #[cfg(test)]
 mod tests;

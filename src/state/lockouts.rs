@@ -119,6 +119,15 @@ impl Collection for Lockouts {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => {
+                if let Some(account) = new.account()
+                    && let Some(since) = account.locked
+                {
+                    let holder = LockHolder::Administrator;
+                    self.locks
+                        .insert(account.name.clone(), Lock { since, holder });
+                }
+            }
             Effect::UserDeleted(name) => {
                 self.locks.remove(&name);
             }

@@ -14,9 +14,10 @@ use uuid::Uuid;
 
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
+use super::tables::{KeyRanges, Loss};
 use super::{
     Collection, Context, Effect, Event, FormatRules, Lookup, LookupResult, Output, ReadSet,
-    Records, Refusal, Reply,
+    Records, Refusal, Reply, Table,
 };
 
 /// How many nodes can be up.
@@ -32,6 +33,28 @@ pub struct Member {
     pub host: String,
     pub address: Option<IpAddr>,
     pub joined: Timestamp,
+}
+
+/// The cluster's values of `xmpp.archive_days` and `xmpp.archive_messages`. In both, 0 is no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ArchiveLimits {
+    pub days: u32,
+    pub messages: u64,
+}
+
+/// The limits that the members have agreed on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retention {
+    pub limits: ArchiveLimits,
+    /// The cluster whose members may shorten them. A restored or recovered cluster has another id.
+    pub cluster: Uuid,
+}
+
+/// A compare-and-swap, so that a deposed leader cannot undo what its successor has set.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RetentionChange {
+    pub old: Option<Retention>,
+    pub new: Retention,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -52,9 +75,14 @@ pub enum Command {
     /// A complete backup of the cluster was taken.
     #[serde(serialize_with = "Since::<2>::unit")]
     RecordBackup,
+    /// No node has these records, and none needs them from now on.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    AcceptLoss(Loss),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    SetRetention(RetentionChange),
 }
 
-/// All nodes that are up, the format that they write, and when they were backed up.
+/// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
 #[derive(Clone, Debug)]
 pub struct Nodes {
     by_incarnation: OrdMap<u64, Arc<Member>>,
@@ -62,6 +90,8 @@ pub struct Nodes {
     incarnations: TrackedMap<Uuid, u64>,
     format: u8,
     backed_up: Option<Timestamp>,
+    lost: [KeyRanges; Table::ALL.len()],
+    retention: Option<Retention>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -70,6 +100,10 @@ enum Record {
     Member(Arc<Member>),
     #[serde(serialize_with = "Since::<2>::variant")]
     BackedUp(Timestamp),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Lost(Loss),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Retention(Retention),
 }
 
 impl Default for Nodes {
@@ -79,6 +113,8 @@ impl Default for Nodes {
             incarnations: TrackedMap::default(),
             format: formats::OLDEST,
             backed_up: None,
+            lost: Default::default(),
+            retention: None,
         }
     }
 }
@@ -100,6 +136,25 @@ impl Nodes {
     /// When the last complete backup was made.
     pub fn backed_up(&self) -> Option<Timestamp> {
         self.backed_up
+    }
+
+    /// `None` until the leader has heard the limits of all members.
+    pub fn retention(&self) -> Option<Retention> {
+        self.retention
+    }
+
+    pub(crate) fn lost(&self, table: Table) -> KeyRanges {
+        self.lost[table as usize].clone()
+    }
+
+    /// The losses that operators have accepted.
+    pub fn losses(&self) -> impl Iterator<Item = Loss> {
+        let tables = Table::ALL.into_iter().zip(&self.lost);
+        tables.flat_map(|(table, lost)| lost.iter().map(move |keys| Loss { table, keys }))
+    }
+
+    fn accept_loss(&mut self, Loss { table, keys }: Loss) {
+        self.lost[table as usize].insert(keys);
     }
 
     pub fn get(&self, node: Uuid) -> Option<&Arc<Member>> {
@@ -198,6 +253,17 @@ impl Collection for Nodes {
                 self.format = self.format.max(format);
                 Ok(Output::default())
             }
+            Command::SetRetention(change) if change.old != self.retention => {
+                Err(Refusal::PreconditionFailed)
+            }
+            Command::SetRetention(change) => {
+                self.retention = Some(change.new);
+                Ok(Output::default())
+            }
+            Command::AcceptLoss(loss) => {
+                self.accept_loss(loss);
+                Ok(Output::default())
+            }
             Command::RecordBackup => {
                 self.backed_up = Some(cx.at);
                 Ok(Output::default())
@@ -222,6 +288,8 @@ impl Collection for Nodes {
             format
                 .chain(members)
                 .chain(self.backed_up.map(Record::BackedUp))
+                .chain(self.losses().map(Record::Lost))
+                .chain(self.retention.map(Record::Retention))
                 .map(|record| encoding::record(&record)),
         )
     }
@@ -231,6 +299,8 @@ impl Collection for Nodes {
             Record::Format(format) => self.format = format,
             Record::Member(member) => self.put(member),
             Record::BackedUp(at) => self.backed_up = Some(at),
+            Record::Lost(loss) => self.accept_loss(loss),
+            Record::Retention(retention) => self.retention = Some(retention),
         }
         Ok(())
     }
@@ -246,6 +316,12 @@ pub mod arbitrary {
     #[inline]
     pub fn command() -> BoxedStrategy<Command> {
         let node = || (0..2u128).prop_map(Uuid::from_u128);
+        let retention = || {
+            (0..2u32).prop_map(|days| Retention {
+                limits: ArchiveLimits { days, messages: 9 },
+                cluster: Uuid::from_u128(1),
+            })
+        };
         prop_oneof![
             node().prop_map(|node| Command::Up {
                 node,
@@ -255,6 +331,14 @@ pub mod arbitrary {
             (node(), 1..12u64).prop_map(|(node, incarnation)| Command::Down { node, incarnation }),
             Just(Command::PinState),
             Just(Command::RecordBackup),
+            (prop::sample::select(Table::ALL.to_vec()), 1..9u64).prop_map(|(table, key)| {
+                Command::AcceptLoss(Loss {
+                    table,
+                    keys: key..key + 2,
+                })
+            }),
+            (proptest::option::of(retention()), retention())
+                .prop_map(|(old, new)| Command::SetRetention(RetentionChange { old, new })),
             (1..3u8).prop_map(Command::RaiseFormat),
         ]
         .boxed()
@@ -366,6 +450,27 @@ mod tests {
         );
         up(&mut nodes, 1001, 0);
         assert_eq!(nodes.len(), MAX_NODES);
+    }
+
+    #[test]
+    fn a_retention_that_is_based_on_an_outdated_one_is_refused() {
+        let [long, short] = [0, 30].map(|days| Retention {
+            limits: ArchiveLimits { days, messages: 0 },
+            cluster: Uuid::nil(),
+        });
+        let mut nodes = Nodes::default();
+        for (old, new, kept) in [
+            (None, long, long),
+            (None, short, long),
+            (Some(long), short, short),
+        ] {
+            let set = Command::SetRetention(RetentionChange { old, new });
+            let result = nodes.execute(&at(1), set, &ReadSet::default());
+            assert_eq!(
+                (result.is_ok(), nodes.retention()),
+                (new == kept, Some(kept))
+            );
+        }
     }
 
     #[test]

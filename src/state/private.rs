@@ -55,6 +55,11 @@ impl Private {
         elements.flat_map(OrdMap::values)
     }
 
+    /// Like [`Private::of`], with their keys.
+    pub fn entries(&self, username: &str) -> impl Iterator<Item = (&Arc<str>, &Arc<str>)> {
+        self.by_owner.get(username).into_iter().flatten()
+    }
+
     /// Every user's element under a key, starting after the username `after`.
     pub fn all<'s>(
         &'s self,
@@ -146,6 +151,12 @@ impl Collection for Private {
 
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => {
+                if let Some(account) = new.account().filter(|one| !one.private.is_empty()) {
+                    let elements = account.private.iter().cloned().collect();
+                    self.by_owner.insert(account.name.clone(), elements);
+                }
+            }
             Effect::UserDeleted(name) => drop(self.by_owner.remove(&name)),
             Effect::UserRenamed { from, to } => {
                 if let Some(elements) = self.by_owner.remove(&from) {

@@ -151,6 +151,10 @@ impl Collection for Vcards {
 
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => new.account().map_or_else(Output::default, |account| {
+                let text = account.vcard.clone().unwrap_or_default();
+                self.change(account.name.clone(), |card| card.text = text)
+            }),
             Effect::UserDeleted(name) => self.change(name, |card| *card = Card::default()),
             Effect::UserRenamed { from, to } => {
                 let Some(vcard) = self.by_owner.remove(&from) else {

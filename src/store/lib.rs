@@ -10,6 +10,7 @@
 //! migration                moves the tables of an older store from sled to segments
 //! writer                   the single thread that writes to the engine, with group commit
 //! tables                   reads and writes of the tables
+//! checked                  compares the tables with the records that the state requires
 //! append_map               the in-memory map for records on their way to the engine
 //! index, index_keys        the archive (MAM) index, and the keys that are stored with a message
 //! expiry, expired_ranges   delete old records, and track those that may still be on disk
@@ -22,6 +23,7 @@
 //! ```
 
 mod append_map;
+pub mod checked;
 pub mod deletion;
 pub mod engine;
 pub mod erasure;

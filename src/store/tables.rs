@@ -17,14 +17,7 @@ use super::append_map::AppendMap;
 use super::engine::{Disk, Keyspace, Op, Order, TableReader, first_in_order, up_to_bytes};
 use super::index_keys;
 use super::segments::FlushScope;
-use super::throttle::Throttle;
 use super::writer::{Job, Writer};
-
-/// How many bytes of a snapshot's tables are written at a time.
-const IMPORT_BATCH_BYTES: usize = 256 * 1024;
-
-/// The pause after each batch, as a multiple of the time it took. Other nodes may share the disk.
-const PAUSE_FACTOR: u32 = 1;
 
 /// Staged values up to this size are copied into one buffer per batch. That costs less than sharing
 /// each value's own allocation with the writer's thread.
@@ -37,6 +30,8 @@ pub struct Tables {
     staged: Arc<RwLock<Staged>>,
     /// The number of live [`RetentionGuard`] guards.
     guards: Arc<watch::Sender<usize>>,
+    /// Held while writes are handed to the writer.
+    submission: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// Blocks the deletion of table records while it lives, because an older state that refers to them
@@ -75,6 +70,12 @@ pub const fn keyspace_of(table: Table) -> Keyspace {
     }
 }
 
+pub fn table_of(space: Keyspace) -> Option<Table> {
+    Table::ALL
+        .into_iter()
+        .find(|table| keyspace_of(*table) == space)
+}
+
 /// Runs work that blocks on the disk.
 ///
 /// # Errors
@@ -101,6 +102,7 @@ impl Tables {
         Self {
             engine,
             staged: Arc::default(),
+            submission: Arc::default(),
             guards: Arc::new(watch::channel(0).0),
         }
     }
@@ -165,14 +167,24 @@ impl Tables {
         }
         let tables = self.clone();
         let written = Box::new(move || tables.unstage(number, &keys));
-        writer
-            .submit(Job {
-                ops,
-                durable: false,
-                written: Some(written),
-                done: None,
-            })
-            .await?;
+        self.submit(writer, || Job {
+            ops,
+            durable: false,
+            written: Some(written),
+            done: None,
+        })
+        .await
+    }
+
+    /// Hands a job to the writer. It comes before the writes of every log entry that `prepare` does not see in the state.
+    pub(crate) async fn submit(
+        &self,
+        writer: &Writer,
+        prepare: impl FnOnce() -> Job,
+    ) -> io::Result<()> {
+        let submission = self.submission.lock().await;
+        writer.submit(prepare()).await?;
+        drop(submission);
         self.wait_for_room(writer).await
     }
 
@@ -222,39 +234,6 @@ impl Tables {
     pub fn end(&self, table: Table) -> io::Result<u64> {
         let newest = self.range(keyspace_of(table), 0..u64::MAX, Order::Descending, 1)?;
         Ok(newest.first().map_or(0, |(key, _)| key + 1))
-    }
-
-    /// Writes the table records of a snapshot that is about to be installed. They are durable when
-    /// this returns.
-    ///
-    /// # Errors
-    /// The writer has failed or is stopped, or the records are corrupt.
-    pub async fn import(
-        &self,
-        writer: &Writer,
-        records: impl Iterator<Item = io::Result<(Keyspace, u64, Bytes)>> + Send + 'static,
-    ) -> io::Result<()> {
-        let runtime = tokio::runtime::Handle::current();
-        let (tables, writer) = (self.clone(), writer.clone());
-        let import = move || {
-            let mut ops = Vec::new();
-            let mut size = 0;
-            let mut throttle = Throttle::new(PAUSE_FACTOR);
-            for record in records {
-                let (space, key, value) = record?;
-                size += value.len();
-                ops.push(Op::Put { space, key, value });
-                if size > IMPORT_BATCH_BYTES {
-                    size = 0;
-                    runtime.block_on(writer.write(std::mem::take(&mut ops)))?;
-                    runtime.block_on(tables.wait_for_room(&writer))?;
-                    throttle.pause();
-                }
-            }
-            runtime.block_on(writer.write(ops))?;
-            runtime.block_on(tables.flush(&writer, FlushScope::All))
-        };
-        blocking(import).await
     }
 }
 
@@ -334,51 +313,6 @@ impl Tables {
         let mut all: BTreeMap<u64, Bytes> = stored.into_iter().collect();
         all.extend(staged);
         Ok(all.into_iter().collect())
-    }
-}
-
-/// Reads the tables as the state wrote them, without the appended index keys.
-pub struct TableValues(pub Tables);
-
-fn strip_index_keys(space: Keyspace, stored: Bytes) -> io::Result<Bytes> {
-    match space {
-        Keyspace::Archive => Ok(index_keys::split(stored)?.0),
-        _ => Ok(stored),
-    }
-}
-
-impl TableReader for TableValues {
-    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
-        let stored = self.0.get(space, key)?;
-        stored
-            .map(|stored| strip_index_keys(space, stored))
-            .transpose()
-    }
-
-    fn range(
-        &self,
-        space: Keyspace,
-        keys: Range<u64>,
-        order: Order,
-        limit: usize,
-    ) -> io::Result<Vec<(u64, Bytes)>> {
-        let stored = self.0.range(space, keys, order, limit)?.into_iter();
-        stored
-            .map(|(key, stored)| Ok((key, strip_index_keys(space, stored)?)))
-            .collect()
-    }
-
-    fn page(
-        &self,
-        space: Keyspace,
-        keys: Range<u64>,
-        limit: usize,
-        max_bytes: usize,
-    ) -> io::Result<Vec<(u64, Bytes)>> {
-        let stored = self.0.page(space, keys, limit, max_bytes)?.into_iter();
-        stored
-            .map(|(key, stored)| Ok((key, strip_index_keys(space, stored)?)))
-            .collect()
     }
 }
 

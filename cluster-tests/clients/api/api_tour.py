@@ -321,6 +321,7 @@ def system(api, own):
     own("GET /audit/verification")
     own("GET /backup")
     own("POST /backup")
+    own("POST /undelete", data=bytes(4), headers={"Content-Type": "application/octet-stream"})
     own("GET /export")
 
 
@@ -502,6 +503,11 @@ def cluster(api, own, nodes):
     own("POST /cluster/drain", params={"node": third})
     own("DELETE /cluster/drain", params={"node": third})
     own("POST /cluster/compact")
+    own("POST /cluster/scrub")
+    own("GET /cluster/losses")
+    own("POST /cluster/losses")
+    own("GET /cluster/retention")
+    own("POST /cluster/retention/confirmation")
     own("POST /cluster/notifications/test")
     nodes[2].kill()
     eventually(lambda: own("GET /cluster").body["health"]["findings"], "a finding")

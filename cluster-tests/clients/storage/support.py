@@ -5,10 +5,12 @@ import contextlib
 import hashlib
 import os
 import pathlib
+import shutil
 import subprocess
 from collections.abc import Iterator
 
 from harness.chat_api import call, post
+from harness.cli import run_cli
 from harness.faults.files import flip
 from harness.health import overview
 from harness.node import Node
@@ -90,6 +92,34 @@ def repairs(node: Node) -> list[str]:
     """The repairs in the node's own history."""
     history = call(node, "GET", "/cluster/history", params={"node": overview(node)["nodeId"], "series": "memory", "range": "2d"}).json()
     return [event["text"] for one in history["nodes"] for event in one["events"] if event["kind"] == "repair"]
+
+
+def roll_back(node: Node, older: pathlib.Path, part: str) -> None:
+    """Replaces a file or a directory of a stopped node with that of an older copy of its data directory."""
+    if (older / part).is_dir():
+        shutil.rmtree(node.data / part)
+        shutil.copytree(older / part, node.data / part)
+    else:
+        shutil.copyfile(older / part, node.data / part)
+
+
+def copy_data(node: Node, to: pathlib.Path) -> pathlib.Path:
+    return shutil.copytree(node.data, to, ignore=shutil.ignore_patterns("*.sock", "set-aside-*"))
+
+
+@contextlib.contextmanager
+def restored(node: Node, status: int = 0) -> Iterator[Node]:
+    """A new node with a backup of this one. `status` is the exit status of the backup."""
+    other = Node(start=False)
+    file = other.data.with_name("hearth.backup")
+    done = run_cli(node, "backup", file)
+    assert done.returncode == run_cli(None, "backup", "verify", file).returncode == status, done.stderr
+    run_cli(other, "restore", file, via="data-dir", check=True)
+    other.resume()
+    try:
+        yield other
+    finally:
+        other.kill()
 
 
 @contextlib.contextmanager

@@ -1,6 +1,8 @@
 """A cluster whose disks are full refuses new data, and can still delete."""
 
 import contextlib
+import os
+import subprocess
 
 import pytest
 
@@ -9,6 +11,7 @@ from harness.cli import cli_output
 from harness.cluster import start_cluster
 from harness.faults.files import leave_free
 from harness.health import expect
+from harness.node import Node
 from harness.offline import start_all
 from harness.waiting import eventually
 from harness.xmpp.client import Raw
@@ -59,3 +62,23 @@ def test_full_disks_refuse_new_data_until_some_is_deleted():
         ballasts[1].unlink()
         eventually(lambda: post(first, "reader", "again").ok, "that writes are accepted")
         assert all(node.process.poll() is None for node in nodes)
+
+
+def test_a_disk_without_inodes_refuses_new_data_and_wakes_retention(cleanup):
+    node = Node("[xmpp]\narchive_messages = 2\n", start=False)
+    cleanup.callback(node.folder.cleanup)
+    ballast = cleanup.enter_context(small_disk(node, 200))
+    subprocess.run(["mount", "-o", "remount,nr_inodes=1000", node.data], check=True)
+    node.resume()
+    cleanup.callback(node.process.kill)
+    add_reader(node)
+    bodies = fill(node, 5)
+    files = [ballast.with_suffix(f".{number}") for number in range(os.statvfs(node.data).f_favail - 60)]
+    for file in files:
+        file.touch()
+    eventually(lambda: archive(node) == bodies[-2:], "the purge")
+    assert post(node, "reader", "refused").status_code == 503
+    assert "low on inodes" in node.api("GET", "/cluster", own=True).text
+    for file in files:
+        file.unlink()
+    eventually(lambda: post(node, "reader", "again").ok, "that writes are accepted")

@@ -1,4 +1,4 @@
-"""Read errors, write errors, bit flips and power cuts hit every kind of file of one node, while clients write and read.
+"""Read errors, write errors, bit flips, power cuts and older versions hit every kind of file of one node, while clients write and read.
 
 HEARTH_TEST_SEED repeats the faults of a run.
 """
@@ -14,6 +14,7 @@ import pytest
 import requests
 
 from harness.chat_api import call, post
+from harness.cli import cli_output
 from harness.cluster import start_cluster
 from harness.faults.disk import Disk, Operation
 from harness.faults.files import flip
@@ -23,12 +24,13 @@ from harness.node import Node
 from harness.process import crash
 from harness.seeds import SEED
 from harness.waiting import eventually
-from storage.support import add_reader, archive, fingerprint, is_healthy, noise
+from storage.support import add_reader, archive, compact, copy_data, fingerprint, is_healthy, noise, restored, roll_back, segments
 
 pytestmark = pytest.mark.needs("loop")
 
 FILES = ("log/db", "log/s", "tables/archive/0", "tables/audit/0", "tables/changes/0", "manifest", "snapshots/", "index/", "node.json")
 FAULTS = ("read error", "write error", "bit flip", "power cut")
+ROLLED_BACK = ("tables/archive/manifest", "segment", "tables", "snapshots", "index", "log/db", "log")
 CONFIG = "[store]\nsnapshot_log_entries = 40\nkept_log_bytes = 100000\n"
 
 
@@ -96,9 +98,26 @@ def inject(rng, node, cut):
     return lambda: None
 
 
+def roll_back_each(rng, victim, healthy, folder):
+    """Restarts the victim once for each kind of file, with the version that it had at the previous restart."""
+    older = None
+    for number, part in enumerate([None, *rng.sample(ROLLED_BACK, len(ROLLED_BACK))]):
+        print("older version of", part)
+        eventually(lambda: is_healthy(healthy, 3), "full health")
+        compact(healthy)
+        crash(victim)
+        current = copy_data(victim, folder / str(number))
+        if part == "segment":
+            shutil.copyfile(max(older.glob("tables/archive/*.segment")), segments(victim)[-1])
+        elif part:
+            roll_back(victim, older, part)
+        older = current
+        victim.resume()
+
+
 @pytest.mark.parametrize("rounds", [3, pytest.param(60, marks=pytest.mark.slow)])
 @pytest.mark.timing
-def test_a_cluster_with_one_damaged_node_loses_nothing_and_heals(rng, rounds):
+def test_a_cluster_with_one_damaged_node_loses_nothing_and_heals(rng, rounds, tmp_path):
     nodes = start_cluster(config=CONFIG, faults=lambda _: [Disk()])
     healthy, victim = nodes[0], nodes[2]
     victim.halt()
@@ -112,12 +131,17 @@ def test_a_cluster_with_one_damaged_node_loses_nothing_and_heals(rng, rounds):
                     eventually(lambda: is_healthy(healthy, 3), "full health")
                     inject(rng, victim, cut)
                     victim.resume()
+                roll_back_each(rng, victim, healthy, tmp_path)
             for node in nodes:
                 eventually(lambda node=node: is_complete(archive(node) or [], acknowledged), "all messages")
                 eventually(lambda node=node: call(node, "GET", "/audit/verification").json().get("intact"), "the audit log")
             eventually(lambda: is_healthy(healthy, 3), "full health")
             assert len({member["checksum"]["value"] for member in call(healthy, "GET", "/cluster?checksum=true").json()["nodes"]}) == 1
             assert overview(victim)["health"]["healthy"]
+            cli_output(healthy, "cluster", "scrub")
+            with restored(victim) as other:
+                for node in (*nodes, other):
+                    eventually(lambda node=node: archive(node) == archive(healthy) is not None, "the same messages")
             crash(victim)
     finally:
         for node in nodes:

@@ -2,16 +2,18 @@
 
 import os
 import pathlib
+import shutil
 import time
 
 import pytest
 
 from harness.chat_api import archived, bodies
+from harness.cli import cli_output, run_cli
 from harness.cluster import start_cluster
 from harness.health import overview
 from harness.imports import EXTERNAL_USERS, message
 from harness.metrics import is_leader, metric
-from harness.node import OLD
+from harness.node import OLD, Node
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.waiting import eventually
@@ -24,10 +26,14 @@ def cluster_with_history(cleanup, folder, binary=""):
     nodes = start_cluster(config=UNLIMITED, binary=binary)
     for node in nodes:
         cleanup.callback(node.kill)
-    create_user(nodes[0], "ann")
-    rows = [{**message("ann", "ann", body), "sentdate": int(time.time() - days * 86400) * 1000} for body, days in AGES.items()]
-    run(nodes[0], write_dump(folder, EXTERNAL_USERS, ofmessagearchive=rows), "--yes")
+    add_history(nodes[0], folder)
     return nodes
+
+
+def add_history(node, folder):
+    create_user(node, "ann")
+    rows = [{**message("ann", "ann", body), "sentdate": int(time.time() - days * 86400) * 1000} for body, days in AGES.items()]
+    run(node, write_dump(folder, EXTERNAL_USERS, ofmessagearchive=rows), "--yes")
 
 
 def resume_with(node, config):
@@ -52,21 +58,52 @@ def kept(node):
     return bodies(archived(node, "ann"))
 
 
-@pytest.mark.parametrize("shorter", ["", "[xmpp]\narchive_days = 0\narchive_messages = 3\n"], ids=["days", "messages"])
-def test_a_shorter_limit_applies_only_when_all_members_state_it(cleanup, tmp_path, shorter):
+@pytest.mark.parametrize("limits", [(365, 0), (0, 3)], ids=["days", "messages"])
+def test_a_shorter_limit_applies_only_when_all_members_state_it(cleanup, tmp_path, limits):
+    shorter = "[xmpp]\narchive_days = {}\narchive_messages = {}\n".format(*limits)
     first, second, third = cluster_with_history(cleanup, tmp_path)
     restart_as_leader(first, shorter)
     assert kept(first) == list(AGES)
-    assert "the nodes differ" in warnings(second)
+    assert "stays 0 (unlimited) until all nodes state the same value" in warnings(second)
 
     third.halt()
     restart_as_leader(second, shorter)
     assert kept(second) == list(AGES)
     assert "does not answer" in warnings(first)
 
+    resume_with(third, "")
+    eventually(lambda: "not set on" in warnings(first), "the finding")
+    cli_output(third, "cluster", "compact")
+    assert kept(third) == list(AGES)
+
+    third.halt()
     resume_with(third, shorter)
     eventually(lambda: kept(first) == list(AGES)[1:], "the purge")
     eventually(lambda: not warnings(first), "the end of the finding")
+
+
+@pytest.mark.parametrize(("before", "after"), [("", "[xmpp]\narchive_days = 365\n"), ("[cluster]\nformat = 4\n", "")], ids=["stored", "format 4"])
+def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_path, before, after):
+    node = Node(UNLIMITED + before).serving()
+    cleanup.callback(node.kill)
+    add_history(node, tmp_path)
+    cli_output(node, "backup", tmp_path / "backup")
+    node.halt()
+    shutil.rmtree(node.data)
+    run_cli(None, "restore", tmp_path / "backup", "--data-dir", node.data, check=True)
+    resume_with(node, after)
+
+    assert run_cli(node, "cluster", "confirm-retention").returncode == 2
+    cli_output(node, "cluster", "confirm-retention", "--dry-run")
+    cli_output(node, "cluster", "compact")
+    assert kept(node) == list(AGES)
+    assert "`hearth cluster confirm-retention` shortens it to 365" in warnings(node)
+    limits = node.api("GET", "/cluster/retention", own=True).json()
+    assert (limits["days"], limits["requestedDays"], limits["needsConfirmation"]) == (0, 365, True)
+
+    cli_output(node, "cluster", "confirm-retention", "--yes")
+    eventually(lambda: kept(node) == list(AGES)[1:], "the purge")
+    assert "archive_days" not in warnings(node)
 
 
 @pytest.mark.needs("release")

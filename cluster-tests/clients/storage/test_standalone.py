@@ -17,7 +17,7 @@ from harness.node import Node
 from harness.offline import stored_bytes, succeeds
 from harness.process import crash, exits, let_pass
 from harness.waiting import eventually
-from storage.support import add_reader, archive, compact, fill, fingerprint, flip_in_log, segments
+from storage.support import add_reader, archive, compact, fill, fingerprint, flip_in_log, restored, segments
 
 
 @pytest.fixture
@@ -52,10 +52,10 @@ def test_a_start_that_fails_changes_nothing_and_tells_a_read_error_from_damage(n
         with disk.fail(Operation.READ, path=path):
             error = refusal(node)
             assert "Input/output error" in error and "damaged" not in error
-    for path in (node.data / "log/db", node.data / "tables/archive/manifest"):
-        flip(path, 5)
-        assert "is damaged" in refusal(node)
-        flip(path, 5)
+    flip(node.data / "tables/archive/manifest", 5)
+    flip(node.data / "log/db", 5)
+    assert "is damaged" in refusal(node)
+    flip(node.data / "log/db", 5)
     node.resume()
     assert archive(node) == bodies
 
@@ -117,7 +117,7 @@ def test_a_snapshot_waits_for_disk_space_and_survives_a_read_error():
         bodies += fill(node, 3)
     let_pass(node, clock, datetime.timedelta(seconds=11))
     compact(node)
-    assert len(list((node.data / "snapshots").iterdir())) == 1
+    assert sorted(path.suffix for path in (node.data / "snapshots").iterdir()) == [".copy", ".snapshot"]
     node.restart()
     assert archive(node) == bodies
     assert node.stop() == 0
@@ -132,6 +132,8 @@ def test_recover_lists_damaged_messages_and_keeps_the_others(node):
     refused = call(node, "GET", "/users/reader/messages", params={"limit": 100})
     assert refused.status_code == 503 and "cannot read archived messages" in refused.text
     expect(node, "damage", "critical", "archived messages")
+    node.restart()
+    assert finding(node, "damage")
     node.halt()
     before = fingerprint(node)
     first, last = map(int, re.search(r"lost +archived messages (\d+) to (\d+)", succeeds(node, "recover")).groups())
@@ -140,6 +142,9 @@ def test_recover_lists_damaged_messages_and_keeps_the_others(node):
     node.resume()
     assert archive(node) == bodies[: first - 1] + bodies[last:]
     assert not finding(node, "damage")
+    assert get(node, "/cluster/losses")["losses"] == [{"table": "archive", "first": first, "last": last, "accepted": True}]
+    with restored(node) as other:
+        assert archive(other) == archive(node) and not finding(other, "damage")
 
 
 @pytest.mark.parametrize("part", ["entry", "log", "manifest", "log/conf", "log/snap.*", "node.json"])
@@ -155,6 +160,7 @@ def test_recover_saves_the_snapshot_and_the_readable_beginning_of_the_log(node, 
         shutil.rmtree(node.data / "log")
     elif part == "manifest":
         flip(node.data / "tables/archive/manifest")
+        (node.data / "node.json").unlink()
     elif part == "node.json":
         (node.data / part).unlink()
     else:

@@ -11,4 +11,5 @@ mod harness;
 mod privacy_lists;
 mod retraction;
 mod shared_bookmarks;
+mod undelete;
 mod vcard4;

@@ -252,6 +252,8 @@ fn the_examples_of_the_openapi_documents_work() {
         "put /groups/{groupName}",
         // Its body is what `hearth import` produces from a dump.
         "post /import",
+        // Its body is what `hearth backup undelete` produces from a backup.
+        "post /undelete",
         // These need a room with messages and occupants, or a token.
         "get /rooms/{roomName}/messages",
         "delete /rooms/{roomName}/messages",

@@ -38,7 +38,7 @@ fn filled(rng: &mut SeededRng, dir: &Path) -> StoredState {
     held
 }
 
-/// The complete snapshots in a data directory, the newest last. There may be two for a moment.
+/// The complete snapshots in a data directory, and their copies.
 fn snapshots(data: &Path) -> Vec<PathBuf> {
     let files = fs::read_dir(data.join("snapshots"))
         .unwrap()
@@ -46,7 +46,7 @@ fn snapshots(data: &Path) -> Vec<PathBuf> {
     let mut whole: Vec<_> = files
         .filter(|file| {
             file.extension()
-                .is_some_and(|extension| extension == "snapshot")
+                .is_some_and(|extension| extension == "snapshot" || extension == "copy")
         })
         .collect();
     whole.sort();
@@ -291,7 +291,6 @@ fn a_damaged_file_is_reported_in_one_line() {
             .set_len(keep)
             .unwrap()
     };
-    let snapshot = |dir: &Path| snapshots(dir).pop().unwrap();
     let length = |file: &Path| fs::metadata(file).unwrap().len();
 
     assert_refused(&|dir| cut_newest(&dir.join("log/db")), "is damaged");
@@ -306,7 +305,11 @@ fn a_damaged_file_is_reported_in_one_line() {
         "is damaged",
     );
     assert_refused(
-        &|dir| cut(snapshot(dir), length(&snapshot(dir)) - 1),
+        &|dir| {
+            snapshots(dir)
+                .iter()
+                .for_each(|file| cut(file.clone(), length(file) - 1))
+        },
         "the snapshot is truncated",
     );
     assert_refused(

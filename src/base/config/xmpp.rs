@@ -33,12 +33,14 @@ pub struct Xmpp {
     pub logins_per_address: usize,
     /// The maximum number of sessions per user.
     pub sessions_per_user: usize,
-    /// How many days messages are kept in the archive (MAM). 0: for ever. The longest value
-    /// among the nodes applies.
-    pub archive_days: u32,
-    /// How many messages the archive keeps; the oldest are deleted first. 0: no limit. The most
-    /// generous value among the nodes applies.
-    pub archive_messages: u64,
+    /// How many days messages are kept in the archive (MAM). 0: for ever. Absent: the cluster's
+    /// limit stays as it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive_days: Option<u32>,
+    /// How many messages the archive keeps; the oldest are deleted first. 0: no limit. Absent: the
+    /// cluster's limit stays as it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive_messages: Option<u64>,
     /// How many stanzas a client may send per second. The server throttles reads from a faster
     /// client. 0: no limit.
     pub stanzas_per_s: u64,
@@ -62,14 +64,18 @@ impl Default for Xmpp {
             sessions_per_user: 10,
             stanzas_per_s: 1000,
             bytes_per_s: 1024 * 1024,
-            archive_days: 365,
-            archive_messages: 100_000_000,
+            archive_days: None,
+            archive_messages: None,
             workers: 0,
         }
     }
 }
 
 impl Xmpp {
+    /// The retention with which a cluster starts if none is configured.
+    pub const DEFAULT_ARCHIVE_DAYS: u32 = 365;
+    /// The size of the archive with which a cluster starts if none is configured.
+    pub const DEFAULT_ARCHIVE_MESSAGES: u64 = 100_000_000;
     /// The port for STARTTLS if none is configured.
     pub const DEFAULT_LISTEN: SocketAddr =
         SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5222);

@@ -87,24 +87,24 @@ checks! {
     /// Uploaded files are still being fetched or are under-replicated. The finding is critical if a
     /// file is on no reachable node, and a warning if files do not fit on one node's disk.
     FileReplication = "file_replication", Degraded;
-    /// Records on a node's disk are damaged, and no other node has repaired them yet. The finding
-    /// is critical on a standalone node.
+    /// Records on a node's disk are damaged, missing or outdated, and no other node has repaired them
+    /// yet. The finding is critical if no node has them.
     Damage = "damage", Degraded;
     /// A node's tables are being migrated, wait for their turn, or cannot be migrated.
     Migration = "migration", Warning;
     /// A node cannot answer archive queries because its index is being rebuilt or is far behind.
     /// The finding is raised within 10 seconds.
     ArchiveIndex = "archive_index", Warning;
-    /// Less than 10% of a data disk is free. The finding is critical when that is less than both 1%
-    /// and 1 GiB, or when the cluster refuses new data.
+    /// Less than 10% of a data disk's space or inodes is free. The finding is critical when that is
+    /// less than both 1% and 1 GiB or 1,000 inodes, or when the cluster refuses new data.
     DiskSpace = "disk_space", Warning;
     /// Uploaded files take 80% of `xmpp.upload.total.max`.
     UploadSpace = "upload_space", Warning;
     /// The archive has 80% of `xmpp.archive_messages`, beyond which messages are deleted before
     /// their retention ends.
     ArchiveSize = "archive_size", Warning;
-    /// The nodes differ in `xmpp.archive_days` or `xmpp.archive_messages`, or old messages are not
-    /// purged because a member's values are unknown.
+    /// A node's `xmpp.archive_days` or `xmpp.archive_messages` is not the cluster's limit, a shorter
+    /// limit awaits confirmation after a restore or a recovery, or a member's values are unknown.
     ArchiveRetention = "archive_retention", Warning;
     /// A node uses 80% of the memory that its machine or container allows, or a part of its memory
     /// budget has been 80% full for 10 seconds.
@@ -141,6 +141,9 @@ checks! {
     Workers = "workers", Warning;
     /// None of a node's seeds is a member, so a node with an empty data directory could not join.
     Seeds = "seeds", Warning;
+    /// The nodes differ in a configuration key that one of them applies for the whole cluster, so
+    /// a failover would change the cluster's behaviour.
+    Configuration = "configuration", Warning;
     /// A node is drained.
     Drained = "drained", Warning;
     /// The nodes report different version numbers.
@@ -222,11 +225,10 @@ impl Finding {
 /// Whether one node, usually the leader, runs the check of this name for the whole cluster.
 pub fn is_cluster_wide(check: &str) -> bool {
     use Check::{
-        ArchiveRetention, ArchiveSize, Components, Divergence, Federation, LdapSync,
-        PendingRestart, Push, UploadSpace, Webhooks,
+        ArchiveSize, Components, Divergence, Federation, LdapSync, PendingRestart, Push,
+        UploadSpace, Webhooks,
     };
     let shared = [
-        ArchiveRetention,
         ArchiveSize,
         Components,
         Divergence,

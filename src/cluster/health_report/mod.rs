@@ -25,6 +25,8 @@ pub const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 const DISK_LOW_PERCENT: u64 = 10;
 /// A disk is critically full when its free space is below both this percentage and this many bytes.
 const DISK_CRITICAL: (u64, u64) = (1, 1 << 30);
+/// The same for its inodes.
+const INODES_CRITICAL: (u64, u64) = (1, 1000);
 
 /// A finding and the node that it is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,6 +89,8 @@ pub struct MemberView {
     pub name: String,
     pub voter: bool,
     pub reachable: bool,
+    /// See [`MemberStatus::waiting`].
+    pub waiting: Option<String>,
     /// How many log entries it has not applied yet.
     pub lag: u64,
     /// The checksum of its whole state, if one was requested.
@@ -174,9 +178,12 @@ impl Verdict {
                 message,
             ));
         }
-        if let Some(message) = overview.archive_limits_conflict() {
-            let problem = Problem::of_cluster(Check::ArchiveRetention, Severity::Warning, message);
-            verdict.problems.push(problem);
+        for (check, message) in [
+            (Check::ArchiveRetention, overview.retention_finding()),
+            (Check::Configuration, overview.configuration_finding()),
+        ] {
+            let problem = message.map(|text| Problem::of_cluster(check, Severity::Warning, text));
+            verdict.problems.extend(problem);
         }
         if versions.len() > 1 {
             let versions = Vec::from_iter(versions).join(", ");
@@ -217,7 +224,11 @@ impl Verdict {
         };
         // A node without a quorum cannot tell whether the others are down or it is partitioned.
         if up < quorum {
-            let message = format!("no quorum, this node reaches {up} of {voters} voters");
+            let mut message = format!("no quorum, this node reaches {up} of {voters} voters");
+            let waiting = matching(|member| !member.reachable && member.waiting.is_some());
+            if !waiting.is_empty() {
+                message = format!("{message}; {}", describe_absent(&waiting, ""));
+            }
             add(Check::Quorum, Severity::Critical, message, &[]);
             return verdict;
         }
@@ -233,9 +244,7 @@ impl Verdict {
             .map(|(member, obstacle)| obstacle.describe(&member.name))
             .collect();
         if up - causes.len() < quorum {
-            causes.extend(
-                (!lost_voters.is_empty()).then(|| describe_nodes(&lost_voters, "unreachable")),
-            );
+            causes.extend((!lost_voters.is_empty()).then(|| describe_absent(&lost_voters, "")));
             let message = format!("writes cannot be committed: {}", causes.join("; "));
             add(Check::Progress, Severity::Critical, message, &[]);
         } else if !has_quorum {
@@ -255,7 +264,7 @@ impl Verdict {
             add(
                 Check::Members,
                 of_lost_voter,
-                describe_nodes(&lost_voters, "unreachable"),
+                describe_absent(&lost_voters, ""),
                 &lost_voters,
             );
         }
@@ -274,7 +283,7 @@ impl Verdict {
         }
         let lost_learners = matching(|member| !member.voter && !member.reachable);
         if !lost_learners.is_empty() {
-            let message = describe_nodes(&lost_learners, "unreachable (non-voting)");
+            let message = describe_absent(&lost_learners, " (non-voting)");
             add(Check::Members, Severity::Warning, message, &lost_learners);
         }
         let lagging = matching(|member| member.lag > MAX_LAG);
@@ -391,6 +400,19 @@ impl Verdict {
     }
 }
 
+/// Says why members have no status.
+fn describe_absent(members: &[&MemberView], suffix: &str) -> String {
+    let mut by_reason = BTreeMap::<_, Vec<_>>::new();
+    for member in members {
+        let reason = member.waiting.as_deref().unwrap_or("unreachable");
+        by_reason.entry(reason).or_default().push(*member);
+    }
+    let parts = by_reason
+        .iter()
+        .map(|(reason, members)| describe_nodes(members, &format!("{reason}{suffix}")));
+    Vec::from_iter(parts).join("; ")
+}
+
 fn describe_nodes(members: &[&MemberView], what: &str) -> String {
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let verb = if names.len() == 1 { "is" } else { "are" };
@@ -448,6 +470,7 @@ fn view(member: &MemberStatus, overview: &Overview) -> MemberView {
         name: member.name.clone(),
         voter: member.voter,
         reachable: report.is_some(),
+        waiting: member.waiting.clone(),
         lag: report.map_or(0, |report| report.lag),
         checksum: checksum.map(|(_, checksum)| checksum.to_vec()),
     }
@@ -476,6 +499,7 @@ fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Fi
     let reported = report.findings.iter().cloned();
     reported
         .chain(disk_space(report))
+        .chain(disk_inodes(report))
         .chain(clock_skew(report))
         .chain(certificate_of_older_release(report, now))
         .chain(failing)
@@ -491,14 +515,29 @@ fn catching_up(member: &MemberStatus, report: &NodeReport) -> Option<Finding> {
     is_catching_up.then(|| Finding::new(Check::ReplicationLag, Severity::Degraded, message))
 }
 
-/// The finding about a node's disk, if it is low on space.
-pub fn disk_space(report: &NodeReport) -> Option<Finding> {
-    let percent = report.disk_free_percent();
-    let percent = percent.filter(|free| *free < DISK_LOW_PERCENT)?;
-    let severity = match percent < DISK_CRITICAL.0 && report.disk[0] < DISK_CRITICAL.1 {
+/// The free percentage of a disk's bytes or inodes and the severity, if they are low.
+fn shortage([free, total]: [u64; 2], critical: (u64, u64)) -> Option<(u64, Severity)> {
+    let percent = u128::from(free) * 100;
+    let percent = u64::try_from(percent.checked_div(total.into())?).ok()?;
+    let severity = match percent < critical.0 && free < critical.1 {
         true => Severity::Critical,
         false => Severity::Warning,
     };
+    (percent < DISK_LOW_PERCENT).then_some((percent, severity))
+}
+
+fn disk_inodes(report: &NodeReport) -> Option<Finding> {
+    let (percent, severity) = shortage(report.inodes, INODES_CRITICAL)?;
+    let message = format!(
+        "the disk is low on inodes, {percent}% ({}) free; a node stops when it cannot create files",
+        report.inodes[0]
+    );
+    Some(Finding::new(Check::DiskSpace, severity, message))
+}
+
+/// The finding about a node's disk, if it is low on space.
+pub fn disk_space(report: &NodeReport) -> Option<Finding> {
+    let (percent, severity) = shortage(report.disk, DISK_CRITICAL)?;
     let mebibytes = report.disk[0] >> 20;
     let message = format!(
         "low disk space, {percent}% ({mebibytes} MiB) free; a node stops when its disk is full"
@@ -551,4 +590,4 @@ pub fn display_names(nodes: &[NodeLocation]) -> Vec<String> {
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
-mod tests;
+pub(crate) mod tests;

@@ -20,8 +20,9 @@ fn nodes_on_one_host_have_distinct_names() {
     assert_eq!(display_names(&nodes), names);
 }
 
-fn overview(count: u64, change: Change) -> Overview {
+pub(crate) fn overview(count: u64, change: Change) -> Overview {
     let member = |id: u64| MemberStatus {
+        waiting: None,
         id,
         uuid: Uuid::nil(),
         address: None,
@@ -48,6 +49,7 @@ fn overview(count: u64, change: Change) -> Overview {
         committed: 0,
         applied: 0,
         format: 1,
+        retention: None,
         members,
     }
 }
@@ -239,4 +241,41 @@ fn nodes_on_one_host_are_distinguished_by_port() {
         (None, None, 5),
     ];
     assert_eq!(display_names(&nodes), ["a:1", "a:2", "b", "c:1", "node 5"]);
+}
+
+#[test]
+fn a_lack_of_inodes_counts_as_a_lack_of_space() {
+    for (inodes, severity, is_out_of_space) in [
+        ([0, 0], None, false),
+        ([u64::MAX - 1, u64::MAX], None, false),
+        ([5000, 100_000], Some(Severity::Warning), false),
+        ([999, 100_000], Some(Severity::Critical), true),
+    ] {
+        let mut overview = overview(2, |_| ());
+        second(&mut overview.members).inodes = inodes;
+        assert_eq!(Verdict::of(&overview, true, NOW).severity(), severity);
+        assert_eq!(overview.is_out_of_space(), is_out_of_space);
+    }
+}
+
+#[test]
+fn a_key_that_the_leader_applies_must_be_the_same_on_all_nodes() {
+    let verdict = verdict(3, |all| {
+        let mut config = hearth_base::config::Config::default();
+        config.webhooks.allow = vec!["10.0.0.1".into(), "10.0.0.2".into()];
+        for member in all {
+            config.cluster.remove_after_s = member.id / 3;
+            // None of these differences matters.
+            config.webhooks.allow.reverse();
+            config.webhooks.ca = Some(member.name.clone().into());
+            config.notifications.delay_s = member.id;
+            member.report.as_mut().unwrap().config = Some(crate::shared_config(&config));
+        }
+    });
+    assert!(verdict.has(Check::Configuration) && verdict.problems.len() == 1);
+    let text = verdict.problems[0].text();
+    assert!(
+        text.ends_with("the same cluster.remove_after_s (n1, n2 versus n3)"),
+        "{text}"
+    );
 }

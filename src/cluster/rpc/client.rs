@@ -9,10 +9,11 @@ use hearth_base::clock::{self, Timestamp};
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
-    CompactRequest, CompactResponse, DrainRequest, DrainResponse, HeartbeatRequest, HistoryRequest,
-    HistoryResponse, JoinRequest, JoinResponse, PingRequest, ProbeRequest, ProbeResponse,
-    ReadIndexRequest, ReadTableRequest, ReadTableResponse, RemoveRequest, RemoveResponse,
-    ShareRequest, ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
+    CompactRequest, CompactResponse, DrainRequest, DrainResponse, FindDamageRequest,
+    FindDamageResponse, HeartbeatRequest, HistoryRequest, HistoryResponse, JoinRequest,
+    JoinResponse, PingRequest, ProbeRequest, ProbeResponse, ReadIndexRequest, ReadTableRequest,
+    ReadTableResponse, RemoveRequest, RemoveResponse, ScrubRequest, ScrubResponse, ShareRequest,
+    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
     TransferResponse,
 };
 use hearth_transport::{Dialer, NodeName, PeerName};
@@ -219,6 +220,19 @@ impl PeerClient {
         within(limit, client.status(request)).await
     }
 
+    /// The status of whichever node has this address.
+    pub(crate) async fn status_at(
+        &self,
+        at: &str,
+        limit: Duration,
+    ) -> Result<StatusResponse, Status> {
+        within(
+            limit,
+            seed(&self.inner.dialer, at).status(StatusRequest::default()),
+        )
+        .await
+    }
+
     pub(crate) async fn history(
         &self,
         node: NodeId,
@@ -249,6 +263,26 @@ impl PeerClient {
     ) -> Result<CompactResponse, Status> {
         let mut client = self.connection(node, address).client.clone();
         client.compact(request).await.map(Response::into_inner)
+    }
+
+    pub(crate) async fn scrub(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+        request: ScrubRequest,
+    ) -> Result<ScrubResponse, Status> {
+        let mut client = self.connection(node, address).client.clone();
+        within(ADMIN_RPC_TIMEOUT, client.scrub(request)).await
+    }
+
+    pub(crate) async fn find_damage(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+        request: FindDamageRequest,
+    ) -> Result<FindDamageResponse, Status> {
+        let mut client = self.connection(node, address).client.clone();
+        within(ADMIN_RPC_TIMEOUT, client.find_damage(request)).await
     }
 
     /// Asks the leader to add a node, or to record its new address.

@@ -11,7 +11,8 @@ pub use files::FileService;
 use futures_util::{Stream, StreamExt};
 use hearth_base::ids::process;
 use hearth_base::telemetry::recent;
-use hearth_raft::{Identity, NodeId, Payload};
+use hearth_raft::{Damage, Identity, NodeId, Payload, table_space};
+use hearth_store::checked::OnGap;
 use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
 use hearth_transport::cluster::{
     Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, HistoryRequest,
@@ -22,7 +23,8 @@ use hearth_transport::cluster::{
 };
 use hearth_transport::cluster::{
     CheckRejoinRequest, CheckRejoinResponse, CompactRequest, CompactResponse, DiagnosticsRequest,
-    DiagnosticsResponse, ReadTableRequest, ReadTableResponse, TableRecord,
+    DiagnosticsResponse, FindDamageRequest, FindDamageResponse, ReadTableRequest,
+    ReadTableResponse, ScrubRequest, ScrubResponse, TableRecord,
 };
 use hearth_transport::{NodeName, Peer};
 use openraft::raft::WriteOption;
@@ -39,7 +41,7 @@ use super::raft_group::{HeartbeatError, RaftClient, RaftMember};
 use super::read_index::index_for_follower;
 use super::rpc::client::MAX_MESSAGE_BYTES;
 use super::rpc::traced::{RpcSpan, Ticket};
-use super::{Cluster, OpenraftGroup};
+use super::{Cluster, OpenraftGroup, StartupWait};
 
 /// How many batches of proposal responses may be queued for sending.
 const RESPONSE_QUEUE_CAPACITY: usize = 64;
@@ -55,6 +57,7 @@ pub struct ClusterService {
     seeds: String,
     /// The newest store format that this node may write.
     format: u8,
+    wait: StartupWait,
 }
 
 type RpcResult<T> = Result<Response<T>, Status>;
@@ -69,6 +72,7 @@ impl ClusterService {
         uuid: Uuid,
         seeds: String,
         format: u8,
+        wait: StartupWait,
     ) -> ClusterServer<Self> {
         let service = Self {
             cluster,
@@ -76,6 +80,7 @@ impl ClusterService {
             uuid,
             seeds,
             format,
+            wait,
         };
         ClusterServer::new(service)
             .max_decoding_message_size(MAX_MESSAGE_BYTES)
@@ -129,6 +134,10 @@ fn split_admin_error<T>(result: Result<T, AdminError>) -> Result<Result<T, Strin
 impl Calls for ClusterService {
     async fn probe(&self, _: Request<ProbeRequest>) -> RpcResult<ProbeResponse> {
         let identity = self.identity.get();
+        if identity.is_none() {
+            // A node whose identity is damaged must not look like one without a cluster.
+            self.wait.check()?;
+        }
         Ok(Response::new(ProbeResponse {
             cluster: identity.map(|identity| identity.cluster_id.into_bytes().to_vec().into()),
             node: identity.map_or(0, |identity| identity.node_id),
@@ -258,12 +267,18 @@ impl Calls for ClusterService {
             start,
             end,
             index,
+            detects_gaps,
         } = request.into_inner();
-        let space = u8::try_from(space).map_err(unavailable)?;
+        let (space, keys) = (table_space(space).map_err(unavailable)?, start..end);
+        let on_gap = if detects_gaps {
+            OnGap::Skip
+        } else {
+            OnGap::Fail
+        };
         let page = cluster
             .group
             .node()
-            .read_for_repair(space, start..end, index)
+            .read_for_repair(Damage { space, keys }, index, on_gap)
             .await;
         let records = page
             .map_err(unavailable)?
@@ -272,6 +287,22 @@ impl Calls for ClusterService {
         Ok(Response::new(ReadTableResponse {
             records: records.collect(),
         }))
+    }
+
+    async fn scrub(&self, request: Request<ScrubRequest>) -> RpcResult<ScrubResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        Ok(Response::new(cluster.scrub(request.get_ref().index).await))
+    }
+
+    async fn find_damage(
+        &self,
+        request: Request<FindDamageRequest>,
+    ) -> RpcResult<FindDamageResponse> {
+        let (cluster, _) = self.for_member(&request)?;
+        let damage = cluster.find_damage(request.into_inner()).await;
+        damage
+            .map(Response::new)
+            .map_err(|error| Status::internal(error.to_string()))
     }
 
     async fn compact(&self, request: Request<CompactRequest>) -> RpcResult<CompactResponse> {
@@ -301,6 +332,7 @@ impl Calls for ClusterService {
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> RpcResult<StatusResponse> {
+        self.wait.check()?;
         let (cluster, _) = self.for_member(&request)?;
         let StatusRequest {
             checksum_at,

@@ -25,7 +25,7 @@ use uuid::Uuid;
 
 use super::{MemberStatus, NodeReport, Overview};
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
-use crate::{ArchiveLimits, Cluster, RaftCallError, local_node};
+use crate::{Cluster, RaftCallError, local_node};
 
 /// How long a node may take to respond.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -81,6 +81,7 @@ impl Cluster {
         let metrics = metrics.borrow_watched();
         let identity = self.group.node().identity();
         let [disk_free, disk_size] = process::disk(&self.own.data_dir).unwrap_or_default();
+        let [inodes_free, inodes_total] = process::inodes(&self.own.data_dir).unwrap_or_default();
         StatusResponse {
             uuid: identity.uuid.into_bytes().to_vec().into(),
             node: identity.node_id,
@@ -117,8 +118,9 @@ impl Cluster {
             not_acknowledging,
             hosts: hosts.collect(),
             announcements: self.announcements.encode(),
-            archive_days: self.archive_limits.own().map(|own| own.days),
-            archive_messages: self.archive_limits.own().map(|own| own.messages),
+            config: self.own.config.clone(),
+            inodes_free,
+            inodes_total,
         }
     }
 
@@ -142,6 +144,7 @@ impl Cluster {
             } else {
                 None
             };
+            let retention = self.views.load().nodes.retention();
             let mut responses = self.collect_statuses(pinned_index).await;
             for response in responses.values_mut() {
                 self.announcements
@@ -197,9 +200,10 @@ impl Cluster {
                 committed,
                 applied,
                 format,
+                retention,
                 members,
             };
-            self.archive_limits.observe(&overview);
+            self.retention_plan.send_replace(overview.retention_plan());
             overview
         })
     }
@@ -335,7 +339,10 @@ impl Cluster {
                 .checksum_at
                 .map_or(Duration::ZERO, |_| CHECKSUM_TIMEOUT);
         let (calls, address) = (self.group.peer_client().ok()?, self.group.address_of(id)?);
-        calls.status(id, &address, request, limit).await.ok()
+        self.storage
+            .waiting
+            .request_status(calls, id, &address, request, limit)
+            .await
     }
 
     /// All members by id, without their reports.
@@ -372,6 +379,7 @@ impl Cluster {
             joined: up.map(|(_, member)| member.joined),
             voter,
             report: None,
+            waiting: self.storage.waiting.reason(id),
         }
     }
 }
@@ -401,10 +409,8 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         flush_delay: Duration::from_millis(own.flush_delay_ms),
         unreachable: own.unreachable,
         not_acknowledging: own.not_acknowledging,
-        archive_limits: own
-            .archive_days
-            .zip(own.archive_messages)
-            .map(|(days, messages)| ArchiveLimits { days, messages }),
+        config: own.config,
+        inodes: [own.inodes_free, own.inodes_total],
     }
 }
 

@@ -3,6 +3,7 @@
 mod collect;
 pub(crate) mod names;
 pub(crate) mod pushed;
+pub(crate) mod waiting;
 
 use std::time::Duration;
 
@@ -11,9 +12,10 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Finding;
 use hearth_base::worker::WorkerStatus;
 use hearth_raft::NodeId;
+use hearth_state::nodes::Retention;
+use hearth_transport::cluster::SharedConfig;
 use uuid::Uuid;
 
-use super::ArchiveLimits;
 use super::health_report::STALL_TIMEOUT;
 
 #[derive(Clone, Debug)]
@@ -34,6 +36,8 @@ pub struct MemberStatus {
     pub voter: bool,
     /// `None` if it did not respond.
     pub report: Option<NodeReport>,
+    /// Why it has no report, if its process runs but waits for a repair before it starts.
+    pub waiting: Option<String>,
 }
 
 /// The status that a node reports about itself.
@@ -77,8 +81,10 @@ pub struct NodeReport {
     pub unreachable: Vec<NodeId>,
     /// From the leader: the members that have long acknowledged none of the entries that they lack.
     pub not_acknowledging: Vec<NodeId>,
-    /// `None` while it starts, and from releases before 0.5.
-    pub archive_limits: Option<ArchiveLimits>,
+    /// `None` from releases before 0.5.
+    pub config: Option<SharedConfig>,
+    /// The free and the total inodes of the disk with its data. The total is 0 if it is unlimited or not known.
+    pub inodes: [u64; 2],
 }
 
 impl NodeReport {
@@ -105,6 +111,8 @@ pub struct Overview {
     pub committed: u64,
     pub applied: u64,
     pub format: u8,
+    /// The stored limits of the archive, from before the members were asked.
+    pub retention: Option<Retention>,
     /// In order of seniority; members that are down come last.
     pub members: Vec<MemberStatus>,
 }
@@ -165,6 +173,7 @@ mod tests {
             incarnation: None,
             joined: None,
             voter: true,
+            waiting: None,
             report,
         }
     }
@@ -179,6 +188,7 @@ mod tests {
             committed: 0,
             applied: 0,
             format,
+            retention: None,
             members,
         };
         overview.next_format()

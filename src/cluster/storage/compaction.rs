@@ -1,18 +1,15 @@
 //! Removes deleted data from the disks of all nodes, on an operator's request.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use hearth_raft::NodeId;
 use hearth_transport::cluster::CompactRequest;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
+use super::member_error;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{AdminError, Cluster};
-
-/// How long the request waits, which is less than a request to the API may take. The work continues after that.
-const TIMEOUT: Duration = Duration::from_secs(25);
 
 /// The progress of a compaction of all members.
 pub struct Compaction {
@@ -24,17 +21,22 @@ pub struct Compaction {
 }
 
 impl Cluster {
-    /// Has every member remove what was deleted up to the log entry `index`, by default up to now.
+    /// Has every member remove what was deleted up to the log entry `index`, by default up to now. The work
+    /// continues after the deadline.
     ///
     /// # Errors
     /// Some have failed.
-    pub async fn compact_all(&self, index: Option<u64>) -> Result<Compaction, AdminError> {
+    pub async fn compact_all(
+        &self,
+        index: Option<u64>,
+        deadline: Instant,
+    ) -> Result<Compaction, AdminError> {
         let members = self.group.members();
         let index = index.unwrap_or(u64::MAX).min(self.group.applied());
         let results = join_all(
             members
                 .iter()
-                .map(|member| timeout(TIMEOUT, self.compact_member(member, index))),
+                .map(|member| timeout_at(deadline, self.compact_member(member, index))),
         )
         .await;
         let (mut set_aside, mut failures, mut is_finished) = (Vec::new(), Vec::new(), true);
@@ -65,22 +67,13 @@ impl Cluster {
         if member.id == self.group.me() {
             return self.compact(index).await;
         }
-        let (calls, address) = self
-            .group
-            .peer_client()
-            .ok()
-            .zip(member.address.as_ref())
-            .ok_or("it cannot be reached")?;
+        let (calls, address) = self.route_to(member)?;
         let response = calls
             .compact(member.id, address, CompactRequest { index })
             .await;
         response
             .map(|response| response.set_aside)
-            .map_err(|status| match status.code() {
-                tonic::Code::Unimplemented => "it runs an older release".to_owned(),
-                tonic::Code::Internal => status.message().to_owned(),
-                _ => "it cannot be reached".to_owned(),
-            })
+            .map_err(|status| member_error(&status))
     }
 
     /// Compacts this node once it has applied the log up to `index`, unless it has done so since. A compaction that has

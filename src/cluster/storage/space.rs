@@ -1,4 +1,4 @@
-//! Keeps a reserve of disk space on a quorum, so that a cluster with full disks can still delete data.
+//! Keeps a reserve of disk space and inodes on a quorum, so that a cluster with full disks can still delete data.
 //!
 //! Each node asks the others for their free space, more often when it is short.
 
@@ -11,10 +11,12 @@ use hearth_base::worker::{Next, RunResult, Worker};
 use crate::status::NodeReport;
 use crate::{Cluster, Overview};
 
-/// The reserve is this fraction of the disk, within limits, plus the size of a snapshot.
+/// The reserve is this fraction of the disk, within limits, plus the size of a snapshot and its copy, if any.
 const RESERVE_DIVISOR: u64 = 10;
 const MIN_RESERVE: u64 = 32 << 20;
 const MAX_RESERVE: u64 = 2 << 30;
+/// The reserve of inodes is the same fraction, up to this number.
+const MAX_INODE_RESERVE: u64 = 1000;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The interval while a member is closer to its reserve than it could write in a few of the long ones.
@@ -27,7 +29,16 @@ const COMPACTION_PAUSE: Duration = Duration::from_secs(10);
 
 impl NodeReport {
     fn lacks_reserve(&self) -> bool {
-        self.disk[0] < self.disk_reserve
+        self.disk[0] < self.disk_reserve || self.inodes[0] < self.inode_reserve()
+    }
+
+    fn is_near_reserve(&self) -> bool {
+        (self.disk_reserve > 0 && self.disk[0] < self.disk_reserve + NEAR_BYTES)
+            || self.inodes[0] < 2 * self.inode_reserve()
+    }
+
+    fn inode_reserve(&self) -> u64 {
+        (self.inodes[1] / RESERVE_DIVISOR).min(MAX_INODE_RESERVE)
     }
 }
 
@@ -60,10 +71,16 @@ impl Cluster {
         self.storage.is_out_of_space.load(Ordering::Relaxed)
     }
 
+    /// Whether any member is below its reserve.
+    pub fn is_short_of_space(&self) -> bool {
+        self.storage.is_short_of_space.load(Ordering::Relaxed)
+    }
+
     /// This node's reserve on a disk of this size.
     pub(crate) fn disk_reserve(&self, size: u64) -> u64 {
         let share = (size / RESERVE_DIVISOR).clamp(MIN_RESERVE.min(size / 4), MAX_RESERVE);
-        (share + self.group.node().snapshot_bytes()).min(size / 2)
+        let node = self.group.node();
+        (share + node.snapshot_bytes() * node.snapshot_copies()).min(size / 2)
     }
 
     /// This node's free space above its reserve.
@@ -92,14 +109,14 @@ impl Cluster {
             .members
             .iter()
             .filter_map(|member| member.report.as_ref());
-        Ok(
-            match reports.any(|report| {
-                report.disk_reserve > 0 && report.disk[0] < report.disk_reserve + NEAR_BYTES
-            }) {
-                true => Next::After(SHORT_INTERVAL),
-                false => Next::Idle,
-            },
-        )
+        let is_short = reports.clone().any(NodeReport::lacks_reserve);
+        self.storage
+            .is_short_of_space
+            .store(is_short, Ordering::Relaxed);
+        Ok(match reports.any(NodeReport::is_near_reserve) {
+            true => Next::After(SHORT_INTERVAL),
+            false => Next::Idle,
+        })
     }
 
     /// The log is the only data that a node may give up by itself. The old layout would have to copy the tables for that.

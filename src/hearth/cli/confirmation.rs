@@ -44,7 +44,8 @@ pub(crate) fn confirm(
         return Err(refusal(Status::Usage, text));
     }
     let about = verb.about;
-    let answer = prompt::ask(&format!("{about}: {}? [y/N]", names.join(", ")))?;
+    let colon = if names.is_empty() { "" } else { ": " };
+    let answer = prompt::ask(&format!("{about}{colon}{}? [y/N]", names.join(", ")))?;
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => Ok(()),
         _ => Err("cancelled; nothing was changed".into()),

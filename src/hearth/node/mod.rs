@@ -239,6 +239,9 @@ impl Node {
         };
         register_watchdog_checks(&service, raft.clone(), actors);
         service.start_workers();
+        if raft.is_only_voter() {
+            service.cluster.settle_losses().await;
+        }
         let mut addresses = ports.xmpp.addresses()?;
         let (xmpp, files) = if service.config().xmpp.enabled {
             if let Some(listener) = &ports.files {
@@ -344,9 +347,10 @@ impl Node {
         self.server.stop().await;
         let _ = std::fs::remove_file(self.service.config().data_dir.join(SOCKET)); // otherwise the next start removes it
         self.cluster.leave().await;
+        let prepared = self.raft.prepare_stop().await;
         let closed = self.raft.close().await;
         drop(self.listener);
-        closed
+        closed.and(prepared)
     }
 }
 
@@ -388,6 +392,7 @@ async fn open_standalone(
     }
     let own = LocalNode {
         certificate_overrides: NodeCertificates::overrides(config),
+        config: Some(hearth_cluster::shared_config(config)),
         ..LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir)
     };
     let cluster = Cluster::new(

@@ -19,9 +19,13 @@ mod stream;
 use std::io;
 
 pub use format::{BackupHeader, Record};
+use hearth_state::Table;
 pub use reader::BackupReader;
 pub use restore::{RestoreError, restore};
 pub use source::Backups;
+
+/// The tables that a backup has. A restore ends all cursors of the change feed.
+pub const TABLES: [Table; 3] = [Table::Audit, Table::Archive, Table::Payloads];
 
 /// Why a backup cannot be read.
 #[derive(Debug, thiserror::Error)]

@@ -141,7 +141,7 @@ fn fill(
         .map_err(disk)?;
     let cache_bytes = Store::default().cache_bytes;
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
-        Identity::bootstrap(BOOTSTRAP_NODE_ID)
+        Identity::bootstrap(BOOTSTRAP_NODE_ID)?.in_new_cluster()
     })?;
     let written = write(dir, &data, index, records, &runtime);
     let stopped = runtime.block_on(data.writer.stop());
@@ -186,6 +186,7 @@ fn write(
     let snapshot = data.snapshots.write(&meta, state)?;
     write_tables(&tables, &data.writer, &mut records, runtime)?;
     write_files(FileStore::open(dir)?, records)?;
+    data.snapshots.keep_copy(true)?;
     data.snapshots.publish(snapshot)?;
     let mut ops = data.log.force_membership(&voters, me, last)?;
     ops.push(Op::Put {

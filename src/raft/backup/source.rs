@@ -1,7 +1,6 @@
 //! Takes a backup of a running node.
 
 use std::io::{self, Write};
-use std::ops::Range;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -11,9 +10,9 @@ use futures_util::Stream;
 use hearth_actors::{FrozenState, Replica};
 use hearth_state::Table;
 use hearth_state::files::FileHash;
-use hearth_store::engine::{Keyspace, PAGE_BYTES, TableReader};
+use hearth_store::checked::{CheckedTables, OnGap};
 use hearth_store::files::FileStore;
-use hearth_store::tables::{RetentionGuard, Tables};
+use hearth_store::tables::{RetentionGuard, Tables, keyspace_of};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use uuid::Uuid;
 
@@ -23,8 +22,6 @@ use crate::RaftNode;
 use crate::progress::ApplyProgress;
 
 const CONCURRENT_MAX: usize = 2;
-/// How many table records are read at a time.
-const READ_BATCH: usize = 128;
 /// How long a backup waits for a corrupt copy to be replaced from a peer.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(10);
 const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -35,6 +32,7 @@ pub struct Backups {
     /// The cluster of this node.
     pub cluster: Uuid,
     tables: Tables,
+    checked: CheckedTables,
     files: FileStore,
     progress: ApplyProgress,
     permits: Arc<Semaphore>,
@@ -42,7 +40,7 @@ pub struct Backups {
 
 /// A backup that is about to be written. No table records are deleted while it lives.
 pub struct Backup {
-    tables: Tables,
+    checked: CheckedTables,
     files: FileStore,
     progress: ApplyProgress,
     _retention: RetentionGuard,
@@ -55,6 +53,7 @@ impl<R: Replica> RaftNode<R> {
         Backups {
             cluster: self.identity().cluster_id,
             tables: self.inner.tables.clone(),
+            checked: self.inner.checked.clone(),
             files: self.inner.files.clone(),
             progress: self.inner.progress.clone(),
             permits: Arc::new(Semaphore::new(CONCURRENT_MAX)),
@@ -78,7 +77,7 @@ impl Backups {
     pub fn begin(&self) -> Option<Backup> {
         let permit = Arc::clone(&self.permits).try_acquire_owned().ok()?;
         Some(Backup {
-            tables: self.tables.clone(),
+            checked: self.checked.clone(),
             files: self.files.clone(),
             progress: self.progress.clone(),
             _retention: self.tables.pause_deletions(),
@@ -129,23 +128,9 @@ impl Backup {
         for (collection, record) in state.records() {
             writer.state(collection, &record)?;
         }
-        let (erased, used) = (state.erased(), state.payloads());
-        let keys = |table| state.table_keys(table);
-        self.write_table(&mut writer, Keyspace::Audit, keys(Table::Audit), |_| true)?;
-        let is_kept = |key| !erased.contains(key);
-        self.write_table(
-            &mut writer,
-            Keyspace::Archive,
-            keys(Table::Archive),
-            is_kept,
-        )?;
-        let is_used = |key| used.binary_search(&key).is_ok();
-        self.write_table(
-            &mut writer,
-            Keyspace::Payloads,
-            keys(Table::Payloads),
-            is_used,
-        )?;
+        for table in super::TABLES {
+            self.write_table(&mut writer, table, state)?;
+        }
         self.write_files(&mut writer, state.files())?;
         writer.finish()
     }
@@ -180,24 +165,24 @@ impl Backup {
         Ok(())
     }
 
-    /// Writes the records of a table that the state refers to.
+    /// Writes the records that the state requires. Skips those that cannot be repaired, which a reader detects.
     fn write_table(
         &self,
         writer: &mut BackupWriter<impl Write>,
-        space: Keyspace,
-        mut keys: Range<u64>,
-        is_wanted: impl Fn(u64) -> bool,
+        table: Table,
+        state: &impl FrozenState,
     ) -> io::Result<()> {
-        loop {
-            let tables = &self.tables;
-            let found = tables.page(space, keys.clone(), READ_BATCH, PAGE_BYTES)?;
-            let Some((last, _)) = found.last() else {
-                return Ok(());
-            };
-            keys.start = last + 1;
-            for (key, value) in found.iter().filter(|(key, _)| is_wanted(*key)) {
-                writer.table(space, *key, value)?;
+        let (space, required) = (keyspace_of(table), state.required_keys(table));
+        for page in self
+            .checked
+            .scan(space, required.range.clone(), OnGap::AwaitRepair)
+        {
+            for (key, value) in page? {
+                if required.within(&(key..key + 1)).is_some() {
+                    writer.table(space, key, &value)?;
+                }
             }
         }
+        Ok(())
     }
 }

@@ -17,6 +17,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use bytes::Bytes;
 use hearth_store::deletion::RangeDeleter;
 use hearth_store::engine::{Keyspace, Op, TableReader};
+use hearth_store::tables::blocking;
 use hearth_store::writer::{Callback, Job, Writer};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 
@@ -93,6 +94,20 @@ impl LogStore {
             .vote
             .is_some_and(|own| leader.leader_id >= own.leader_id);
         (is_current && leader.leader_id >= committed.leader_id).then_some(committed)
+    }
+
+    /// Leaves purged entries on the disk until the guard is dropped.
+    pub(crate) async fn pause_deletions(&self) -> tokio::sync::MutexGuard<'_, ()> {
+        self.shared.purger.pause().await
+    }
+
+    /// The last purged index that has reached the engine.
+    pub(crate) async fn stored_purged(&self) -> io::Result<Option<u64>> {
+        let engine = Arc::clone(&self.shared.engine);
+        let stored = blocking(move || engine.get(Keyspace::Meta, META_PURGED)).await?;
+        stored
+            .map(|bytes| Ok(codec::decode_log_id(&bytes)?.index))
+            .transpose()
     }
 
     fn log(&self) -> RwLockReadGuard<'_, Log> {

@@ -3,14 +3,17 @@
 //! Until then they only take disk space.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use hearth_store::deletion::RangeDeleter;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, MutexGuard, watch};
 
 /// The background task's handle. The task ends with the writer, or when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Purger {
     purged: watch::Sender<Purged>,
+    /// Locked during each step.
+    step: Arc<Mutex<()>>,
 }
 
 /// The keys to delete.
@@ -29,8 +32,19 @@ impl Purger {
             end: keys.end,
             gap: 0..0,
         });
-        tokio::spawn(delete_purged(deleter, keys.start, receiver));
-        Self { purged }
+        let step = Arc::default();
+        tokio::spawn(delete_purged(
+            deleter,
+            keys.start,
+            receiver,
+            Arc::clone(&step),
+        ));
+        Self { purged, step }
+    }
+
+    /// Deletes nothing until the guard is dropped.
+    pub(crate) async fn pause(&self) -> MutexGuard<'_, ()> {
+        self.step.lock().await
     }
 
     /// Deletes `keys` too. They must follow those of earlier calls.
@@ -47,13 +61,19 @@ impl Purger {
     }
 }
 
-async fn delete_purged(deleter: RangeDeleter, mut from: u64, mut purged: watch::Receiver<Purged>) {
+async fn delete_purged(
+    deleter: RangeDeleter,
+    mut from: u64,
+    mut purged: watch::Receiver<Purged>,
+    step: Arc<Mutex<()>>,
+) {
     loop {
         let Purged { end, gap } = purged.borrow_and_update().clone();
         while from < end {
             if gap.contains(&from) {
                 from = gap.end;
             }
+            let _step = step.lock().await;
             match deleter.step(from..end).await {
                 Ok(next) => from = next,
                 Err(_) => return, // the next start deletes the rest
@@ -68,7 +88,6 @@ async fn delete_purged(deleter: RangeDeleter, mut from: u64, mut purged: watch::
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use std::sync::Arc;
     use std::time::Duration;
 
     use bytes::Bytes;

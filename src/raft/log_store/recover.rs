@@ -13,6 +13,7 @@ use super::entry_cache::{CacheLimits, EntryCache};
 use super::outline::Outline;
 use super::{Log, put_meta};
 use crate::codec;
+use crate::divergence::conflicts;
 use crate::retention::LogPart;
 use crate::types::{Entry, LeaderId, LogId, Membership, NodeId, Vote};
 
@@ -107,6 +108,43 @@ impl RecoveredLog {
     /// Whether Raft has never written here.
     pub fn is_empty(&self) -> bool {
         self.log.vote.is_none() && self.log.last.is_none()
+    }
+
+    /// The newest entry that every later leader has too.
+    pub(crate) fn committed_or_purged(&self) -> Option<LogId> {
+        self.log.committed.max(self.log.purged)
+    }
+
+    /// The writes that make the log continue after a snapshot that ends at `last`, as installing it would. There are none if
+    /// the log has that entry. Otherwise each of its entries is in the snapshot or can never be committed.
+    ///
+    /// # Errors
+    /// The snapshot contradicts a committed entry.
+    pub(crate) fn continue_after(&self, last: LogId) -> io::Result<Vec<Op>> {
+        let (log, after) = (&self.log, last.index + 1);
+        let own = log.outline.get(last.index..after.min(log.next));
+        if last.index < log.first || own.first().is_some_and(|own| own.log_id == last) {
+            return Ok(Vec::new());
+        }
+        if log
+            .committed
+            .is_some_and(|committed| conflicts(committed, last))
+        {
+            return Err(damaged(
+                "the snapshot and the log belong to different histories",
+            ));
+        }
+        let mut ops = vec![put_meta(META_PURGED, codec::encode_log_id(last)?)];
+        if after < log.next {
+            let (space, keys) = (Keyspace::Log, after..log.next);
+            ops.push(Op::DeleteRange { space, keys });
+        }
+        // A node must not follow a leader that is older than its last entry.
+        if log.vote.is_none_or(|vote| vote.leader_id < last.leader_id) {
+            let vote = Vote::new(last.leader_id.term, last.leader_id.node_id);
+            ops.push(put_meta(META_VOTE, codec::encode_vote(&vote)?));
+        }
+        Ok(ops)
     }
 
     /// The writes that make `voters` the only members: one membership entry after `last`, in a term

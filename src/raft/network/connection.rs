@@ -2,7 +2,6 @@
 
 use std::future::{self, Future};
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
@@ -228,7 +227,7 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let target = self.target()?;
-        let (mut client, tables) = (target.client(), Arc::clone(&target.channels.tables));
+        let (mut client, tables) = (target.client(), target.channels.tables.clone());
         let retracted = target.channels.retracted.borrow().clone();
         let sending = timeout(
             option.hard_ttl(),

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hearth_state::messages::Erased;
-use hearth_store::engine::TableReader;
+use hearth_store::checked::CheckedTables;
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::{Dialer, NodeName, PeerName};
 use openraft::impls::BasicNode;
@@ -48,7 +48,7 @@ pub(crate) struct Network {
 struct Channels {
     dialer: Dialer,
     cluster: Uuid,
-    tables: Arc<dyn TableReader>,
+    tables: CheckedTables,
     retracted: watch::Receiver<Erased>,
     peer_addresses: PeerAddresses,
     /// The open channels, each with its address.
@@ -64,7 +64,7 @@ impl Network {
     pub(crate) fn new(
         cluster: Uuid,
         dialer: Dialer,
-        tables: Arc<dyn TableReader>,
+        tables: CheckedTables,
         retracted: watch::Receiver<Erased>,
         peer_addresses: PeerAddresses,
     ) -> Self {

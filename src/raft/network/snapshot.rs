@@ -1,15 +1,14 @@
 //! Sends a snapshot to another node: the file, then the table records that the other node lacks,
 //! including tombstones for messages that it may still have.
 //!
-//! The receiver rejects an incomplete snapshot. Sending is throttled, because this node also serves
-//! clients.
+//! The receiver repairs records that this node lacks from other nodes. Sending is throttled, because this node also
+//! serves clients.
 
 use std::io::{self, Read};
-use std::sync::Arc;
 
-use bytes::Bytes;
 use hearth_state::messages::Erased;
-use hearth_store::engine::{Keyspace, PAGE_BYTES, TableReader, damaged};
+use hearth_store::checked::{CheckedTables, OnGap, Records};
+use hearth_store::engine::{Keyspace, damaged};
 use hearth_store::throttle::Throttle;
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
@@ -31,8 +30,6 @@ use crate::types::{SnapshotMeta, TypeConfig, Vote};
 const FILE_PART_BYTES: usize = 512 * 1024;
 /// The size of one part of table records, in bytes, unless a single record is larger.
 const RECORDS_PART_BYTES: usize = 64 * 1024;
-/// How many table records are read at a time.
-const READ_BATCH: usize = 128;
 /// How many parts may wait to be sent.
 const QUEUE_CAPACITY: usize = 1;
 /// The pause after each part, as a multiple of the time it took.
@@ -59,7 +56,7 @@ type OpenraftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 /// Sends a snapshot and waits until the other node has installed it.
 pub(crate) async fn send(
     client: &mut RaftClient<Channel>,
-    tables: Arc<dyn TableReader>,
+    tables: CheckedTables,
     retracted: Erased,
     vote: Vote,
     snapshot: OpenraftSnapshot,
@@ -77,11 +74,29 @@ pub(crate) async fn send(
         }
         sender.send(head(vote, &snapshot.meta, snapshot.snapshot.size())?)?;
         send_file(&snapshot.snapshot, &mut sender)?;
-        send_table(&*tables, Keyspace::Audit, ends.audit, &mut sender)?;
-        send_tombstones(&*tables, &retracted, ends.archive, &mut sender)?;
-        send_table(&*tables, Keyspace::Archive, ends.archive, &mut sender)?;
-        send_table(&*tables, Keyspace::Payloads, ends.payloads, &mut sender)?;
-        send_table(&*tables, Keyspace::Changes, ends.changes, &mut sender)?;
+        let on_gap = if ends.detects_gaps {
+            OnGap::AwaitRepair
+        } else {
+            OnGap::Fail
+        };
+        for (space, from) in Keyspace::TABLES.into_iter().zip([
+            ends.audit,
+            ends.archive,
+            ends.payloads,
+            ends.changes,
+        ]) {
+            let tombstones = retracted
+                .iter_from(0)
+                .take_while(|key| space == Keyspace::Archive && *key < from);
+            let ranges = tombstones
+                .map(|key| key..key + 1)
+                .chain(std::iter::once(from..u64::MAX));
+            send_records(
+                space,
+                ranges.flat_map(|keys| tables.scan(space, keys, on_gap)),
+                &mut sender,
+            )?;
+        }
         sender.send(Part::End(true))
     };
     let sending = tokio::task::spawn_blocking(send_parts);
@@ -122,57 +137,27 @@ fn send_file(file: &SnapshotFile, sender: &mut PartSender) -> io::Result<()> {
     }
 }
 
-/// Sends a table's records, starting at the key `from`.
-fn send_table(
-    tables: &dyn TableReader,
-    space: Keyspace,
-    mut from: u64,
-    sender: &mut PartSender,
-) -> io::Result<()> {
-    loop {
-        let found = tables.page(space, from..u64::MAX, READ_BATCH, PAGE_BYTES)?;
-        let Some((last, _)) = found.last() else {
-            return Ok(());
-        };
-        from = last + 1;
-        send_records(space, found.into_iter().map(Ok), sender)?;
-    }
-}
-
-/// Sends the records of retracted messages before the key `end`.
-fn send_tombstones(
-    tables: &dyn TableReader,
-    retracted: &Erased,
-    end: u64,
-    sender: &mut PartSender,
-) -> io::Result<()> {
-    let read = |key| -> io::Result<Option<(u64, Bytes)>> {
-        Ok(tables
-            .get(Keyspace::Archive, key)?
-            .map(|value| (key, value)))
-    };
-    let keys = retracted.iter_from(0).take_while(|key| *key < end);
-    let found = keys.filter_map(|key| read(key).transpose());
-    send_records(Keyspace::Archive, found, sender)
-}
-
 fn send_records(
     space: Keyspace,
-    found: impl Iterator<Item = io::Result<(u64, Bytes)>>,
+    pages: impl Iterator<Item = io::Result<Records>>,
     sender: &mut PartSender,
 ) -> io::Result<()> {
-    let mut found = found.peekable();
+    let mut send = |records| {
+        sender.send(Part::Records(LedgerRecords {
+            space: space as u32,
+            records,
+        }))
+    };
     let (mut records, mut size) = (Vec::new(), 0);
-    while let Some((key, value)) = found.next().transpose()? {
-        size += value.len();
-        records.push(LedgerRecord { key, value });
-        if size > RECORDS_PART_BYTES || found.peek().is_none() {
-            sender.send(Part::Records(LedgerRecords {
-                space: space as u32,
-                records: std::mem::take(&mut records),
-            }))?;
-            size = 0;
+    for page in pages {
+        for (key, value) in page? {
+            size += value.len();
+            records.push(LedgerRecord { key, value });
+            if size > RECORDS_PART_BYTES {
+                send(std::mem::take(&mut records))?;
+                size = 0;
+            }
         }
     }
-    Ok(())
+    send(records)
 }

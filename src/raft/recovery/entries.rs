@@ -3,7 +3,7 @@
 use std::io;
 use std::ops::Range;
 
-use hearth_store::engine::{Keyspace, Order};
+use hearth_store::engine::{Keyspace, Order, TableReader};
 
 use super::StoppedNode;
 use crate::codec;
@@ -50,22 +50,30 @@ impl StoppedNode {
     pub(super) fn each_entry(
         &self,
         indexes: Range<u64>,
-        mut visit: impl FnMut(Entry) -> io::Result<()>,
+        visit: impl FnMut(Entry) -> io::Result<()>,
     ) -> io::Result<()> {
-        let (reader, mut next) = (&self.data.reader, self.log_indexes().start);
-        next = next.max(indexes.start);
-        while next < indexes.end {
-            let records = reader.range(
-                Keyspace::Log,
-                next..indexes.end,
-                Order::Ascending,
-                READ_BATCH,
-            )?;
-            next = records.last().map_or(indexes.end, |(index, _)| index + 1);
-            for (index, bytes) in records {
-                visit(codec::decode_entry(index, &bytes)?)?;
-            }
-        }
-        Ok(())
+        let first = self.log_indexes().start.max(indexes.start);
+        each_entry(&*self.data.reader, first..indexes.end, visit)
     }
+}
+
+pub(super) fn each_entry(
+    reader: &dyn TableReader,
+    indexes: Range<u64>,
+    mut visit: impl FnMut(Entry) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut next = indexes.start;
+    while next < indexes.end {
+        let records = reader.range(
+            Keyspace::Log,
+            next..indexes.end,
+            Order::Ascending,
+            READ_BATCH,
+        )?;
+        next = records.last().map_or(indexes.end, |(index, _)| index + 1);
+        for (index, bytes) in records {
+            visit(codec::decode_entry(index, &bytes)?)?;
+        }
+    }
+    Ok(())
 }

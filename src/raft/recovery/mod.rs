@@ -7,6 +7,7 @@
 //! The submodules hold the other offline tools: listing log entries, skipping one, and saving what is readable of a damaged store.
 
 mod entries;
+mod losses;
 mod rewind;
 mod salvage;
 mod skip;

@@ -6,21 +6,18 @@
 
 use std::io;
 use std::ops::Range;
+use std::sync::Arc;
 
 use hearth_state::{LogEntry, State, Table};
-use hearth_store::engine::{Keyspace, Op, Order, damaged};
+use hearth_store::checked::{CheckedTables, OnGap};
+use hearth_store::engine::{Op, Order, TableReader, damaged};
+use hearth_store::tables::{Tables, keyspace_of};
 use openraft::EntryPayload;
 
-use super::{READ_BATCH, StoppedNode, snapshot_end};
+use super::entries::each_entry;
+use super::{StoppedNode, snapshot_end};
 use crate::snapshot::SnapshotStore;
 use crate::types::LogId;
-
-pub(super) const TABLES: [(Table, Keyspace); 4] = [
-    (Table::Audit, Keyspace::Audit),
-    (Table::Archive, Keyspace::Archive),
-    (Table::Payloads, Keyspace::Payloads),
-    (Table::Changes, Keyspace::Changes),
-];
 
 pub(super) fn snapshot_state(snapshots: &SnapshotStore) -> io::Result<State> {
     let mut state = State::default();
@@ -31,6 +28,26 @@ pub(super) fn snapshot_state(snapshots: &SnapshotStore) -> io::Result<State> {
         }
     }
     Ok(state)
+}
+
+pub(super) fn replay(
+    log: &dyn TableReader,
+    state: &mut State,
+    indexes: Range<u64>,
+    skipped: &[LogId],
+) -> io::Result<()> {
+    each_entry(log, indexes, |entry| {
+        if let EntryPayload::Normal(payload) = &entry.payload
+            && !skipped.contains(&entry.log_id)
+        {
+            let index = entry.log_id.index;
+            let decoded = LogEntry::decode(&payload.0).map_err(|error| {
+                io::Error::other(format!("entry {index} cannot be read: {error}"))
+            })?;
+            state.apply(index, decoded);
+        }
+        Ok(())
+    })
 }
 
 impl StoppedNode {
@@ -44,10 +61,10 @@ impl StoppedNode {
         let snapshot = snapshot_state(&self.data.snapshots)?;
         let mut state = snapshot.clone();
         let first = snapshot_end(&self.data).map_or(0, |id| id.index + 1);
-        self.replay(&mut state, first..index, skipped)?;
+        replay(&*self.data.reader, &mut state, first..index, skipped)?;
         let mut deletions = Vec::new();
-        for (table, space) in TABLES {
-            let end = state.table_keys(table).end;
+        for table in Table::ALL {
+            let (space, end) = (keyspace_of(table), state.table_keys(table).end);
             let reader = &self.data.reader;
             if let Some((last, _)) = reader
                 .range(space, end..u64::MAX, Order::Descending, 1)?
@@ -62,68 +79,26 @@ impl StoppedNode {
         }
         // Later entries may have deleted them, and then do so on every node.
         let end = self.committed().map_or(0, |index| index + 1);
-        self.replay(&mut state, index..end, skipped)?;
+        replay(&*self.data.reader, &mut state, index..end, skipped)?;
         Ok(self.has_records(&state, &snapshot)?.then_some(deletions))
-    }
-
-    fn replay(&self, state: &mut State, indexes: Range<u64>, skipped: &[LogId]) -> io::Result<()> {
-        self.each_entry(indexes, |entry| {
-            if let EntryPayload::Normal(payload) = &entry.payload
-                && !skipped.contains(&entry.log_id)
-            {
-                let index = entry.log_id.index;
-                let decoded = LogEntry::decode(&payload.0).map_err(|error| {
-                    io::Error::other(format!("entry {index} cannot be read: {error}"))
-                })?;
-                state.apply(index, decoded);
-            }
-            Ok(())
-        })
     }
 
     /// Whether the disk has every record that `state` refers to and that replaying the log from the
     /// snapshot does not write again.
     fn has_records(&self, state: &State, snapshot: &State) -> io::Result<bool> {
-        for (table, space) in TABLES {
-            let needed = state.table_keys(table);
-            let keys = needed.start..needed.end.min(snapshot.table_keys(table).end);
-            let is_complete = match table {
-                // Only payloads that the snapshot does not refer to are ever deleted.
-                Table::Payloads => true,
-                Table::Archive => self.has_messages(state, keys)?,
-                // The new cluster id invalidates all feed cursors, as after a restore, where the
-                // older records are missing too.
-                Table::Changes => true,
-                // Audit entries expire oldest first.
-                Table::Audit => {
-                    keys.is_empty() || self.data.reader.get(space, keys.start)?.is_some()
-                }
-            };
-            if !is_complete {
+        let (state, tables) = (state.clone(), Tables::new(Arc::clone(&self.data.reader)));
+        // The log writes its tombstones again too.
+        let checked = CheckedTables::new(tables, move |table| {
+            state.required_keys(table).in_any_version()
+        });
+        // The new cluster id ends all feed cursors, as a restore does.
+        for table in crate::backup::TABLES {
+            let mut scan = checked.scan(keyspace_of(table), 0..0, OnGap::Skip);
+            if !scan
+                .find_missing(0..snapshot.table_keys(table).end)?
+                .is_empty()
+            {
                 return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
-    fn has_messages(&self, state: &State, keys: Range<u64>) -> io::Result<bool> {
-        let (reader, erased) = (&self.data.reader, &state.messages.erased);
-        let mut next = erased.next_kept(keys.start);
-        while next < keys.end {
-            let found = reader.range(
-                Keyspace::Archive,
-                next..keys.end,
-                Order::Ascending,
-                READ_BATCH,
-            )?;
-            if found.is_empty() {
-                return Ok(false);
-            }
-            for (key, _) in found {
-                if key > next {
-                    return Ok(false);
-                }
-                next = erased.next_kept(key + 1);
             }
         }
         Ok(true)

@@ -8,23 +8,25 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hearth_base::config::Store;
-use hearth_state::State;
+use hearth_state::Table;
 use hearth_store::engine::{
     Batch, Disk, Keyspace, LogEngine, Op, PAGE_BYTES, SledEngine, TableReader, catch_sled_panic,
 };
-use hearth_store::segments::{Damage, FlushScope, Segments, TABLES_DIR};
+use hearth_store::segments::{Damage, FlushScope, Segments, TABLES_DIR, unless_damaged};
+use hearth_store::tables::keyspace_of;
 use openraft::impls::BasicNode;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 
-use super::rewind::{TABLES, snapshot_state};
-use super::{READ_BATCH, StoppedNode, put_identity};
+use super::losses::find_damage;
+use super::rewind::snapshot_state;
+use super::{READ_BATCH, put_identity};
 use crate::data_dir::{INDEX_DIR, LOG_DIR, OpenError, SNAPSHOTS_DIR, lock};
 use crate::entry_info::EntryInfo;
 use crate::identity::Identity;
 use crate::log_store::{CacheLimits, META_IDENTITY, META_PURGED, META_RECOVERED, RecoveredLog};
 use crate::snapshot::SnapshotStore;
 use crate::types::{Entry, LogId};
-use crate::{BOOTSTRAP_NODE_ID, codec, crash_loop, divergence_guard, set_aside};
+use crate::{BOOTSTRAP_NODE_ID, codec, crash_loop, divergence_guard, known_gaps, set_aside};
 
 /// What a salvage saves, and what it does not.
 #[derive(Debug, Default)]
@@ -33,10 +35,8 @@ pub struct Salvage {
     pub last_index: u64,
     /// That entry, unless only the snapshot has it.
     pub last_entry: Option<EntryInfo>,
-    /// The records of tables that cannot be read.
+    /// The records of tables that are lost.
     pub damage: Vec<Damage>,
-    /// The tables whose list of files was damaged. Records of missing files are lost, and cannot be named.
-    pub unlisted: Vec<Keyspace>,
     /// Where the damaged log is, unless this was a dry run.
     pub set_aside: Option<PathBuf>,
 }
@@ -49,53 +49,13 @@ struct NewLog {
     is_segmented: Option<bool>,
 }
 
-impl StoppedNode {
-    /// Reads all tables, and returns the records that are damaged. Blocks.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub fn find_damage(&self) -> Result<Vec<Damage>, OpenError> {
-        let found = self
-            .data
-            .reader
-            .disk()
-            .map_or(Ok(Vec::new()), |disk| find_damage(disk.segments()));
-        found.map_err(|error| OpenError::disk(&self.dir, error))
-    }
-
-    /// Deletes damaged records, so that the others can be read without errors, and closes the directory.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub async fn discard(self, damage: &[Damage]) -> Result<(), OpenError> {
-        if let Some(disk) = self.data.reader.disk() {
-            let discarded = discard(&self.dir, disk.segments(), damage).await;
-            discarded.map_err(|error| OpenError::disk(&self.dir, error))?;
-        }
-        self.close().await
-    }
-}
-
-fn find_damage(segments: &Segments) -> io::Result<Vec<Damage>> {
-    for space in Keyspace::TABLES {
-        let mut next = 0;
-        while let Some((end, _)) = segments.scrub(space, next)? {
-            next = end;
-        }
-    }
-    segments.confirm_damage()
-}
-
-async fn discard(dir: &Path, segments: &Arc<Segments>, damage: &[Damage]) -> io::Result<()> {
+async fn write_tables(dir: &Path, segments: &Arc<Segments>) -> io::Result<()> {
     // The node rebuilds it.
     if dir.join(INDEX_DIR).try_exists()? {
         fs::remove_dir_all(dir.join(INDEX_DIR))?;
     }
     let mut exclusive = segments.lock().await;
     exclusive.write_manifests()?;
-    for Damage { space, keys } in damage {
-        exclusive.repair(*space, keys, Vec::new())?;
-    }
     exclusive.freeze(FlushScope::All);
     exclusive.flush()
 }
@@ -130,10 +90,8 @@ async fn run(
             format!("nothing can be saved, because {why}; restore a backup"),
         )
     };
-    let snapshots = unless_damaged(SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)))?;
-    let snapshot = snapshots
-        .as_ref()
-        .and_then(|store| store.newest()?.meta.last_log_id);
+    let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR))?;
+    let snapshot = snapshots.newest().and_then(|one| one.meta.last_log_id);
     let new_log = copy_log(&dir.join(LOG_DIR), &aside.join(LOG_DIR), snapshot)?;
     let log = || new_log.lock().unwrap_or_else(PoisonError::into_inner);
     let last = log().last.as_ref().map(|entry| entry.log_id).or(snapshot);
@@ -147,21 +105,18 @@ async fn run(
             "the tables are in the damaged file, as before store format 4",
         ));
     }
-    let (segments, unlisted) = Segments::salvage(&dir.join(TABLES_DIR))?;
+    let segments = Segments::open(&dir.join(TABLES_DIR), true)?;
     // Replaying the saved log writes the records after the snapshot again. Those of lost entries must not stay behind.
-    let state = snapshots
-        .as_ref()
-        .map_or_else(|| Ok(State::default()), snapshot_state)?;
-    let exclusive = segments.lock().await;
-    for (table, space) in TABLES {
-        exclusive.repair(space, &(state.table_keys(table).end..u64::MAX), Vec::new())?;
+    let state = snapshot_state(&snapshots)?;
+    for table in Table::ALL {
+        let (space, keys) = (keyspace_of(table), state.table_keys(table).end..u64::MAX);
+        segments.apply(&Op::DeleteRange { space, keys })?;
     }
-    drop((exclusive, state));
+    let damage = find_damage(&segments, state, snapshot, &*log().engine.reader())?;
     let salvage = Salvage {
         last_index: last.index,
         last_entry: log().last.as_ref().map(EntryInfo::of),
-        damage: find_damage(&segments)?,
-        unlisted,
+        damage,
         set_aside: (!is_dry_run).then(|| aside.to_owned()),
     };
     if is_dry_run {
@@ -173,10 +128,11 @@ async fn run(
         last,
     )?;
 
-    discard(dir, &segments, &salvage.damage).await?;
+    write_tables(dir, &segments).await?;
+    known_gaps::accept(dir, &salvage.damage)?;
     *is_replaced = true;
-    if snapshots.is_none() {
-        fs::rename(dir.join(SNAPSHOTS_DIR), aside.join(SNAPSHOTS_DIR))?;
+    if snapshot.is_none() {
+        set_aside::move_path(&dir.join(SNAPSHOTS_DIR), &aside.join(SNAPSHOTS_DIR))?;
     }
     fs::create_dir_all(dir.join(LOG_DIR))?;
     renameat_with(
@@ -190,13 +146,6 @@ async fn run(
     crash_loop::Crash::clear(dir)?;
     divergence_guard::clear(dir)?;
     identity.write(dir).map(|()| salvage)
-}
-
-fn unless_damaged<T>(read: io::Result<T>) -> io::Result<Option<T>> {
-    match read {
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
-        read => read.map(Some),
-    }
 }
 
 /// Copies the entries after the snapshot, up to the first that is missing or damaged.
@@ -275,7 +224,7 @@ fn copy_entries(
 /// Makes the node the only voter of a new cluster, closes the log, and returns the new identity.
 fn finish_log(engine: &mut SledEngine, old: Option<Identity>, last: LogId) -> io::Result<Identity> {
     let identity = old.as_ref().map_or_else(
-        || Identity::bootstrap(BOOTSTRAP_NODE_ID),
+        || Identity::bootstrap(BOOTSTRAP_NODE_ID)?.in_new_cluster(),
         Identity::in_new_cluster,
     )?;
     let voters = [(identity.node_id, BasicNode::new(""))].into();

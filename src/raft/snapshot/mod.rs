@@ -2,7 +2,8 @@
 //!
 //! The log is purged up to the snapshot, so the snapshot must never be lost. A new one is written
 //! to a temporary file, synced, and renamed ("published"). Only then are older ones deleted. At
-//! startup the file is verified, and a corrupt one is rejected.
+//! startup the newest intact file is used. A node without one gets it from a peer ([`fetch`]), so a node without
+//! peers keeps a second [`copy`].
 //!
 //! ```text
 //! state ── write ──▶ UnpublishedSnapshot ── publish ──▶ StoredSnapshot ── send ──▶ SnapshotReceiver of another node
@@ -10,6 +11,8 @@
 //!
 //! [`mod@format`] describes the bytes.
 
+mod copy;
+pub(crate) mod fetch;
 pub(crate) mod format;
 mod receiver;
 
@@ -23,8 +26,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hearth_store::engine::damaged;
 use rustix::fs::{Advice, fadvise};
 
+use self::copy::COPY_EXTENSION;
+pub use self::fetch::{FetchFailure, NeededSnapshot};
 use self::format::{SnapshotReader, SnapshotWriter};
-pub(crate) use self::receiver::{ReceivedTables, SnapshotReceiver, table_space};
+pub(crate) use self::receiver::SnapshotReceiver;
+use self::receiver::TemporaryFile;
+pub use self::receiver::table_space;
 use super::types::{LogId, SnapshotMeta};
 
 const EXTENSION: &str = "snapshot";
@@ -39,7 +46,7 @@ pub struct SnapshotFile {
     file: Arc<File>,
     path: PathBuf,
     size: u64,
-    tables: Option<ReceivedTables>,
+    received: Option<Arc<TemporaryFile>>,
     is_damaged: Arc<AtomicBool>,
 }
 
@@ -51,7 +58,7 @@ impl SnapshotFile {
             file: Arc::new(file),
             path,
             size,
-            tables: None,
+            received: None,
             is_damaged: Arc::default(),
         })
     }
@@ -61,9 +68,9 @@ impl SnapshotFile {
         self.size
     }
 
-    /// The table records that another node sent with it.
-    pub fn tables(&self) -> Option<&ReceivedTables> {
-        self.tables.as_ref()
+    /// Whether another node has just sent it.
+    pub const fn is_received(&self) -> bool {
+        self.received.is_some()
     }
 
     /// Its bytes, from the beginning.
@@ -80,10 +87,13 @@ impl SnapshotFile {
         SnapshotReader::open(self.bytes())
     }
 
-    /// Verifies the file on the disk, and remembers if it is damaged, gone, or unreadable twice in a row.
+    /// Verifies the file on the disk, and remembers if it is gone, or if it or its copy is damaged or unreadable twice in a row.
     pub fn scrub(&self) {
-        let _ = fadvise(&*self.file, 0, None, Advice::DontNeed); // only advice
-        let verify = || fs::metadata(&self.path).and_then(|_| format::verify(self.bytes()));
+        let verify_copy = || match StoredSnapshot::read(&self.path.with_extension(COPY_EXTENSION)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        };
+        let verify = || StoredSnapshot::read(&self.path).and_then(|_| verify_copy());
         self.is_damaged
             .store(verify().or_else(|_| verify()).is_err(), Ordering::Relaxed);
     }
@@ -125,6 +135,21 @@ pub struct StoredSnapshot {
     pub file: SnapshotFile,
 }
 
+impl StoredSnapshot {
+    /// Opens and verifies a file.
+    fn read(path: &Path) -> io::Result<Self> {
+        let file = SnapshotFile::open(path.to_owned())?;
+        let _ = fadvise(&*file.file, 0, None, Advice::DontNeed); // only advice
+        let (meta, _) = format::verify(file.bytes())?;
+        if path.file_stem() != Path::new(&file_name(meta.last_log_id)).file_stem() {
+            return Err(damaged(
+                "the file holds another snapshot than its name says",
+            ));
+        }
+        Ok(Self { meta, file })
+    }
+}
+
 /// A snapshot in a temporary file, complete and synced.
 #[derive(Debug)]
 pub struct UnpublishedSnapshot {
@@ -137,34 +162,90 @@ pub struct UnpublishedSnapshot {
 pub struct SnapshotStore {
     dir: PathBuf,
     state: Mutex<State>,
+    /// Whether the newest snapshot is kept twice.
+    keeps_copy: AtomicBool,
+    /// Held while a copy is written or deleted.
+    copying: Mutex<()>,
 }
 
 #[derive(Debug, Default)]
 struct State {
     newest: Option<StoredSnapshot>,
+    /// The files that were passed over at the start, newest first, each with its fault.
+    damaged: Vec<(PathBuf, String)>,
     /// A counter for temporary file names.
     last_number: u64,
 }
 
 impl SnapshotStore {
-    /// Opens or creates the directory, and verifies the newest snapshot.
+    /// Opens or creates the directory, and finds the newest intact snapshot.
     ///
     /// # Errors
-    /// The disk failed, or the newest snapshot is corrupt.
+    /// The disk failed.
     pub fn open(dir: &Path) -> io::Result<Self> {
         fs::create_dir_all(dir)?;
 
         let store = Self {
             dir: dir.to_owned(),
             state: Mutex::default(),
+            keeps_copy: AtomicBool::new(false),
+            copying: Mutex::default(),
         };
-        if let Some(path) = files(dir, EXTENSION)?.pop() {
-            let file = SnapshotFile::open(path)?;
-            let (meta, _) = format::verify(file.bytes()).map_err(|e| with_path(&file.path, &e))?;
-
-            store.state().newest = Some(StoredSnapshot { meta, file });
+        let mut paths = store.published()?;
+        while let Some(path) = paths.pop() {
+            let error = match StoredSnapshot::read(&path) {
+                Ok(snapshot) => {
+                    store.state().newest = Some(snapshot);
+                    break;
+                }
+                Err(error) => with_path(&path, &error),
+            };
+            // A read error may pass, so it is no reason to do without this snapshot.
+            let has_copy = || {
+                has_extension(&path, EXTENSION)
+                    && StoredSnapshot::read(&path.with_extension(COPY_EXTENSION)).is_ok()
+            };
+            if error.kind() != io::ErrorKind::InvalidData && !has_copy() {
+                return Err(error);
+            }
+            store.state().damaged.push((path, error.to_string()));
         }
         Ok(store)
+    }
+
+    /// What was wrong with the newest file when the directory was opened.
+    pub(crate) fn damage(&self) -> Option<String> {
+        self.state().damaged.first().map(|(_, fault)| fault.clone())
+    }
+
+    /// Like [`SnapshotStore::damage`], but only once.
+    pub(crate) fn take_damage(&self) -> Option<String> {
+        self.state()
+            .damaged
+            .drain(..)
+            .next()
+            .map(|(_, fault)| fault)
+    }
+
+    /// Deletes the files that were passed over, and puts a copy in the place of its original. Call before the first
+    /// snapshot is published, once the node can do without them.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub(crate) fn discard_damaged(&self) -> io::Result<()> {
+        let mut state = self.state();
+        state
+            .damaged
+            .iter()
+            .try_for_each(|(path, _)| delete(path.clone()))?;
+        if let Some(StoredSnapshot { file, .. }) = &mut state.newest
+            && has_extension(&file.path, COPY_EXTENSION)
+        {
+            let original = file.path.with_extension(EXTENSION);
+            fs::rename(&file.path, &original)?;
+            file.path = original;
+        }
+        Ok(())
     }
 
     /// Deletes the unfinished and outdated snapshots of an earlier process. Call before the first write.
@@ -256,7 +337,7 @@ impl SnapshotStore {
         };
         state.newest = Some(snapshot.clone());
         drop(state);
-        self.delete_older_than(&snapshot.file.path)?;
+        self.replace_older(&snapshot)?;
         Ok(snapshot)
     }
 
@@ -275,10 +356,21 @@ impl SnapshotStore {
         Ok((path, file))
     }
 
+    /// The snapshots and their copies, oldest first. A copy comes before its original.
+    fn published(&self) -> io::Result<Vec<PathBuf>> {
+        let mut paths = [
+            files(&self.dir, EXTENSION)?,
+            files(&self.dir, COPY_EXTENSION)?,
+        ]
+        .concat();
+        paths.sort();
+        Ok(paths)
+    }
+
     fn delete_older_than(&self, newest: &Path) -> io::Result<()> {
-        files(&self.dir, EXTENSION)?
+        self.published()?
             .into_iter()
-            .filter(|path| path.as_path() < newest)
+            .filter(|path| path.file_stem() < newest.file_stem())
             .try_for_each(delete)
     }
 

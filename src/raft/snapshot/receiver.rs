@@ -1,50 +1,35 @@
-//! Receives a snapshot from another node: its file, and the table records that this node lacks.
+//! Receives the file of a snapshot from another node.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use hearth_store::engine::{Keyspace, damaged};
 
-use super::format::{SnapshotReader, SnapshotWriter};
 use super::{SnapshotFile, SnapshotStore};
 use crate::types::SnapshotMeta;
 
 /// Sync after this many bytes. A single sync at the end would stall a shared disk for a long time.
 const MAX_UNSYNCED: usize = 8 * 1024 * 1024;
 
-/// An incoming snapshot. Its methods block. If it is dropped before it is finished, its files are
+/// An incoming snapshot. Its methods block. If it is dropped before it is finished, its file is
 /// deleted.
 pub(crate) struct SnapshotReceiver {
     file: File,
     bytes_left: u64,
-    /// The table records, in the snapshot file format.
-    tables: SnapshotWriter<File>,
-    tables_file: File,
-    last_record: Option<(Keyspace, u64)>,
     unsynced: usize,
-    paths: TemporaryFiles,
+    path: TemporaryFile,
 }
 
-/// The snapshot file and the table records file. Deleted on drop, unless they were renamed.
+/// Deleted on drop, unless it was renamed.
 #[derive(Debug)]
-struct TemporaryFiles([PathBuf; 2]);
+pub(super) struct TemporaryFile(PathBuf);
 
-impl Drop for TemporaryFiles {
+impl Drop for TemporaryFile {
     fn drop(&mut self) {
-        for path in &self.0 {
-            let _ = fs::remove_file(path); // renamed, or deleted at the next start
-        }
+        let _ = fs::remove_file(&self.0); // renamed, or deleted at the next start
     }
-}
-
-/// The table records that came with a snapshot.
-#[derive(Clone, Debug)]
-pub struct ReceivedTables {
-    file: Arc<SnapshotFile>,
-    _paths: Arc<TemporaryFiles>,
 }
 
 impl SnapshotReceiver {
@@ -54,15 +39,11 @@ impl SnapshotReceiver {
     /// The disk failed.
     pub(crate) fn begin(store: &SnapshotStore, length: u64) -> io::Result<Self> {
         let (path, file) = store.create_temporary()?;
-        let (tables_path, tables) = store.create_temporary()?;
         Ok(Self {
             file,
             bytes_left: length,
-            tables_file: tables.try_clone()?,
-            tables: SnapshotWriter::begin(tables, &SnapshotMeta::default())?,
-            last_record: None,
             unsynced: 0,
-            paths: TemporaryFiles([path, tables_path]),
+            path: TemporaryFile(path),
         })
     }
 
@@ -76,30 +57,10 @@ impl SnapshotReceiver {
             .checked_sub(part.len() as u64)
             .ok_or_else(|| damaged("a snapshot is longer than announced"))?;
         self.file.write_all(part)?;
-        self.sync_after(part.len())
-    }
-
-    /// Adds a table record. Records must be ordered by keyspace and key.
-    ///
-    /// # Errors
-    /// The disk failed, or the record belongs to no table or is out of order.
-    pub(crate) fn add_record(&mut self, space: u8, key: u64, value: &[u8]) -> io::Result<()> {
-        let space = table_space(space)?;
-        let last = self.last_record.replace((space, key));
-        if last.is_some_and(|last| last >= (space, key)) {
-            return Err(damaged("the table records of a snapshot are not in order"));
-        }
-        let record = [&key.to_be_bytes(), value].concat();
-        self.tables.push(space as u8, &record)?;
-        self.sync_after(record.len())
-    }
-
-    fn sync_after(&mut self, written: usize) -> io::Result<()> {
-        self.unsynced += written;
+        self.unsynced += part.len();
         if self.unsynced > MAX_UNSYNCED {
             self.unsynced = 0;
             self.file.sync_data()?;
-            self.tables_file.sync_data()?;
         }
         Ok(())
     }
@@ -117,41 +78,12 @@ impl SnapshotReceiver {
             )));
         }
         self.file.sync_all()?;
-        self.tables.finish()?.0.sync_all()?;
-        let [path, tables_path] = self.paths.0.clone();
-        let file = SnapshotFile::open(path)?;
+        let file = SnapshotFile::open(self.path.0.clone())?;
         file.verify(meta)?;
-        let tables = ReceivedTables {
-            file: Arc::new(SnapshotFile::open(tables_path)?),
-            _paths: Arc::new(self.paths),
-        };
         Ok(SnapshotFile {
-            tables: Some(tables),
+            received: Some(Arc::new(self.path)),
             ..file
         })
-    }
-}
-
-impl ReceivedTables {
-    /// The records, ordered by keyspace and key.
-    ///
-    /// # Errors
-    /// The disk failed, or the file is corrupt.
-    pub fn records(
-        &self,
-    ) -> io::Result<impl Iterator<Item = io::Result<(Keyspace, u64, Bytes)>> + Send + use<>> {
-        let records: SnapshotReader<_> = self.file.records()?;
-        Ok(records.map(|record| {
-            let (space, record) = record?;
-            let (key, value) = record
-                .split_first_chunk::<8>()
-                .ok_or_else(|| damaged("a table record without a key"))?;
-            Ok((
-                table_space(space)?,
-                u64::from_be_bytes(*key),
-                Bytes::copy_from_slice(value),
-            ))
-        }))
     }
 }
 
@@ -160,26 +92,22 @@ impl ReceivedTables {
 ///
 /// # Errors
 /// The number does not identify a table.
-pub(crate) fn table_space(number: u8) -> io::Result<Keyspace> {
-    [
-        Keyspace::Audit,
-        Keyspace::Archive,
-        Keyspace::Payloads,
-        Keyspace::Changes,
-    ]
-    .into_iter()
-    .find(|space| *space as u8 == number)
-    .ok_or_else(|| damaged("a record belongs to no table"))
+pub fn table_space(number: impl Into<u32>) -> io::Result<Keyspace> {
+    let number = number.into();
+    Keyspace::TABLES
+        .into_iter()
+        .find(|space| *space as u32 == number)
+        .ok_or_else(|| damaged("a record belongs to no table"))
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::snapshot::format;
+    use crate::snapshot::format::{self, SnapshotWriter};
 
     #[test]
-    fn a_received_snapshot_has_its_tables_and_leaves_no_temporary_files() {
+    fn a_received_snapshot_leaves_no_temporary_files() {
         let dir = tempfile::tempdir().unwrap();
         let store = SnapshotStore::open(dir.path()).unwrap();
         let mut writer = SnapshotWriter::begin(Vec::new(), &SnapshotMeta::default()).unwrap();
@@ -189,19 +117,8 @@ mod tests {
         for part in bytes.chunks(7) {
             receiver.add_file_part(part).unwrap();
         }
-        receiver
-            .add_record(Keyspace::Audit as u8, 9, b"nine")
-            .unwrap();
         let file = receiver.finish(&SnapshotMeta::default()).unwrap();
         assert_eq!(format::verify(file.bytes()).unwrap().1.records, 1);
-        let records: Vec<_> = file
-            .tables()
-            .unwrap()
-            .records()
-            .unwrap()
-            .map(Result::unwrap)
-            .collect();
-        assert_eq!(records, [(Keyspace::Audit, 9, Bytes::from_static(b"nine"))]);
         let kept = store
             .publish(store.import(&SnapshotMeta::default(), &file).unwrap())
             .unwrap();
@@ -211,35 +128,9 @@ mod tests {
     }
 
     #[test]
-    fn table_records_out_of_order_are_refused() {
-        let dir = tempfile::tempdir().unwrap();
-        let mut receiver =
-            SnapshotReceiver::begin(&SnapshotStore::open(dir.path()).unwrap(), 0).unwrap();
-        receiver
-            .add_record(Keyspace::Audit as u8, 9, b"nine")
-            .unwrap();
-        receiver
-            .add_record(Keyspace::Archive as u8, 2, b"two")
-            .unwrap();
-        assert!(
-            receiver
-                .add_record(Keyspace::Archive as u8, 2, b"again")
-                .is_err()
-        );
-        assert!(
-            receiver
-                .add_record(Keyspace::Audit as u8, 10, b"ten")
-                .is_err()
-        );
-    }
-
-    #[test]
     fn records_of_other_keyspaces_are_refused() {
-        let dir = tempfile::tempdir().unwrap();
-        let mut receiver =
-            SnapshotReceiver::begin(&SnapshotStore::open(dir.path()).unwrap(), 0).unwrap();
         for space in [Keyspace::Log as u8, Keyspace::Meta as u8, 9] {
-            let error = receiver.add_record(space, 1, b"vote").unwrap_err();
+            let error = table_space(space).unwrap_err();
             assert!(
                 error.to_string().contains("a record belongs to no table"),
                 "{error}"

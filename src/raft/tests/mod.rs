@@ -4,8 +4,9 @@
 mod backup;
 mod crash;
 mod defragmentation;
-mod install;
 mod log_reads;
+mod log_repair;
+mod lost_snapshot;
 mod network;
 mod node;
 mod power_failure;
@@ -13,6 +14,7 @@ mod recovery;
 mod refusals;
 mod sled;
 mod suite;
+mod transfer;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -23,7 +25,9 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
 use hearth_state::messages::Erased;
+use hearth_state::tables::{KeyRanges, RequiredKeys};
 use hearth_state::{IndexKey, Reply, Table, TablePut};
+use hearth_store::checked::CheckedTables;
 use hearth_store::engine::{LogEngine, TableReader};
 use hearth_store::expired_ranges::ExpiredRanges;
 use hearth_store::index::ArchiveIndex;
@@ -45,6 +49,7 @@ use super::types::{Entry, LeaderId, LogId, Payload, Vote};
 pub(crate) struct Values {
     index: u64,
     applied: u64,
+    written: KeyRanges,
     map: BTreeMap<u8, (u64, Vec<u8>)>,
 }
 
@@ -73,6 +78,7 @@ impl TestReplica {
         }
         values.index = index;
         values.applied += 1;
+        values.written.insert(index..index + 1);
         values.map.insert(*key, (index, value.to_vec()));
         let put = |table, marks| TablePut {
             table,
@@ -102,11 +108,33 @@ impl FrozenState for Values {
             record.extend(value);
             (2, record)
         });
-        Box::new(applied.chain(values))
+        let written = self
+            .written
+            .iter()
+            .map(|keys| (3, postcard::to_stdvec(&keys).unwrap()));
+        Box::new(applied.chain(values).chain(written))
     }
 
     fn table_keys(&self, _: Table) -> Range<u64> {
         1..self.index + 1
+    }
+
+    fn required_keys(&self, table: Table) -> RequiredKeys {
+        let (range, mut required) = (self.table_keys(table), RequiredKeys::default());
+        match table {
+            // Entries without a payload write no record.
+            Table::Audit | Table::Archive => {
+                (required.lost, required.range) = (
+                    self.written.gaps(range.clone()).into_iter().collect(),
+                    range,
+                )
+            }
+            Table::Payloads => {
+                required = RequiredKeys::sparse(range, self.payloads().into_iter().collect())
+            }
+            Table::Changes => {}
+        }
+        required
     }
 
     fn erased(&self) -> Erased {
@@ -144,7 +172,7 @@ impl Replica for TestReplica {
     }
 
     fn freeze(&self) -> Values {
-        self.values.lock().unwrap().clone()
+        self.published()
     }
 
     async fn restore(
@@ -165,6 +193,9 @@ impl Replica for TestReplica {
                     let at = u64::from_be_bytes(record[1..9].try_into().unwrap());
                     restored.map.insert(record[0], (at, record[9..].to_vec()));
                 }
+                (3, record) => restored
+                    .written
+                    .insert(postcard::from_bytes(&record).unwrap()),
                 (collection, _) => return Err(FatalError(format!("collection {collection}"))),
             }
         }
@@ -188,10 +219,12 @@ async fn stack(engine: impl LogEngine, snapshots: &Path, limits: CacheLimits) ->
     let writer = Writer::start(engine)?;
     let log = LogStore::open(recovered, Arc::clone(&reader), writer.clone()).await?;
     let tables = Tables::new(Arc::clone(&reader));
+    let checked = CheckedTables::new(tables.clone(), |_| RequiredKeys::default());
     let machine = StateMachine::new(Dependencies {
         replica: Arc::new(TestReplica::default()),
         writer: writer.clone(),
-        index: ArchiveIndex::new(snapshots, tables.clone()),
+        index: ArchiveIndex::new(snapshots, checked.clone()),
+        checked,
         tables,
         snapshots: Arc::new(SnapshotStore::open(snapshots)?),
         growth: Arc::new(LogGrowth::new(

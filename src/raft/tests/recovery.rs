@@ -94,6 +94,7 @@ async fn a_recovered_node_keeps_its_data_and_leads_a_new_cluster() {
             (identity.node_id, identity.uuid, cluster)
         );
         assert_ne!(cluster, identity.cluster_id);
+        assert!(Identity::has_inherited_data(cluster));
         assert_eq!(after.replica.published(), before.replica.published());
         assert!(after.write(1, b"more").await.unwrap() > last.index + 1);
         after.node.close().await.unwrap();

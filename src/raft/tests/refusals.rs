@@ -107,9 +107,12 @@ async fn a_directory_in_use_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_snapshot_is_refused() {
+async fn a_damaged_snapshot_of_purged_entries_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     filled(dir.path(), SLED).await;
+    let node = start(dir.path(), SLED, &no_snapshots()).await.node;
+    node.compact_log().await.unwrap();
+    node.close().await.unwrap();
     let file = fs::read_dir(dir.path().join("snapshots"))
         .unwrap()
         .next()

@@ -191,6 +191,22 @@ pub(crate) struct NotificationRecipient {
     pub error: Option<String>,
 }
 
+/// The cluster's limits for the message archive. In each, 0 is no limit.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ArchiveRetention {
+    /// The value of `xmpp.archive_days` in effect. The property `conversation.maxAge` takes precedence.
+    pub days: u32,
+    /// The value of `xmpp.archive_messages` in effect.
+    pub messages: u64,
+    /// Whether shorter limits await a confirmation, after a restore or a recovery.
+    pub needs_confirmation: bool,
+    /// What `days` is after a confirmation.
+    pub requested_days: u32,
+    /// What `messages` is after a confirmation.
+    pub requested_messages: u64,
+}
+
 /// The progress of a compaction.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -18,6 +18,7 @@ pub(crate) mod directory;
 pub(crate) mod federation;
 pub(crate) mod history;
 pub(crate) mod import;
+pub(crate) mod integrity;
 pub(crate) mod jobs;
 pub(crate) mod keys;
 mod lists;

@@ -8,11 +8,12 @@ use hearth_base::worker::WorkerStatus;
 use hearth_service::cluster::health_report::{Problem, Verdict};
 use hearth_service::cluster::notifications::Delivery;
 use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
+use hearth_service::retention::RetentionPlan;
 
 use crate::bodies::cluster::{
-    ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, Compaction, FormatUpgrade,
-    HealthFinding, LeadershipTransfer, NotificationRecipient, NotificationTest, SetAside,
-    StateChecksum, UpgradeBlocker, Worker,
+    ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, Compaction,
+    FormatUpgrade, HealthFinding, LeadershipTransfer, NotificationRecipient, NotificationTest,
+    SetAside, StateChecksum, UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -50,11 +51,14 @@ pub(crate) async fn transfer(call: Call) -> Result<Response> {
     ))
 }
 
+pub(super) fn index_parameter(call: &Call) -> Result<Option<u64>> {
+    let index = call.query.get("index").map(str::parse).transpose();
+    index.map_err(|_| ApiError::illegal("index must be the number of a log entry", &call.path))
+}
+
 /// `POST /hearth/v1/cluster/compact`
 pub(crate) async fn compact(call: Call) -> Result<Response> {
-    let index = call.query.get("index").map(str::parse).transpose();
-    let index = index
-        .map_err(|_| ApiError::illegal("index must be the number of a log entry", &call.path))?;
+    let index = index_parameter(&call)?;
     let compaction = call.service.cluster.compact(&call.caller, index).await?;
     let set_aside = compaction
         .set_aside
@@ -70,6 +74,28 @@ pub(crate) async fn compact(call: Call) -> Result<Response> {
         set_aside: set_aside.collect(),
     };
     Ok(Response::json(StatusCode::OK, &body))
+}
+
+/// `GET /hearth/v1/cluster/retention`
+pub(crate) async fn retention(call: Call) -> Result<Response> {
+    Ok(retention_response(call.service.retention.plan().await?))
+}
+
+/// `POST /hearth/v1/cluster/retention/confirmation`
+pub(crate) async fn confirm_retention(call: Call) -> Result<Response> {
+    let plan = call.service.retention.confirm(&call.caller).await?;
+    Ok(retention_response(plan))
+}
+
+fn retention_response(plan: RetentionPlan) -> Response {
+    let body = ArchiveRetention {
+        days: plan.effective.days,
+        messages: plan.effective.messages,
+        needs_confirmation: plan.requested != plan.effective,
+        requested_days: plan.requested.days,
+        requested_messages: plan.requested.messages,
+    };
+    Response::json(StatusCode::OK, &body)
 }
 
 /// `POST /hearth/v1/cluster/notifications/test`

@@ -2,10 +2,11 @@
 
 use hearth_base::scopes::Area;
 use hearth_service::import::ImportResult;
+use hearth_service::undelete::UndeleteResult;
 
 use super::endpoint::{boolean, get, handler, integer, post, section, string};
 use super::{Route, Section};
-use crate::handlers::{backup, import};
+use crate::handlers::{backup, import, undelete};
 
 const IMPORT: Section = section("Import", Area::Users);
 const BACKUP: Section = section("Backup", Area::Backup);
@@ -36,6 +37,18 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             handler!(backup::export),
         )
         .gives_download()],
+    },
+    Route {
+        path: "/undelete",
+        endpoints: &[post(
+            IMPORT,
+            "Bring deleted accounts, groups and rooms back from a backup",
+            handler!(undelete::submit),
+        )
+        .success(200)
+        .takes_file()
+        .gives_json::<UndeleteResult>()
+        .without_dry_run()],
     },
     Route {
         path: "/import",

@@ -4,7 +4,7 @@ use hearth_base::scopes::Area;
 
 use super::endpoint::{Parameter, boolean, delete, get, handler, integer, post, section, string};
 use super::{Route, Section};
-use crate::handlers::{cluster, history, nodes};
+use crate::handlers::{cluster, history, integrity, nodes};
 use crate::{bodies, entities};
 
 const CLUSTERING: Section = section("Clustering", Area::Cluster);
@@ -131,6 +131,59 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             "index",
             "From an earlier response, to wait for that compaction instead of beginning another",
         )])],
+    },
+    Route {
+        path: "/cluster/retention",
+        endpoints: &[get(
+            CLUSTERING,
+            "Read the limits of the message archive",
+            handler!(cluster::retention),
+        )
+        .gives_json::<bodies::cluster::ArchiveRetention>()],
+    },
+    Route {
+        path: "/cluster/retention/confirmation",
+        endpoints: &[post(
+            CLUSTERING,
+            "Confirm shorter archive limits after a restore or a recovery",
+            handler!(cluster::confirm_retention),
+        )
+        .success(200)
+        .gives_json::<bodies::cluster::ArchiveRetention>()],
+    },
+    Route {
+        path: "/cluster/scrub",
+        endpoints: &[post(
+            CLUSTERING,
+            "Verify and repair the stored data of all nodes",
+            handler!(integrity::scrub),
+        )
+        .without_dry_run()
+        .success(200)
+        .gives_json::<bodies::integrity::Scrub>()
+        .query(&[integer(
+            "index",
+            "From an earlier response, to follow that scrub instead of beginning another",
+        )])],
+    },
+    Route {
+        path: "/cluster/losses",
+        endpoints: &[
+            get(
+                CLUSTERING,
+                "List the records that no node has",
+                handler!(integrity::losses),
+            )
+            .gives_json::<bodies::integrity::Losses>(),
+            post(
+                CLUSTERING,
+                "Accept the loss of the records that no node has",
+                handler!(integrity::accept),
+            )
+            .without_dry_run()
+            .success(200)
+            .gives_json::<bodies::integrity::Losses>(),
+        ],
     },
     Route {
         path: "/cluster/notifications/test",

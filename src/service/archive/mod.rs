@@ -166,13 +166,6 @@ pub struct ArchiveManager {
 
 impl ArchiveManager {
     pub(crate) fn new(backend: &Arc<Backend>) -> Arc<Self> {
-        let config = &backend.config().xmpp;
-        backend
-            .cluster
-            .set_archive_limits(hearth_cluster::ArchiveLimits {
-                days: config.archive_days,
-                messages: config.archive_messages,
-            });
         Arc::new(Self {
             backend: Arc::clone(backend),
             audited: access::AuditedReads::default(),

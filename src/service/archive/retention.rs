@@ -5,10 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::clock::{DAY, Timestamp};
-use hearth_base::telemetry::health::Check;
-use hearth_base::worker::Next;
-use hearth_cluster::ArchiveLimits;
 use hearth_state::messages::{Command as Messages, Erasure, MAX_ERASURES_PER_COMMAND, Segment};
+use hearth_state::nodes::ArchiveLimits;
 use hearth_state::{Command, State};
 use hearth_store::TableReader;
 
@@ -20,8 +18,6 @@ use crate::properties::ARCHIVE_MAX_AGE;
 
 /// For how long an unlisted message stays in the message feed.
 const UNLISTED_RETENTION: Duration = DAY;
-/// How soon a purge that waits for a member's limits is tried again.
-const HELD_RETRY: Duration = Duration::from_secs(10);
 
 /// What has expired under some limits.
 struct Expired {
@@ -30,17 +26,6 @@ struct Expired {
     /// The regular messages before this id are too old.
     end: u64,
     backfilled: Vec<Segment>,
-}
-
-impl Expired {
-    /// Whether it removes a message that `other` keeps.
-    fn exceeds(&self, other: &Self, state: &State) -> bool {
-        let mut segments = self.backfilled.iter().zip(&other.backfilled);
-        self.before > other.before
-            || segments.any(|(own, other)| {
-                (other.ids.end..own.ids.end).any(|id| is_stored_backfill(state, id))
-            })
-    }
 }
 
 fn is_stored_backfill(state: &State, id: u64) -> bool {
@@ -71,7 +56,7 @@ impl ArchiveManager {
 
     /// [`Self::retention_days`] with the properties of this state.
     pub fn retention_days_in(&self, state: &State) -> u32 {
-        effective_days(state, self.backend.cluster.last_archive_limits())
+        effective_days(state, self.backend.cluster.archive_limits(state))
     }
 
     /// Messages from before the returned time have expired at `now`.
@@ -83,33 +68,15 @@ impl ArchiveManager {
     ///
     /// # Errors
     /// The disk failed, or the cluster is unavailable.
-    pub(crate) async fn purge(&self, now: Timestamp) -> Result<Next, ServiceError> {
-        let overview = self.backend.cluster.overview(false).await;
-        // Asking the members takes time, in which the property may have changed.
-        let state = self.backend.read().await?;
-        let mut expired = self
-            .expired(&state, overview.stated_archive_limits(), now)
-            .await?;
-        let mut held = None;
-        if let Some(reasons) = overview.unknown_archive_limits() {
-            // Such a member may be configured to keep everything.
-            let certain = self.expired(&state, ArchiveLimits::UNLIMITED, now).await?;
-            held = expired.exceeds(&certain, &state).then(|| format!(
-                "old messages are not purged until every member states its xmpp.archive_days and xmpp.archive_messages: {reasons}"
-            ));
-            expired = certain;
-        }
-        let next = if held.is_some() {
-            Next::After(HELD_RETRY)
-        } else {
-            Next::Idle
-        };
-        self.backend
-            .findings()
-            .set_warning(Check::ArchiveRetention, held);
-        self.purge_expired(&state, expired).await?;
-        self.discard_unlisted(now).await?;
-        Ok(next)
+    pub(crate) async fn purge(
+        &self,
+        state: &Arc<State>,
+        limits: ArchiveLimits,
+        now: Timestamp,
+    ) -> Result<(), ServiceError> {
+        let expired = self.expired(state, limits, now).await?;
+        self.purge_expired(state, expired).await?;
+        self.discard_unlisted(now).await
     }
 
     /// Runs a search on a blocking thread.

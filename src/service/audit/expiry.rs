@@ -3,7 +3,7 @@
 use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_state::audit::{Audit, Command as Audited, Link};
 use hearth_state::{Command, Item, Precondition, Tags};
-use hearth_store::TableReader;
+use hearth_store::{Keyspace, TableReader};
 
 use super::AuditManager;
 use super::{AuditError, MAX_CLOCK_SKEW_MS, chunk, damaged, newest};
@@ -59,6 +59,12 @@ fn last_before(
     let ids = audit.first()..audit.last() + 1;
     let last = newest(table, ids, Some(before.saturating_sub(MAX_CLOCK_SKEW_MS)))?;
     let last = last.min(audit.last().saturating_sub(1));
+    // Neither it nor the next entry can be a lost one.
+    let kept = table.lost(Keyspace::Audit).gaps(audit.first()..last + 2);
+    let last = kept
+        .iter()
+        .rfind(|ids| ids.end - ids.start >= 2)
+        .map_or(0, |ids| ids.end - 2);
     if last < audit.first() {
         return Ok(None);
     }

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_state::State;
-use hearth_state::audit::{Audit, Entry};
+use hearth_state::audit::{Audit, Entry, Link};
 use hearth_store::engine::PAGE_BYTES;
 use hearth_store::{Keyspace, Order, TableReader};
 use tokio::sync::Semaphore;
@@ -223,7 +223,7 @@ fn search(
     let end = next.saturating_sub(MAX_SEARCHED).max(ids.start - 1);
     let mut found = Vec::new();
     while next > end {
-        for mut entry in chunk(table, end + 1, next)? {
+        for mut entry in chunk(table, end + 1, std::mem::replace(&mut next, end))? {
             audit.reveal(&mut entry);
             next = entry.id - 1;
             if search.matches(&entry) {
@@ -258,12 +258,13 @@ fn read_within(
     let first = ids.start;
     let (mut next, mut skip) = (newest(table, ids, query.to)?, query.offset);
     if query.is_unfiltered() {
-        next = next.saturating_sub(skip as u64);
+        let kept = table.lost(Keyspace::Audit).gaps(first..next + 1);
+        next = kept.into_iter().flatten().nth_back(skip).unwrap_or(0);
         skip = 0;
     }
     let (mut found, mut examined) = (Vec::new(), 0);
     while next >= first && found.len() < query.limit {
-        for entry in chunk(table, first, next)? {
+        for entry in chunk(table, first, std::mem::replace(&mut next, 0))? {
             next = entry.id - 1;
             if query.is_before(&entry) || found.len() == query.limit {
                 return Ok(found);
@@ -311,7 +312,12 @@ fn newest(table: &dyn TableReader, ids: Range<u64>, to: Option<i64>) -> Result<u
     let Some(to) = to else { return Ok(high) };
     while low < high {
         let middle = low + (high - low).div_ceil(2);
-        if read_entry(table, middle)?.at.millis() <= to.saturating_add(MAX_CLOCK_SKEW_MS) {
+        // A lost entry counts as being as old as the one before it.
+        let id = table
+            .lost(Keyspace::Audit)
+            .locate(middle)
+            .map_or(middle, |lost| lost.start.saturating_sub(1));
+        if id <= low || read_entry(table, id)?.at.millis() <= to.saturating_add(MAX_CLOCK_SKEW_MS) {
             low = middle;
         } else {
             high = middle - 1;
@@ -325,9 +331,14 @@ fn read_entry(table: &dyn TableReader, id: u64) -> Result<Entry, AuditError> {
     decode(id, &bytes)
 }
 
-/// Reads one chunk of entries, from id `newest` down to `first` at most, newest first.
+/// Reads one chunk of entries, from id `newest` down to `first` at most, newest first. It is empty only
+/// if all of them are lost.
 fn chunk(table: &dyn TableReader, first: u64, newest: u64) -> Result<Vec<Entry>, AuditError> {
-    let oldest = newest.saturating_sub(CHUNK_SIZE as u64 - 1).max(first);
+    let Some(kept) = table.lost(Keyspace::Audit).gaps(first..newest + 1).pop() else {
+        return Ok(Vec::new());
+    };
+    let newest = kept.end - 1;
+    let oldest = newest.saturating_sub(CHUNK_SIZE as u64 - 1).max(kept.start);
     let records = table.range(
         Keyspace::Audit,
         oldest..newest + 1,
@@ -371,26 +382,43 @@ fn damaged(what: String) -> io::Error {
 /// entry and the last expired one in the replicated state. Returns the number of entries.
 ///
 /// # Errors
-/// The first entry that is missing, damaged or changed.
+/// The first entry that is missing, damaged or changed, or else the first accepted loss: the chain cannot prove anything
+/// across it.
 pub fn verify(table: &dyn TableReader, head: &Audit) -> Result<u64, AuditError> {
-    let (mut previous, mut next) = (head.expired().hash, head.first());
-    while next <= head.last() {
-        let end = head.last().min(next + CHUNK_SIZE as u64 - 1);
-        let records = table.range(Keyspace::Audit, next..end + 1, Order::Ascending, CHUNK_SIZE)?;
-        for entry in entries(next..=end, records)? {
-            if !entry.follows(&previous) {
-                let id = entry.id;
-                let what = format!("entry {id} does not follow from the one before it");
-                return Err(damaged(what).into());
+    let (mut previous, mut lost) = (head.expired(), None);
+    for mut ids in table
+        .lost(Keyspace::Audit)
+        .gaps(head.first()..head.last() + 1)
+    {
+        while !ids.is_empty() {
+            let part = ids.start..ids.end.min(ids.start + CHUNK_SIZE as u64);
+            ids.start = part.end;
+            let records =
+                table.range(Keyspace::Audit, part.clone(), Order::Ascending, CHUNK_SIZE)?;
+            for entry in entries(part, records)? {
+                let (id, hash) = (entry.id, entry.hash);
+                if id > previous.id + 1 {
+                    lost.get_or_insert(previous.id + 1..id);
+                } else if !entry.follows(&previous.hash) {
+                    return Err(damaged(format!(
+                        "entry {id} does not follow from the one before it"
+                    ))
+                    .into());
+                }
+                previous = Link { id, hash };
             }
-            previous = entry.hash;
         }
-        next = end + 1;
     }
-    if previous != *head.head() {
+    if previous.hash != *head.head() {
         return Err(damaged(format!("entry {} is not the head of the log", head.last())).into());
     }
-    Ok(head.count())
+    match lost.map(|ids| Keyspace::Audit.describe(&ids)) {
+        Some(lost) => Err(damaged(format!(
+            "{lost} are an accepted loss; the remaining entries are intact"
+        ))
+        .into()),
+        None => Ok(head.count()),
+    }
 }
 
 #[cfg(test)]

@@ -258,3 +258,67 @@ fn the_hash_chain_reveals_every_change() {
     moved.0.insert(4, other);
     assert!(error_of(&moved).starts_with("entry 4 has the number 3"));
 }
+
+/// A table in which the loss of the entries 4 to 6 is accepted.
+struct WithLoss(MemoryAuditTable);
+
+impl TableReader for WithLoss {
+    fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
+        self.0.get(space, key)
+    }
+
+    fn range(
+        &self,
+        space: Keyspace,
+        keys: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        self.0.range(space, keys, order, limit)
+    }
+
+    fn lost(&self, _: Keyspace) -> hearth_state::tables::KeyRanges {
+        std::iter::once(4..7).collect()
+    }
+}
+
+#[test]
+fn queries_pass_an_accepted_loss_and_the_verification_names_it() {
+    let (mut table, audit) = sample_log(9);
+    table.0.retain(|id, _| !(4..7).contains(id));
+    let table = WithLoss(table);
+    let ids = |first, query| {
+        Vec::from_iter(
+            read(&table, first..10, &query)
+                .unwrap()
+                .iter()
+                .map(|entry| entry.id),
+        )
+    };
+    assert_eq!(ids(1, ALL), [9, 8, 7, 3, 2, 1]);
+    assert_eq!(ids(4, ALL), [9, 8, 7]);
+    assert_eq!(ids(1, Query { offset: 4, ..ALL }), [2, 1]);
+    assert_eq!(
+        ids(
+            1,
+            Query {
+                to: Some(5000),
+                ..ALL
+            }
+        ),
+        [3, 2, 1]
+    );
+    assert_eq!(
+        search(&table, &audit, 4..10, &Search::default(), 9)
+            .unwrap()
+            .0
+            .len(),
+        3
+    );
+    assert!(
+        verify(&table, &audit)
+            .unwrap_err()
+            .to_string()
+            .contains("entries 4 to 6 are an accepted loss")
+    );
+}

@@ -1,22 +1,24 @@
-//! Validates a backup while it is read: this release can decode every record, nothing is missing,
-//! and the audit log's hash chain is intact.
+//! Validates a backup while it is read: this release can decode every record, and the audit log's
+//! hash chain is intact. It also finds what the backup lacks.
 //!
-//! It processes one record at a time, and keeps only one bit per erased message and the hash of
-//! each uploaded file.
+//! It processes one record at a time, and keeps only one bit per erased message, the number of
+//! each PubSub payload and the hash of each uploaded file.
 
 use std::collections::BTreeSet;
 use std::io::Read;
+use std::ops::Range;
 
-use hearth_raft::backup::{BackupError, BackupHeader, BackupReader, Record};
+use hearth_raft::Damage;
+use hearth_raft::backup::{BackupError, BackupHeader, BackupReader, Record, TABLES};
 use hearth_state::audit::{Audit, Entry, Link};
 use hearth_state::files::FileHash;
-use hearth_state::messages::Erased;
+use hearth_state::tables::{RequiredKeys, intersection};
 use hearth_state::{Checksum, State, Table, encoding};
 use hearth_store::Keyspace;
+use hearth_store::tables::keyspace_of;
 use sha2::{Digest, Sha256};
 
-/// An iterator over the validated records of a backup. It ends with an error if something is
-/// missing.
+/// An iterator over the validated records of a backup.
 pub struct Inspection<R: Read> {
     records: BackupReader<R>,
     checksum: Checksum,
@@ -24,11 +26,7 @@ pub struct Inspection<R: Read> {
     audit: Audit,
     /// The newest audit entry read so far.
     last_audit_link: Link,
-    /// The id of the next expected message, unless it is erased, and the id after the last message.
-    archive: (u64, u64),
-    erased: Erased,
-    /// The payloads that items refer to, and those that were found.
-    payloads: (SetFingerprint, SetFingerprint),
+    tables: [TableCheck; TABLES.len()],
     /// The file that is being read.
     current_file: Option<(FileHash, Sha256)>,
     /// The files that the state refers to and that have not been read yet.
@@ -36,14 +34,49 @@ pub struct Inspection<R: Read> {
     is_finished: bool,
 }
 
-/// A constant-size fingerprint of a set of numbers: their count and their sum.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct SetFingerprint(u64, u64);
+/// Compares the records of one table with those that the state requires.
+struct TableCheck {
+    table: Table,
+    required: RequiredKeys,
+    next: u64,
+    gaps: Vec<Range<u64>>,
+}
 
-impl SetFingerprint {
-    fn add(&mut self, number: u64) {
-        self.0 += 1;
-        self.1 = self.1.wrapping_add(number);
+impl TableCheck {
+    fn new(table: Table) -> Self {
+        Self {
+            table,
+            required: RequiredKeys::default(),
+            next: 0,
+            gaps: Vec::new(),
+        }
+    }
+
+    fn add(&mut self, key: u64, value: &[u8]) -> Result<(), BackupError> {
+        if key < self.next
+            || self
+                .required
+                .within(&(key..key.saturating_add(1)))
+                .is_none()
+        {
+            let table = keyspace_of(self.table).name();
+            return Err(contradiction(format!(
+                "record {key} of the {table} table is out of place"
+            )));
+        }
+        self.gaps.extend(
+            self.required
+                .gaps(&(self.next..key + 1), std::iter::once((key, value))),
+        );
+        self.next = key + 1;
+        Ok(())
+    }
+
+    fn damage(&self, keys: Range<u64>) -> Damage {
+        Damage {
+            space: keyspace_of(self.table),
+            keys,
+        }
     }
 }
 
@@ -54,9 +87,7 @@ impl<R: Read> Inspection<R> {
             checksum: Checksum::default(),
             audit: Audit::default(),
             last_audit_link: Link::default(),
-            archive: (1, 1),
-            erased: Erased::default(),
-            payloads: Default::default(),
+            tables: TABLES.map(TableCheck::new),
             current_file: None,
             expected_files: BTreeSet::new(),
             is_finished: false,
@@ -73,6 +104,27 @@ impl<R: Read> Inspection<R> {
         self.expected_files.len()
     }
 
+    /// The records that the backup lacks although their loss is not accepted, once all of it has been read. Such a backup can
+    /// still be restored.
+    pub fn missing_records(&self) -> Vec<Damage> {
+        self.tables
+            .iter()
+            .flat_map(|check| check.gaps.iter().map(|keys| check.damage(keys.clone())))
+            .collect()
+    }
+
+    /// The accepted losses that have not expired.
+    pub fn accepted_losses(&self) -> Vec<Damage> {
+        let all = self.tables.iter().flat_map(|check| {
+            check
+                .required
+                .lost
+                .iter()
+                .map(|keys| check.damage(intersection(&keys, &check.required.range)))
+        });
+        all.filter(|loss| !loss.keys.is_empty()).collect()
+    }
+
     /// The checksum of the state, as `hearth state` shows it.
     pub fn checksum(self) -> [u8; 32] {
         self.checksum.finish()
@@ -81,11 +133,7 @@ impl<R: Read> Inspection<R> {
     fn inspect_record(&mut self, record: &Record) -> Result<(), BackupError> {
         match record {
             Record::State { collection, bytes } => self.state(*collection, bytes),
-            Record::Table { space, key, value } => match space {
-                Keyspace::Audit => self.entry(*key, value),
-                Keyspace::Payloads => self.payload(*key, value),
-                _ => self.message(*key),
-            },
+            Record::Table { space, key, value } => self.table_record(*space, *key, value),
             Record::File { hash, chunk } => self.file(hash, chunk),
         }
     }
@@ -96,14 +144,10 @@ impl<R: Read> Inspection<R> {
         partial
             .restore(collection, bytes)
             .map_err(|error| contradiction(format!("a record of the state: {error}")))?;
-        let archive = partial.table_keys(Table::Archive);
-        if !archive.is_empty() {
-            self.archive = (archive.start, archive.end);
+        for check in &mut self.tables {
+            check.required.merge(partial.required_keys(check.table));
         }
         self.expected_files.extend(partial.files.hashes());
-        self.erased.extend(partial.messages.erased);
-        let payloads = partial.pubsub.used_payloads();
-        payloads.for_each(|number| self.payloads.0.add(number));
         if partial.audit.last() > 0 {
             (self.last_audit_link, self.audit) = (partial.audit.expired(), partial.audit);
         }
@@ -114,7 +158,7 @@ impl<R: Read> Inspection<R> {
         let Link { id: last, hash } = self.last_audit_link;
         let entry = Entry::decode(value)
             .map_err(|error| contradiction(format!("audit entry {key}: {error}")))?;
-        if (key, entry.id) != (last + 1, last + 1) || !entry.follows(&hash) {
+        if key != entry.id || (key == last + 1 && !entry.follows(&hash)) {
             let what = format!("audit entry {key} does not follow from the one before it");
             return Err(contradiction(what));
         }
@@ -125,20 +169,21 @@ impl<R: Read> Inspection<R> {
         Ok(())
     }
 
-    fn message(&mut self, key: u64) -> Result<(), BackupError> {
-        let (next, end) = self.archive;
-        if key != self.erased.next_kept(next) || key >= end {
-            return Err(contradiction(format!("message {key} is out of place")));
+    fn table_record(&mut self, space: Keyspace, key: u64, value: &[u8]) -> Result<(), BackupError> {
+        let check = self
+            .tables
+            .iter_mut()
+            .find(|check| keyspace_of(check.table) == space);
+        check
+            .ok_or_else(|| contradiction("a record belongs to no table"))?
+            .add(key, value)?;
+        match space {
+            Keyspace::Audit => self.entry(key, value),
+            Keyspace::Payloads => encoding::decode::<String>(value)
+                .map(drop)
+                .map_err(|error| contradiction(format!("payload {key}: {error}"))),
+            _ => Ok(()),
         }
-        self.archive = (key + 1, end);
-        Ok(())
-    }
-
-    fn payload(&mut self, key: u64, value: &[u8]) -> Result<(), BackupError> {
-        encoding::decode::<String>(value)
-            .map_err(|error| contradiction(format!("payload {key}: {error}")))?;
-        self.payloads.1.add(key);
-        Ok(())
     }
 
     fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> Result<(), BackupError> {
@@ -157,20 +202,17 @@ impl<R: Read> Inspection<R> {
 
     fn end(&mut self) -> Result<(), BackupError> {
         check_file(self.current_file.take())?;
-        let (used, found) = self.payloads;
-        if used != found {
-            let what = format!("items have {} payloads, and there are {}", used.0, found.0);
-            return Err(contradiction(what));
+        for check in &mut self.tables {
+            check
+                .gaps
+                .extend(check.required.within(&(check.next..u64::MAX)));
         }
-        if (self.last_audit_link.id, &self.last_audit_link.hash)
-            != (self.audit.last(), self.audit.head())
-        {
-            return Err(contradiction("the end of the audit log is missing"));
-        }
-        let (next, end) = self.archive;
-        match self.erased.next_kept(next) {
-            next if next == end => Ok(()),
-            next => Err(contradiction(format!("message {next} is missing"))),
+        let Link { id, hash } = self.last_audit_link;
+        match id == self.audit.last() && hash != *self.audit.head() {
+            true => Err(contradiction(format!(
+                "audit entry {id} is not the head of the log"
+            ))),
+            false => Ok(()),
         }
     }
 }

@@ -131,20 +131,12 @@ impl BackupManager {
 
 /// The record counts for the header of a backup.
 fn counts(state: &State) -> BTreeMap<String, u64> {
-    let records = |table| {
-        let keys = state.table_keys(table);
-        keys.end.saturating_sub(keys.start)
-    };
-    let erased = state
-        .messages
-        .erased
-        .iter_from(state.messages.archived().start);
-    let messages = records(Table::Archive).saturating_sub(erased.count() as u64);
+    let records = |table| state.required_keys(table).count();
     let counts = [
         ("users", state.users.len() as u64),
         ("groups", state.groups.len() as u64),
         ("rooms", state.rooms.len() as u64),
-        ("messages", messages),
+        ("messages", records(Table::Archive)),
         ("auditEntries", records(Table::Audit)),
         ("files", state.files.len() as u64),
     ];

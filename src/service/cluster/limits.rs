@@ -40,7 +40,7 @@ impl LimitChecks {
     fn archive_size(&self, state: &State) -> Option<String> {
         let (archived, limit) = (
             state.messages.archived(),
-            self.backend.cluster.last_archive_limits().messages,
+            self.backend.cluster.archive_limits(state).messages,
         );
         let percent = nearly_full(archived.end - archived.start, limit)?;
         Some(format!(
@@ -79,10 +79,6 @@ impl Task for LimitChecks {
         let (findings, group) = (self.backend.findings(), self.backend.cluster.group());
         // These checks concern the whole cluster, so one report is enough.
         let state = (group.leader() == Some(group.me())).then(|| self.backend.local());
-        if state.is_none() {
-            // The next leader's purge reports it again.
-            findings.clear(Check::ArchiveRetention);
-        }
         findings.set_warning(Check::Memory, memory);
         findings.set_warning(
             Check::LdapTls,

@@ -6,6 +6,7 @@
 //! health          liveness and readiness probes
 //! health_checks   health checks for operators
 //! incident_log    past incidents, from the histories of the nodes
+//! integrity       scrubs, and accepted losses
 //! limits          health checks for limits that an installation reaches with age
 //! notifications   tells operators about incidents
 //! metrics         Prometheus metrics
@@ -17,6 +18,7 @@ mod disk_gauges;
 pub mod health;
 mod health_checks;
 pub mod incident_log;
+mod integrity;
 mod limits;
 pub mod listeners;
 mod metrics;
@@ -24,18 +26,20 @@ pub mod nodes;
 pub mod notifications;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hearth_cluster::AdminError;
-use hearth_state::State;
 // Protocol crates do not depend on the crates below the service layer.
 use hearth_cluster::Compaction;
 pub use hearth_cluster::{
     MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, history,
     restart,
 };
-pub use hearth_raft::NodeId;
+pub use hearth_raft::{Damage, NodeId};
 use hearth_state::Command;
+use hearth_state::State;
 use hearth_state::audit::Command as Audit;
+use tokio::time::{Instant, timeout_at};
 
 use self::health::Health;
 use self::history::{NodeHistory, Recording, Window};
@@ -45,6 +49,10 @@ use crate::Backend;
 use crate::backend::Request;
 use crate::feed::Feed;
 use crate::messages::MessageManager;
+use crate::retention::RetentionManager;
+
+/// How long a compaction is waited for, which is less than a request to the API may take.
+const COMPACTION_TIMEOUT: Duration = Duration::from_secs(25);
 
 impl From<AdminError> for ServiceError {
     fn from(error: AdminError) -> Self {
@@ -59,6 +67,7 @@ impl From<AdminError> for ServiceError {
 pub struct ClusterManager {
     backend: Arc<Backend>,
     feed: Arc<Feed>,
+    retention: Arc<RetentionManager>,
     disk_gauges: Arc<disk_gauges::DiskGauges>,
     health: Health,
     notifier: Arc<Notifier>,
@@ -70,10 +79,12 @@ impl ClusterManager {
         backend: &Arc<Backend>,
         feed: &Arc<Feed>,
         messages: &Arc<MessageManager>,
+        retention: &Arc<RetentionManager>,
     ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
             feed: Arc::clone(feed),
+            retention: Arc::clone(retention),
             disk_gauges: Arc::default(),
             health: Health::default(),
             notifier: Notifier::new(backend, messages),
@@ -223,7 +234,7 @@ impl ClusterManager {
         Ok(())
     }
 
-    /// Removes deleted, erased and replaced data from the disks of all nodes. `index` waits for the compaction that an earlier call has begun.
+    /// Removes expired, deleted, erased and replaced data from the disks of all nodes. `index` waits for the compaction that an earlier call has begun.
     ///
     /// # Errors
     /// [`ServiceError::Temporary`] names the nodes that have failed.
@@ -234,7 +245,14 @@ impl ClusterManager {
     ) -> Result<Compaction, ServiceError> {
         self.write_audit_entry(caller, "began to compact the stores of all nodes")
             .await?;
-        Ok(self.backend.cluster.compact_all(index).await?)
+        let deadline = Instant::now() + COMPACTION_TIMEOUT;
+        if index.is_none() {
+            let unfinished =
+                "not all expired data has been deleted yet; repeat the compaction to continue";
+            let expiry = timeout_at(deadline, Box::pin(self.retention.expire_all())).await;
+            expiry.map_err(|_| ServiceError::Temporary(unfinished.to_owned()))?;
+        }
+        Ok(self.backend.cluster.compact_all(index, deadline).await?)
     }
 
     /// Writes an audit entry without changing anything else.

@@ -14,6 +14,24 @@ use crate::backend::Request;
 use crate::properties::{FEED_DAYS, FEED_ENTRIES};
 
 impl Feed {
+    /// The command that expires all entries before the one with this number, without reading them.
+    pub(crate) async fn expiry_before(&self, first: u64) -> Result<Command, ServiceError> {
+        let (newest, table) = (
+            self.backend.local().changes.newest(),
+            Arc::clone(&self.backend.tables),
+        );
+        let stored = tokio::task::spawn_blocking(move || table.get(Keyspace::Changes, first)).await;
+        let stored = stored.map_err(ServiceError::internal)?.ok().flatten();
+        let upto = match stored.and_then(|bytes| Entry::decode(&bytes).ok()) {
+            Some(kept) => FeedEntryId {
+                number: first - 1,
+                index: kept.index - u64::from(kept.offset == 0),
+            },
+            None => newest,
+        };
+        Ok(Command::Changes(Change::Expire(upto)))
+    }
+
     /// Expires the entries that exceed the age or count limit at this time.
     ///
     /// # Errors
@@ -57,13 +75,12 @@ fn last_to_expire(
         let stored = table.get(Keyspace::Changes, middle)?;
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
         let entry = entry.map_err(io::Error::other)?;
-        // Entries from before a restore are missing.
+        // It may have expired meanwhile.
         match entry.is_none_or(|entry| entry.at.0 < before) {
             true => left.start = middle + 1,
             false => left.end = middle,
         }
     }
-    // Entries that a restored backup lacks do not have to be expired.
     let expiring = all.start..left.start;
     let last = table.range(Keyspace::Changes, expiring, Order::Descending, 1)?;
     let Some((number, bytes)) = last.first() else {

@@ -293,7 +293,7 @@ fn cursor_after(
         let middle = numbers.start + (numbers.end - numbers.start) / 2;
         let stored = table.get(Keyspace::Changes, middle)?;
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
-        // Entries from before a restore are missing.
+        // It may have expired meanwhile.
         let entry = entry.map_err(std::io::Error::other)?;
         match entry.and_then(|entry| consumed_touches(&entry, after)) {
             Some(read) => (numbers.end, skip) = (middle, read),

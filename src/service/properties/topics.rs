@@ -1,9 +1,7 @@
 //! Arranges the [catalog](super::catalog) for administrators: by topic, with a label for each
 //! property and the moment at which a change takes effect.
 
-use self::TakesEffect::{
-    Immediately, NewLogins, NewPasswords, NextCleanup, NextPublish, NextSync, ReadOnly,
-};
+use self::TakesEffect::{Immediately, NewLogins, NewPasswords, NextPublish, NextSync, ReadOnly};
 use self::Unit::{Bytes, Days, Hours, Milliseconds, Minutes, Seconds};
 use super::catalog::*;
 use super::property::AnyProperty;
@@ -14,7 +12,6 @@ pub enum TakesEffect {
     Immediately,
     NewLogins,
     NewPasswords,
-    NextCleanup,
     NextPublish,
     NextSync,
     ReadOnly,
@@ -27,7 +24,6 @@ impl TakesEffect {
             Immediately => "immediately",
             NewLogins => "for new logins; open sessions may keep the old value",
             NewPasswords => "for passwords that are set from now on",
-            NextCleanup => "at the next periodic cleanup",
             NextPublish => "for items that are published from now on",
             NextSync => "at the next login or directory sync",
             ReadOnly => "at the first start of the cluster only",
@@ -137,9 +133,9 @@ pub static TOPICS: &[Topic] = &[
             setting(&DOMAIN, "XMPP domain", ReadOnly),
             setting(&ADMINS, "Administrators", Immediately),
             setting(&ADMIN_GROUP, "Administrator group", Immediately),
-            setting(&AUDIT_DAYS, "Audit log retention", NextCleanup).stored_in(Days),
-            setting(&FEED_DAYS, "Change feed retention", NextCleanup).stored_in(Days),
-            setting(&FEED_ENTRIES, "Change feed size", NextCleanup),
+            setting(&AUDIT_DAYS, "Audit log retention", Immediately).stored_in(Days),
+            setting(&FEED_DAYS, "Change feed retention", Immediately).stored_in(Days),
+            setting(&FEED_ENTRIES, "Change feed size", Immediately),
         ],
     },
     Topic {
@@ -263,7 +259,7 @@ pub static TOPICS: &[Topic] = &[
         summary: "How much users can send, and how long it is kept. Messages for offline users are always stored, also if chats are not archived. Each room has its own setting for archiving. Openfire's xmpp.offline.* properties have no effect.",
         settings: &[
             setting(&ARCHIVE_CHATS, "Archive one-to-one chats", Immediately),
-            setting(&ARCHIVE_MAX_AGE, "Message retention", NextCleanup).stored_in(Days),
+            setting(&ARCHIVE_MAX_AGE, "Message retention", Immediately).stored_in(Days),
             setting(
                 &QUOTA_MESSAGE_BYTES,
                 "Message data per account and day",
@@ -326,7 +322,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&UPLOAD_MAX_FILE, "Maximum file size", Immediately).stored_in(Bytes),
             setting(&UPLOAD_MAX_PER_DAY, "Uploads per user and day", Immediately).stored_in(Bytes),
             setting(&UPLOAD_MAX_TOTAL, "Total storage", Immediately).stored_in(Bytes),
-            setting(&UPLOAD_DAYS, "File retention", NextCleanup).stored_in(Days),
+            setting(&UPLOAD_DAYS, "File retention", Immediately).stored_in(Days),
         ],
     },
     Topic {

@@ -239,6 +239,7 @@ fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
         Command::Users(_)
         | Command::Identities(_)
         | Command::Cleanups(_)
+        | Command::Undeletions(_)
         | Command::Vcards(_)
         | Command::Private(_)
         | Command::Files(_) => Area::Users,
@@ -312,6 +313,8 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
         Command::Properties(command) => command,
         Command::Certificates(_)
         | Command::CommunicationRules(_)
+        | Command::Nodes(crate::nodes::Command::SetRetention(_))
+        | Command::Undeletions(_)
         | Command::Webhooks(
             webhooks::Command::TakeOver(_) | webhooks::Command::TakeOverWithin(_),
         ) => {

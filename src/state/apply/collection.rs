@@ -278,7 +278,7 @@ impl Output {
 
 /// An append-only table on disk, for data that is too large for memory. The state assigns keys from
 /// 1 and records which ones have expired. Only a retracted message is ever overwritten.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Table {
     /// Entries of the audit log, by their number.
     Audit,
@@ -288,6 +288,10 @@ pub enum Table {
     Payloads,
     /// What each log entry has touched, by number.
     Changes,
+}
+
+impl Table {
+    pub const ALL: [Self; 4] = [Self::Audit, Self::Archive, Self::Payloads, Self::Changes];
 }
 
 /// A new entry of a table. The write is idempotent.

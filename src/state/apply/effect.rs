@@ -13,8 +13,8 @@ use uuid::Uuid;
 use crate::CollectionId::{
     self, Audit, Blocks, Changes, Cleanups, CommunicationRules, Components, Devices, Federation,
     Files, Groups, Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Private,
-    Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks, Users, Vcards,
-    Webhooks,
+    Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks, Undeletions, Users,
+    Vcards, Webhooks,
 };
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
@@ -30,6 +30,7 @@ use crate::pubsub::{Host, Revision, Split};
 use crate::reach::Reach;
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
+use crate::undeletions::Undeletion;
 use crate::webhooks::Webhook;
 use crate::{Authority, FormatRules, IndexKey};
 
@@ -38,6 +39,8 @@ use crate::{Authority, FormatRules, IndexKey};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     UserDeleted(Localpart),
+    /// Every collection puts back what it had removed with this object.
+    Undeleted(Arc<Undeletion>),
     /// Data of a deleted account is left for a later entry.
     CleanupPending(Localpart),
     /// The next slice of a deleted account's data is removed.
@@ -350,6 +353,26 @@ impl Effect {
                 CommunicationRules,
                 SharedBookmarks,
                 Audit,
+                Undeletions,
+            ],
+            Self::Undeleted(_) => &[
+                Users,
+                Lockouts,
+                Blocks,
+                Groups,
+                Rosters,
+                Vcards,
+                Private,
+                Rooms,
+                Messages,
+                Properties,
+                Sessions,
+                PubSub,
+                Files,
+                Identities,
+                CommunicationRules,
+                SharedBookmarks,
+                Audit,
             ],
             Self::CleanupPending(_) | Self::RevocationPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
@@ -376,7 +399,7 @@ impl Effect {
             Self::DeviceLoggedIn { .. } => &[Devices],
             Self::SessionsEnded { .. } => &[Rooms, Messages, Federation],
             Self::SessionMoved(_) => &[Rooms, Messages],
-            Self::GroupDeleted(_) => &[Rooms, CommunicationRules, SharedBookmarks],
+            Self::GroupDeleted(_) => &[Rooms, CommunicationRules, SharedBookmarks, Undeletions],
             Self::SessionsRegrouped { .. }
             | Self::RoomsInherited { .. }
             | Self::RoomMessageSent { .. }
@@ -388,7 +411,13 @@ impl Effect {
             Self::RoomsOrphaned(_)
             | Self::DirectoryGroupDeleted(_)
             | Self::FirstAdminChecked(_) => &[Properties],
-            Self::GroupRenamed { .. } => &[Rooms, Properties, CommunicationRules, SharedBookmarks],
+            Self::GroupRenamed { .. } => &[
+                Rooms,
+                Properties,
+                CommunicationRules,
+                SharedBookmarks,
+                Undeletions,
+            ],
             Self::FormatRaised { .. } => &[Properties, Changes, Users, Webhooks, Jobs, Rooms],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } => &[PubSub],

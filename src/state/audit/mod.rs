@@ -279,6 +279,11 @@ impl Collection for Audit {
         match effect {
             Effect::Audited(entry) => output.table.push(self.append(cx, *entry)),
             Effect::UserRenamed { from, to } => self.keys.rename(&from, to),
+            Effect::Undeleted(new) => {
+                if let Some(account) = new.account() {
+                    self.keys.reinstate(&account.name, account.deletion);
+                }
+            }
             Effect::UserDeleted(account) => self.keys.retire(&account, self.last),
             _ => {}
         }

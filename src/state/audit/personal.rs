@@ -235,6 +235,16 @@ impl AccountKeys {
         }
     }
 
+    /// Gives an account back the key that entry `deletion` retired, so that an erasure still finds it.
+    pub(super) fn reinstate(&mut self, account: &Localpart, deletion: u64) {
+        let keys = (deletion.saturating_sub(1), (0, 0))..(deletion, (0, 0));
+        let retired: Option<(u64, KeyId)> = self.retired.range(keys).next_back().copied();
+        if let Some(retired) = retired {
+            self.retired.remove(&retired);
+            self.by_account.insert(account.clone(), retired.1);
+        }
+    }
+
     pub(super) fn erase(&mut self, account: &Localpart) {
         if let Some(id) = self.by_account.remove(account) {
             self.secrets.remove(&id);

@@ -172,7 +172,7 @@ impl List {
         Self::from(self.0.iter().filter_map(edit).collect::<Vec<_>>()).normalized()
     }
 
-    fn normalized(self) -> Self {
+    pub(super) fn normalized(self) -> Self {
         match self.only_blocks() {
             true => Self::blocking(self.blocked()),
             false => self,

@@ -11,6 +11,7 @@ pub(crate) mod lists;
 mod request;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -266,6 +267,7 @@ impl Collection for Blocks {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
+            Effect::Undeleted(new) => self.undelete(&new),
             Effect::UserDeleted(name) => {
                 self.store(&name, Lists::default());
                 self.replace_user(&jid(&name), None)

@@ -1,11 +1,13 @@
 //! Cost estimates for changes to users, groups, rosters and privacy lists.
 
+use hearth_base::jid::{BareJid, Domain};
+
 use super::Cost;
 use super::messages::from_server;
 use super::sizes::{ENVELOPE_BYTES, text_len};
 use crate::affiliations::Affiliate;
+use crate::undeletions::{self, Link};
 use crate::{Collection, Lookup, LookupResult, State, blocks, groups, rosters, users};
-use hearth_base::jid::{BareJid, Domain};
 
 /// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;
@@ -42,6 +44,28 @@ pub(super) fn users(command: &users::Command, size: usize, domain: &Domain, stat
             Cost::default()
         }
     }
+}
+
+pub(super) fn undeletion(command: &undeletions::Command, size: usize, state: &State) -> Cost {
+    let undeletions::Command::Undelete((new, _)) = command;
+    let link = |link: &Link| match link {
+        Link::Affiliation { room, .. } => {
+            let occupants = room
+                .find(&state.rooms)
+                .map_or(0, |room| room.occupant_count());
+            Cost::work(PER_REFERENCE + occupants / 2) + Cost::sent(ENVELOPE_BYTES, occupants)
+        }
+        Link::Member { group, .. } if state.groups.contains(group) => Cost::work(PER_GROUP),
+        Link::PrivacyItem { owner, .. } => Cost::work(
+            PER_REFERENCE
+                + state
+                    .blocks
+                    .lists(owner)
+                    .map_or(0, |lists| lists.item_count()),
+        ),
+        _ => Cost::work(PER_REFERENCE),
+    };
+    Cost::bulk(size) + new.links.iter().map(link).sum()
 }
 
 pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> Cost {

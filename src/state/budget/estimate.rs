@@ -35,6 +35,7 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
         Command::Groups(command) => accounts::groups(command, size, state),
         Command::Rosters(command) => accounts::rosters(command, size, state),
         Command::Blocks(command) => accounts::blocks(command, &proposal.domain, state),
+        Command::Undeletions(command) => accounts::undeletion(command, size, state),
         Command::Rooms(command) => rooms::cost(command, size, state),
         Command::Messages(command) => messages::cost(command, size, state),
         Command::PubSub(command) => pubsub::cost(command, size, state),

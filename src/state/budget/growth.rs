@@ -29,6 +29,7 @@ pub fn adds_data(command: &Command) -> bool {
         }
         Command::Messages(messages::Command::Post(post)) => post.retraction.is_none(),
         Command::Files(files::Command::Add(_))
+        | Command::Undeletions(_)
         | Command::Groups(
             groups::Command::Create { .. }
             | groups::Command::Update { .. }

@@ -7,6 +7,7 @@ pub mod arbitrary;
 mod matching;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 
 use std::sync::Arc;
 
@@ -249,6 +250,7 @@ impl Collection for CommunicationRules {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let user = |name| Party::User(BareJid::new(Some(&name), &cx.domain));
         let (old, new) = match effect {
+            Effect::Undeleted(new) => return self.undelete(&new),
             Effect::UserDeleted(name) => (user(name), None),
             Effect::UserRenamed { from, to } => (user(from), Some(user(to))),
             Effect::GroupDeleted(name) => (

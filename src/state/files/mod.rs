@@ -21,6 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use super::encoding::{self, DecodeError};
 use super::util::multimap::MultiMap;
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply};
+use crate::undeletions::{FILE_NUMBER_LABEL, Object};
 
 /// The random part of a file's URL. Anyone who knows it can read the file, so it is never logged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -311,8 +312,19 @@ impl Collection for Files {
         }
     }
 
-    fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => {
+                if let Object::File(file) = &new.object
+                    && self.with_id(&file.id).is_none()
+                {
+                    self.insert(cx.index, Arc::clone(file));
+                    return Output {
+                        note: Some(format!("{FILE_NUMBER_LABEL}{}", cx.index)),
+                        ..Output::default()
+                    };
+                }
+            }
             Effect::UserDeleted(name) => drop(self.take(name)),
             Effect::UserRenamed { from, to } => {
                 for (number, file) in self.take(from) {

@@ -14,6 +14,7 @@ mod regrouping;
 mod sharing;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -293,6 +294,7 @@ impl Collection for Groups {
         let jid = |name| BareJid::new(Some(&name), &cx.domain);
         match effect {
             Effect::FilterNeedsGroups(filtering) => filtering.add_groups(self),
+            Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) => self.remove_user(&jid(name)),
             Effect::UserRenamed { from, to } => self.rename_user(&jid(from), &jid(to)),
             Effect::UsersCreated(users) => self.rosters_after_creation(users, &cx.domain),

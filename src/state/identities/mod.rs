@@ -194,6 +194,15 @@ impl Collection for Identities {
 
     fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => {
+                if let Some(account) = new.account()
+                    && let Some(binding) = &account.binding
+                    && self.user(&binding.identity).is_none()
+                {
+                    self.insert(account.name.clone(), binding.clone());
+                    self.end_self_service(&account.name);
+                }
+            }
             Effect::UserDeleted(name) => drop(self.remove(&name)),
             Effect::UserRenamed { from, to } => {
                 if let Some(mut binding) = self.remove(&from) {

@@ -21,6 +21,11 @@ const AUTHOR_SUFFIX: [u8; 8] = [0xFF; 8];
 pub struct Archives(OrdMap<Localpart, u64>);
 
 impl Archives {
+    /// `None` until the user's first message.
+    pub fn number(&self, username: &str) -> Option<u64> {
+        self.0.get(username).copied()
+    }
+
     /// The index key for all messages of a user, or for those with one contact.
     pub fn index_key(&self, username: &str, contact: Option<&BareJid>) -> IndexKey {
         index_key(self.0.get(username).copied().unwrap_or(0), contact)

@@ -198,7 +198,7 @@ impl Messages {
         } in departures
         {
             if cx.is_guest(&user) {
-                self.delete(&user);
+                self.delete(cx, &user);
                 continue;
             }
             if is_offline {

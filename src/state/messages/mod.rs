@@ -68,6 +68,7 @@ use super::{
     Collection, Context, Effect, Event, Exceeded, IndexKey, Lookup, LookupResult, Output, ReadSet,
     Records, Refusal, Table, TablePut,
 };
+use crate::undeletions::ARCHIVE_LABEL;
 
 /// The maximum number of offline messages per user.
 pub const MAX_OFFLINE_MESSAGES: usize = 1_000;
@@ -378,12 +379,21 @@ impl Messages {
         }
     }
 
-    fn delete(&mut self, username: &Localpart) {
+    /// The audit entry names the archive, which may be newer than the backup that undeletes the account.
+    fn delete(&mut self, cx: &Context, username: &Localpart) -> Output {
+        let archive = self
+            .archives
+            .number(username)
+            .filter(|_| cx.rules().has_undeletion());
         self.archives.delete(username);
         self.offline.remove(username);
         self.unread.remove(username);
         self.sent.remove(username);
         self.push.set(username, Vec::new());
+        Output {
+            changes: archive.map(|number| format!("{ARCHIVE_LABEL}{number} → none")),
+            ..Output::default()
+        }
     }
 
     fn rename(&mut self, from: &Localpart, to: &Localpart) {
@@ -555,7 +565,14 @@ impl Collection for Messages {
             }
             Effect::MessagesCharged { user, bytes } => self.charge(cx, user, bytes),
             Effect::ChatArchivingSet(is_on) => self.unlisted.header.includes_chats = !is_on,
-            Effect::UserDeleted(name) => self.delete(&name),
+            Effect::Undeleted(new) => {
+                if let Some(account) = new.account()
+                    && let Some(number) = account.archive
+                {
+                    self.archives.restore(account.name.clone(), number);
+                }
+            }
+            Effect::UserDeleted(name) => return self.delete(cx, &name),
             Effect::UserRenamed { from, to } => self.rename(&from, &to),
             _ => {}
         }

@@ -26,6 +26,15 @@ pub(super) fn replaced(
 }
 
 impl Properties {
+    pub(super) fn exclude_from_sso(&mut self, account: &Localpart) -> Output {
+        let list = self.value(OIDC_EXCLUDED).unwrap_or(OIDC_EXCLUDED_DEFAULT);
+        if entries(list).any(|entry| *account == entry) {
+            return Output::default();
+        }
+        let list = Vec::from_iter(entries(list).chain([account.as_str()])).join(",");
+        Output::with_event(self.set(OIDC_EXCLUDED.into(), list))
+    }
+
     /// Renames an account in all lists, or without `to` removes it from them.
     pub(super) fn follow_account(
         &mut self,

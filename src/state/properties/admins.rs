@@ -68,6 +68,11 @@ impl Properties {
         is_listed || !self.group.is_empty() && self.group.contains(&*jid)
     }
 
+    /// Whether the members of this group are administrators.
+    pub fn is_admin_group(&self, name: &str) -> bool {
+        self.value(ADMIN_GROUP) == Some(name)
+    }
+
     /// The group that makes this user an administrator, if one does.
     pub fn admin_group_of(&self, jid: &BareJid) -> Option<&str> {
         self.value(ADMIN_GROUP).filter(|_| self.group.contains(jid))

@@ -384,7 +384,7 @@ impl Collection for Properties {
                 LookupResult::Text(self.value(SHARED_SECRET).map(str::to_owned))
             }
             Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
-            Lookup::IsAdminGroup(name) => LookupResult::Is(self.value(ADMIN_GROUP) == Some(name)),
+            Lookup::IsAdminGroup(name) => LookupResult::Is(self.is_admin_group(name)),
             _ => LookupResult::Unknown,
         }
     }
@@ -445,6 +445,10 @@ impl Collection for Properties {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => {
+                let excluded = new.account().filter(|one| one.is_excluded_from_sso);
+                excluded.map_or_else(Output::default, |one| self.exclude_from_sso(&one.name))
+            }
             Effect::UserDeleted(name) => self.follow_account(cx, &name, None),
             Effect::UserRenamed { from, to } => self.follow_account(cx, &from, Some(&to)),
             Effect::FirstAdminChecked(exists) => self.list_first_admin(&cx.domain, exists),

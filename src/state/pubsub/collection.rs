@@ -107,6 +107,15 @@ impl Collection for PubSub {
         self.move_charges(&effect);
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
+            Effect::Undeleted(new) => {
+                let Some(host) = new.object.host() else {
+                    return Output::default();
+                };
+                let (mut output, effect) =
+                    self.tracking_avatar(&host, |all| all.undelete(&host, &new));
+                output.effects.extend(effect);
+                output
+            }
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
                 self.remove_account(cx, &name, &jid(&name))
             }

@@ -22,6 +22,7 @@ mod revision;
 pub(crate) mod subscribers;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -203,6 +203,7 @@ impl Collection for Rooms {
         self.meter.charges.follow(&effect);
         let user = |name| Affiliate::User(BareJid::new(Some(&name), &cx.domain));
         match effect {
+            Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
                 let mut slice = Slice::new(cx);
                 let output = self.rename(&user(name.clone()), None, &mut slice);

@@ -29,6 +29,7 @@ mod speaker;
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::panic)]
 mod tests;
+mod undeletion;
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -50,7 +51,7 @@ pub(crate) use occupants::{PRESENCE_MAX, affiliation_of};
 pub use registration::Registration;
 pub(crate) use remote::is_remote_sender;
 pub use remote::{RemoteOccupants, remote_serial};
-pub use room::{Address, GroupchatMessage, Occupant, Room};
+pub use room::{Address, GroupchatMessage, Occupant, Room, Subject};
 use serde::{Deserialize, Serialize};
 pub use settings::{AllowPm, Password, Role, Settings};
 pub(crate) use speaker::default_nick;

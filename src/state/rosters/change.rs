@@ -389,7 +389,11 @@ fn refusal(list: &ImportedRoster, reads: &ReadSet) -> Option<Refusal> {
     has_too_many.then_some(Refusal::TooMany(Exceeded::SubscriptionRequests))
 }
 
-fn roster_changed(owner: Localpart, contact: BareJid, old_subscription: Subscription) -> Output {
+pub(super) fn roster_changed(
+    owner: Localpart,
+    contact: BareJid,
+    old_subscription: Subscription,
+) -> Output {
     Output::with_event(Event::RosterChanged {
         owner,
         contact,

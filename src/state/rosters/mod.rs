@@ -14,6 +14,7 @@ mod metering;
 mod subscription;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 
 use std::sync::Arc;
 
@@ -359,6 +360,7 @@ impl Collection for Rosters {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
+            Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
                 self.remove_account(cx, &name, &jid(&name))
             }

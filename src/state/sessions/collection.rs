@@ -208,6 +208,13 @@ impl Sessions {
     fn apply_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::UserLocked(name) | Effect::UserLoggedOut(name) => self.end_all_of(&name),
+            Effect::Undeleted(new) => {
+                let seen = new
+                    .account()
+                    .and_then(|one| Some((one.name.clone(), one.last_seen?)));
+                self.last_seen_at.extend(seen);
+                Output::default()
+            }
             Effect::UserDeleted(name) => {
                 self.last_seen_at.remove(&name);
                 self.end_for_account(cx, &name, None)

@@ -6,6 +6,7 @@
 pub mod arbitrary;
 #[cfg(test)]
 mod tests;
+mod undeletion;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -208,8 +209,9 @@ impl Collection for SharedBookmarks {
         Ok(self.put(jid, Some(bookmark)))
     }
 
-    fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
+            Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) => self.replace_user(&name, None),
             Effect::UserRenamed { from, to } => self.replace_user(&from, Some(&to)),
             Effect::GroupDeleted(name) => self.replace_group(&name, None),

@@ -254,6 +254,17 @@ fn proposals() -> Vec<Proposal> {
         state.apply(index, proposal.clone().into()).outcome.unwrap();
         log.push(proposal);
     }
+    let contact = BareJid::parse("ann@elsewhere.org").unwrap();
+    let undelete = crate::undeletions::tests::undelete([contact], "<vCard/>", state.index);
+    let proposal = Proposal {
+        id: None,
+        ..arbitrary::command(undelete)
+    };
+    state
+        .apply(state.index + 1, proposal.clone().into())
+        .outcome
+        .unwrap();
+    log.push(proposal);
     let mut kinds = BTreeMap::<String, usize>::new();
     for _ in 0..10_000 {
         let (index, proposal) = (log.len() as u64 + 1, random());

@@ -35,6 +35,7 @@ use super::{
     Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
     Refusal, Reply,
 };
+use crate::undeletions::Account;
 
 /// A property of an account: key and value.
 pub type Property = (String, String);
@@ -363,6 +364,21 @@ impl Users {
         }
     }
 
+    /// An account from the directory is locked, and has no credentials, until a sync finds it there.
+    fn undelete(&mut self, cx: &Context, Account { name, user, .. }: &Account) -> Output {
+        let mut user = User {
+            permissions: None,
+            ..User::clone(user)
+        };
+        if let Some(entry) = user.entry.as_mut().map(Arc::make_mut) {
+            (entry.missing_since, entry.disabled) = (None, false);
+        }
+        self.by_name.insert(name.clone(), Arc::new(user));
+        let mut output = Output::with_event(Event::UserCreated(name.clone()));
+        output.append(self.mark_missing(cx, vec![name.clone()]));
+        output
+    }
+
     fn delete(&mut self, cx: &Context, username: Localpart) -> Result<Output, Refusal> {
         let ending = self.delegation_ending(cx, &username);
         self.by_name
@@ -493,6 +509,9 @@ impl Collection for Users {
             {
                 Output::with_effect(Effect::FirstAdminChecked(self.contains(FIRST_ADMIN)))
             }
+            Effect::Undeleted(new) => new
+                .account()
+                .map_or_else(Output::default, |account| self.undelete(cx, account)),
             Effect::WebhookOwnerInDoubt(id, webhook) => webhook.check_account(id, self),
             Effect::RostersAffected(rosters) => rosters.into_output(|owner| self.contains(owner)),
             Effect::MessageSent(message)

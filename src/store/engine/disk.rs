@@ -13,7 +13,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use super::sled::{DefragmentationRequests, SledEngine};
+use super::sled::{DefragmentationRequests, LogIntegrity, Request, SledEngine};
 use super::{Batch, Keyspace, LogEngine, Op, Order, TableReader};
 use crate::segments::{Segments, TABLES_DIR};
 use crate::writer::Writer;
@@ -35,6 +35,7 @@ pub struct Disk {
     /// Held for the whole of a migration.
     pub(crate) migration: tokio::sync::Mutex<()>,
     defragmentations: DefragmentationRequests,
+    log_integrity: Arc<LogIntegrity>,
 }
 
 impl Disk {
@@ -68,13 +69,26 @@ impl Disk {
         self.copied.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub const fn log_integrity(&self) -> &Arc<LogIntegrity> {
+        &self.log_integrity
+    }
+
     /// Replaces sled's file with a copy of its live records.
     ///
     /// # Errors
     /// The disk failed, or has no room for the copy.
     pub async fn defragment(&self, writer: &Writer) -> io::Result<()> {
-        let (request, mut result) = oneshot::channel();
-        self.defragmentations.add(request);
+        self.rewrite_log(writer, 0).await
+    }
+
+    /// Like [`Disk::defragment`], without reading the entries before `first_entry`. The store must say that they are purged,
+    /// and they must not be deleted meanwhile.
+    ///
+    /// # Errors
+    /// The disk failed, or has no room for the copy.
+    pub async fn rewrite_log(&self, writer: &Writer, first_entry: u64) -> io::Result<()> {
+        let (done, mut result) = oneshot::channel();
+        self.defragmentations.add(Request { first_entry, done });
         loop {
             let (space, key) = (Keyspace::Meta, META_UNUSED);
             writer.write_lazily(vec![Op::Delete { space, key }]).await?;
@@ -157,6 +171,7 @@ impl DiskEngine {
             copied: Mutex::default(),
             migration: tokio::sync::Mutex::default(),
             defragmentations: sled.defragmentation_requests(),
+            log_integrity: sled.integrity(),
         };
         let disk = Arc::new(disk);
         Ok(Self { sled, disk })

@@ -14,12 +14,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_state::tables::KeyRanges;
 
 pub use self::disk::Disk;
 use self::disk::DiskEngine;
 #[cfg(any(test, feature = "testing"))]
 pub use self::memory::MemoryDisk;
-pub use self::sled::{SledEngine, catch_sled_panic, report_sled_panic};
+pub use self::sled::{LogIntegrity, SledEngine, catch_sled_panic, report_sled_panic};
 
 /// The engine to open.
 #[derive(Clone, Debug)]
@@ -227,7 +228,7 @@ pub trait LogEngine: Send + 'static {
     /// The disk failed.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// Writes and syncs something that changes no data, so that an idle node notices a stalled disk.
+    /// Writes and syncs something that changes no data, so that an idle node notices a stalled disk or a deleted file.
     ///
     /// # Errors
     /// The disk failed.
@@ -313,6 +314,11 @@ pub trait TableReader: Send + Sync {
             self.range(space, keys, Order::Ascending, limit)?,
             max_bytes,
         ))
+    }
+
+    /// The keys without a record whose loss an operator has accepted.
+    fn lost(&self, _: Keyspace) -> KeyRanges {
+        KeyRanges::default()
     }
 
     /// The store on disk behind this reader, if there is one.

@@ -4,6 +4,7 @@
 
 use std::io;
 use std::ops::Range;
+use std::time::Duration;
 
 use hearth_base::worker::{self, Next, RunResult, Task};
 use tokio::sync::watch;
@@ -13,6 +14,7 @@ use super::store::IndexPosition;
 use crate::engine::PAGE_BYTES;
 use crate::engine::{Keyspace, TableReader};
 use crate::index_keys;
+use crate::segments::Damage;
 use crate::writer::Writer;
 
 /// How many unindexed messages accumulate before they are indexed.
@@ -20,6 +22,9 @@ pub(super) const BATCH_MIN: u64 = 256;
 
 /// The maximum number of messages indexed in one step.
 const BATCH_MAX: usize = 1024;
+
+/// How often the indexer checks whether damaged messages have been repaired.
+const DAMAGE_RETRY: Duration = Duration::from_secs(1);
 
 /// The background task that updates the index.
 pub struct Indexer {
@@ -44,9 +49,12 @@ impl Task for Indexer {
     async fn run(&mut self) -> RunResult {
         let wanted = self.archived.borrow_and_update().clone();
         let step = self.index.extend(&self.writer, wanted, &mut self.durable);
-        Ok(match step.await? {
-            true => Next::Continue,
-            false => Next::Idle,
+        Ok(match step.await {
+            Ok(true) => Next::Continue,
+            Ok(false) => Next::Idle,
+            // The repair task reports it.
+            Err(error) if Damage::of(&error).is_some() => Next::After(DAMAGE_RETRY),
+            Err(error) => return Err(error.into()),
         })
     }
 

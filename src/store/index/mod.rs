@@ -24,15 +24,16 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockWriteGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::telemetry::metrics::process;
 use hearth_state::IndexKey;
 use tokio::sync::watch;
 
 pub use self::indexer::Indexer;
 use self::store::IndexStore;
 pub use self::view::IndexView;
+use super::checked::CheckedTables;
 use super::engine::{Keyspace, Order, TableReader};
 use super::index_keys;
-use super::tables::Tables;
 
 /// The maximum number of unindexed messages that a reader scans. The index rarely lags further.
 const UNINDEXED_MAX: u64 = 8192;
@@ -42,6 +43,9 @@ const READY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The store counts as damaged after this many read errors without a complete scrub between them.
 const READ_ERRORS_MAX: u64 = 3;
+
+/// The space that a compaction leaves to the log and the tables, in bytes.
+const COMPACTION_MARGIN: u64 = 16 << 20;
 
 /// Finds archived messages by index key.
 pub trait FindByIndexKey: Send + Sync {
@@ -79,7 +83,7 @@ pub struct ArchiveIndex {
 }
 
 struct Inner {
-    tables: Tables,
+    tables: CheckedTables,
     dir: PathBuf,
     store: RwLock<Slot>,
     /// The messages that the state refers to.
@@ -123,7 +127,7 @@ impl ArchiveIndex {
     }
 
     /// An index in `dir`.
-    pub fn new(dir: &Path, tables: Tables) -> Self {
+    pub fn new(dir: &Path, tables: CheckedTables) -> Self {
         let inner = Inner {
             tables,
             dir: dir.to_owned(),
@@ -172,6 +176,28 @@ impl ArchiveIndex {
     pub fn remove(&self, entries: &[(IndexKey, u64)]) -> io::Result<()> {
         self.with_store(|store| store.remove(entries))
             .inspect_err(|_| self.wake_indexer())
+    }
+
+    /// Call before repaired messages are stored. Rebuilds an index that an older release has built without them. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn prepare_repair(&self, messages: &[(u64, Bytes)]) -> io::Result<()> {
+        for (id, stored) in messages {
+            let Some(index_key) = index_keys::split(stored.clone())?.1.pop() else {
+                continue;
+            };
+            let is_skipped = |store: &IndexStore| {
+                Ok(*id < store.position().next
+                    && store
+                        .find(index_key, *id..id + 1, Order::Ascending, 1)?
+                        .is_empty())
+            };
+            if self.with_store(is_skipped)? {
+                return self.rebuild();
+            }
+        }
+        Ok(())
     }
 
     /// Makes the indexer restore an invalidated index without waiting for the next message.
@@ -270,10 +296,23 @@ impl ArchiveIndex {
     /// Frees the space of expired and erased messages. Blocks.
     ///
     /// # Errors
-    /// The disk failed.
+    /// The disk failed, or has no room for a copy of the index ([`io::ErrorKind::StorageFull`]).
     pub fn compact(&self) -> io::Result<()> {
         if !IndexStore::exists(&self.inner.dir) {
             return Ok(());
+        }
+        self.compact_within(process::disk(&self.inner.dir).map_or(u64::MAX, |[free, _]| free))
+    }
+
+    fn compact_within(&self, free: u64) -> io::Result<()> {
+        let needed = self.with_store(|store| Ok(store.table_bytes()))? + COMPACTION_MARGIN;
+        if free < needed {
+            let text = format!(
+                "compacting the archive index needs {} MiB of free space; add space, or stop the node and delete {}, which it then rebuilds",
+                needed.div_ceil(1 << 20),
+                self.inner.dir.display()
+            );
+            return Err(io::Error::new(io::ErrorKind::StorageFull, text));
         }
         let first = self.inner.archived.borrow().start;
         self.with_store(|store| store.compact(first))
@@ -397,9 +436,13 @@ impl FindByIndexKey for ArchiveIndex {
             } else if old.is_empty() {
                 Vec::new()
             } else {
-                self.read_store(boundary, |store| {
-                    store.find(index_key, old.clone(), order, left)
-                })?
+                self.inner
+                    .tables
+                    .find_indexed((old.clone(), order, left), |ids, limit| {
+                        self.read_store(boundary, |store| {
+                            store.find(index_key, ids.clone(), order, limit)
+                        })
+                    })?
             });
         }
         Ok(found)

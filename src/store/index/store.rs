@@ -330,6 +330,11 @@ impl IndexStore {
         Ok(entries.next().transpose()?.map(|key| key.to_vec()))
     }
 
+    /// The size of the tables, and so the most that [`Self::compact`] writes before it frees any space.
+    pub(crate) fn table_bytes(&self) -> u64 {
+        self.entries_by_key.disk_space()
+    }
+
     /// Rewrites the store without the entries of removed messages and of those before `first`.
     pub(crate) fn compact(&self, first: u64) -> io::Result<()> {
         self.purge_before(first);

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use hearth_base::worker::run_unregistered;
 use hearth_state::messages::Erased;
+use hearth_state::tables::RequiredKeys;
 use hearth_state::{Table, TablePut};
 use tokio::task::JoinHandle;
 
@@ -13,6 +14,7 @@ use super::*;
 use crate::engine::{LogEngine, MemoryDisk};
 use crate::erasure::Eraser;
 use crate::expired_ranges::ExpiredRanges;
+use crate::tables::Tables;
 use crate::testing::SeededRng;
 use crate::writer::Writer;
 
@@ -35,7 +37,10 @@ impl Archive {
         let engine = disk.open().unwrap();
         let tables = Tables::new(engine.reader());
         let writer = Writer::start(engine).unwrap();
-        let index = ArchiveIndex::new(dir, tables.clone());
+        let index = ArchiveIndex::new(
+            dir,
+            CheckedTables::new(tables.clone(), |_| RequiredKeys::default()),
+        );
         let indexer = tokio::spawn(run_unregistered(Indexer::new(
             index.clone(),
             writer.clone(),
@@ -408,4 +413,26 @@ fn ingested_journaled_and_buffered_entries_read_as_one_index() {
     check(&store, 3010, &[1, 2]);
     drop(store);
     check(&IndexStore::open(dir.path()).unwrap(), 3000, &[2, 3]);
+}
+
+#[tokio::test]
+async fn a_compaction_begins_only_with_room_for_a_copy() {
+    let (dir, mut rng) = (tempfile::tempdir().unwrap(), SeededRng(1));
+    let mut archive = Archive::open(&MemoryDisk::new(), dir.path(), Vec::new());
+    archive.add(3000, &mut rng).await;
+    archive.wait_for_indexer().await;
+    let index = archive.index.clone();
+    let size = || index.with_store(|store| Ok(store.table_bytes())).unwrap();
+    index.compact().unwrap();
+    let before = size();
+    index.set_archived(2900..3001);
+    let refused = index.compact_within(COMPACTION_MARGIN + before / 2);
+    assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::StorageFull);
+    assert_eq!(index.repairs(), 0);
+    index
+        .compact_within(COMPACTION_MARGIN + before * 2)
+        .unwrap();
+    assert!(size() < before / 2);
+    archive.check(&mut rng);
+    archive.close().await;
 }

@@ -1,4 +1,4 @@
-//! Finds damaged records, and replaces them.
+//! Finds damaged records.
 //!
 //! A failed read only makes its keys suspected. They are damaged if they fail again when they are read from the disk itself.
 
@@ -6,22 +6,25 @@ use std::io;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use hearth_state::tables::{KeyRanges, Loss};
 use rustix::fs::{Advice, fadvise};
 use rustix::io::Errno;
 
-use super::key_ranges::{KeyRanges, intersection};
 use super::manifest::Manifest;
-use super::segment::{Records, Segment};
+use super::segment::Segment;
 use super::table::{Table, Version};
 use crate::engine::Keyspace;
+use crate::tables::table_of;
 
 /// A block counts as damaged after this many read errors in a row, with this pause between them.
 const READ_ATTEMPTS: u32 = 3;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// How many ranges a message names.
+const MAX_NAMED: usize = 8;
 
-/// Records of a table that cannot be read.
+/// Records of a table that are unreadable, missing or outdated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     pub space: Keyspace,
@@ -31,6 +34,60 @@ pub struct Damage {
 impl std::fmt::Display for Damage {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.space.describe(&self.keys))
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("cannot read {damage}: {cause}")]
+struct ReadError {
+    damage: Damage,
+    cause: io::Error,
+}
+
+impl Damage {
+    /// The error of a read that needs these records.
+    pub(crate) fn into_error(self, cause: io::Error) -> io::Error {
+        io::Error::new(
+            cause.kind(),
+            ReadError {
+                damage: self,
+                cause,
+            },
+        )
+    }
+
+    /// The records that made a read fail. `None` if the error says nothing about the data.
+    pub fn of(error: &io::Error) -> Option<&Self> {
+        let ReadError { damage, cause } = error.get_ref()?.downcast_ref()?;
+        (cause.kind() == io::ErrorKind::InvalidData || is_read_error(cause)).then_some(damage)
+    }
+
+    /// `None` if the keyspace is not a table.
+    pub fn as_loss(&self) -> Option<Loss> {
+        Some(Loss {
+            table: table_of(self.space)?,
+            keys: self.keys.clone(),
+        })
+    }
+
+    /// Names the first few for an operator.
+    pub fn summary(all: &[Self]) -> String {
+        let named = Vec::from_iter(all.iter().take(MAX_NAMED).map(Self::to_string)).join(", ");
+        match all.len().saturating_sub(MAX_NAMED) {
+            0 => named,
+            more => format!("{named} and {more} more ranges"),
+        }
+    }
+}
+
+/// `None` if the data is corrupt.
+///
+/// # Errors
+/// Any other error.
+pub fn unless_damaged<T>(read: io::Result<T>) -> io::Result<Option<T>> {
+    match read {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
+        read => read.map(Some),
     }
 }
 
@@ -154,18 +211,5 @@ impl Table {
         damaged.iter().for_each(|keys| current.insert(keys));
         let space = self.space;
         Ok(damaged.iter().map(|keys| Damage { space, keys }).collect())
-    }
-
-    /// Replaces what the segments have for `keys`. Changes in the memtable are newer, and stay.
-    pub(super) fn repair(&self, keys: &Range<u64>, records: Records) {
-        let memtable = &mut self.state_mut().current.memtable;
-        for (key, value) in records {
-            let record = key..key.saturating_add(1);
-            if !intersection(keys, &record).is_empty() && !memtable.changes(&record) {
-                memtable.put(key, value);
-            }
-        }
-        memtable.hide(keys.clone());
-        memtable.hides_since.get_or_insert_with(Instant::now);
     }
 }

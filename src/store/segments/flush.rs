@@ -28,6 +28,7 @@ const STEP_BYTES: u64 = 2 * SEGMENT_BYTES;
 /// Writes the memtable of `version`. The caller holds the lock for flushes.
 pub(super) fn flush(table: &Table, version: Version) -> io::Result<()> {
     if table.has_leftovers.load(Ordering::Relaxed) {
+        table.create_dir()?;
         version.manifest.delete_unlisted(&table.dir, table.space)?;
         table.has_leftovers.store(false, Ordering::Relaxed);
     }
@@ -124,14 +125,14 @@ impl Flush<'_> {
         Ok(())
     }
 
-    /// Reads what the segment has for `keys`. `None` if all of that is deleted, or it is damaged.
+    /// Reads what the segment has for `keys`. `None` if all of that is replaced, or it is damaged.
     fn read<T>(
         &mut self,
         segment: &Segment,
         keys: &Range<u64>,
         read: impl Fn() -> io::Result<T>,
     ) -> io::Result<Option<T>> {
-        if self.memtable.deleted.covers(keys) {
+        if self.memtable.replaces(keys) {
             return Ok(None);
         }
         let found = read_unless_damaged(read)?;

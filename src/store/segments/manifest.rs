@@ -1,14 +1,16 @@
 //! The list of a table's segments. Replacing its file is the only step that changes a table on disk.
 
+use std::cmp::Reverse;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use hearth_state::tables::KeyRanges;
 use serde::{Deserialize, Serialize};
 
-use super::key_ranges::{KeyRanges, intersection};
+use super::damage::unless_damaged;
 use super::segment::{self, Segment, SegmentInfo};
 use crate::engine::{Keyspace, damaged};
 
@@ -25,6 +27,16 @@ pub(super) struct Manifest {
     pub segments: Vec<Arc<Segment>>,
     /// The keys of damaged blocks that were left out when their segment was rewritten.
     pub lost: KeyRanges,
+}
+
+/// What a start finds.
+#[derive(Default)]
+pub(super) struct OpenedManifest {
+    pub manifest: Manifest,
+    /// Whether the file is damaged, or lists segments that have been replaced.
+    pub is_rebuilt: bool,
+    /// The lost keys, and those of missing files.
+    pub suspected: KeyRanges,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -57,35 +69,63 @@ impl Manifest {
         })
     }
 
-    /// Lists the readable segment files, for a table whose manifest is damaged. Of two that overlap, the newer counts.
-    pub(super) fn reconstruct(dir: &Path, space: Keyspace) -> io::Result<Self> {
-        let mut segments: Vec<Arc<Segment>> = Vec::new();
-        for path in files(dir, segment::EXTENSION)?.into_iter().rev() {
-            let Some(id) = path
+    /// Reads the manifest, and completes it from the directory in case it is damaged or outdated. Changes nothing.
+    ///
+    /// A newer segment that is not listed may also be from an interrupted flush. Its records are valid too, but it may have
+    /// only a part of the segment that it was to replace. So it is used only for keys that no listed file has.
+    pub(super) fn open(dir: &Path, space: Keyspace) -> io::Result<OpenedManifest> {
+        let (read, paths) = (
+            unless_damaged(Self::read(dir, space))?,
+            files(dir, segment::EXTENSION)?,
+        );
+        let mut is_rebuilt = read.is_none();
+        let Self { segments, mut lost } = read.unwrap_or_default();
+        let last_id = segments.iter().map(|one| one.info.id).max();
+        let (mut segments, missing): (Vec<_>, Vec<_>) = segments
+            .into_iter()
+            .partition(|one| paths.binary_search(&one.path).is_ok());
+        let mut unlisted = Vec::new();
+        for path in &paths {
+            let id = path
                 .file_stem()
-                .and_then(|stem| stem.to_str()?.parse().ok())
-            else {
-                continue;
-            };
-            let (keys, bytes) = (0..0, fs::metadata(&path)?.len());
-            let mut segment = Segment::new(dir, space, SegmentInfo { id, keys, bytes });
-            let index = match segment.open().and_then(|file| segment.read_index(&file)) {
-                Err(error) if error.kind() == io::ErrorKind::InvalidData => continue,
-                index => index?,
-            };
-            if let (Some(first), Some(last)) = (index.first(), index.last()) {
-                segment.info.keys = first.keys.start..last.keys.end;
-                let is_apart = |other: &Arc<Segment>| {
-                    intersection(&other.info.keys, &segment.info.keys).is_empty()
-                };
-                if segments.iter().all(is_apart) {
-                    segments.push(Arc::new(segment));
-                }
+                .and_then(|stem| stem.to_str()?.parse().ok());
+            if let Some(id) = id.filter(|id| Some(*id) > last_id) {
+                // A power cut can have torn only the last one.
+                let may_be_torn = !is_rebuilt && Some(path) == paths.last();
+                unlisted.extend(unless_damaged(Segment::inspect(
+                    dir,
+                    space,
+                    id,
+                    may_be_torn,
+                ))?);
+            }
+        }
+        unlisted.sort_by_key(|Segment { info, .. }| {
+            Reverse((info.keys.end - info.keys.start, info.id))
+        });
+        let mut covered: KeyRanges = segments.iter().map(|one| one.info.keys.clone()).collect();
+        for segment in unlisted {
+            if !covered.overlaps(&segment.info.keys) {
+                covered.insert(segment.info.keys.clone());
+                lost.remove(&segment.info.keys);
+                segments.push(Arc::new(segment));
+            }
+        }
+        let mut suspected = lost.clone();
+        for segment in missing {
+            if covered.overlaps(&segment.info.keys) {
+                is_rebuilt = true;
+            } else {
+                suspected.insert(segment.info.keys.clone());
+                segments.push(segment);
             }
         }
         segments.sort_by_key(|segment| segment.info.keys.start);
-        let lost = KeyRanges::default();
-        Ok(Self { segments, lost })
+        Ok(OpenedManifest {
+            manifest: Self { segments, lost },
+            is_rebuilt,
+            suspected,
+        })
     }
 
     /// Replaces the file durably. Whatever the result, it may list these segments afterwards, so they are kept.

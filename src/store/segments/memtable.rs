@@ -4,9 +4,8 @@ use std::ops::Range;
 use std::time::Instant;
 
 use bytes::Bytes;
+use hearth_state::tables::KeyRanges;
 use imbl::OrdMap;
-
-use super::key_ranges::KeyRanges;
 
 /// The memory that a change takes besides its value, in bytes.
 const OVERHEAD: usize = 64;
@@ -40,11 +39,6 @@ impl Memtable {
         {
             self.values.remove(&key);
         }
-        self.hide(keys);
-    }
-
-    /// Like [`Memtable::delete`], but only for what is in the segments.
-    pub(super) fn hide(&mut self, keys: Range<u64>) {
         self.bytes += OVERHEAD;
         self.deleted.insert(keys);
     }
@@ -53,6 +47,16 @@ impl Memtable {
         self.values
             .get_next(&keys.start)
             .is_some_and(|(key, _)| *key < keys.end)
+    }
+
+    /// Whether nothing that the segments have for `keys` counts any more.
+    pub(super) fn replaces(&self, keys: &Range<u64>) -> bool {
+        let is_rewritten =
+            |gap: Range<u64>| self.values.range(gap.clone()).map(|(key, _)| *key).eq(gap);
+        self.deleted
+            .gaps(keys.clone())
+            .into_iter()
+            .all(is_rewritten)
     }
 
     pub(super) fn changes(&self, keys: &Range<u64>) -> bool {

@@ -9,7 +9,6 @@
 
 mod damage;
 mod flush;
-mod key_ranges;
 mod manifest;
 mod memtable;
 mod segment;
@@ -17,19 +16,19 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use std::fs::{self, DirBuilder, File};
+use std::fs;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_state::tables::KeyRanges;
 use tokio::sync::OwnedMutexGuard;
 
-pub use self::damage::Damage;
+pub use self::damage::{Damage, unless_damaged};
 use self::manifest::{Manifest, QUARANTINE_EXTENSION};
 use self::memtable::Memtable;
 use self::table::{Caches, State, Table, Version};
@@ -55,21 +54,22 @@ pub enum FlushScope {
 pub struct Segments {
     dir: PathBuf,
     tables: Vec<Table>,
-    /// Held from the beginning of a flush or a repair to its end.
+    /// Held from the beginning of a flush to its end.
     flushes: Arc<tokio::sync::Mutex<()>>,
     /// Locked while files are written.
     is_closed: Mutex<bool>,
 }
 
 impl Segments {
-    fn with_manifests(
-        dir: &Path,
-        read: impl Fn(&Path, Keyspace) -> io::Result<Option<Manifest>>,
-    ) -> io::Result<Arc<Self>> {
+    /// Opens the tables in `dir` without changing anything, or else returns empty ones that are not on disk yet.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn open(dir: &Path, exists: bool) -> io::Result<Arc<Self>> {
         let caches = Arc::new(Caches::default());
         let table = |space: Keyspace| {
             let dir = dir.join(space.name());
-            let manifest = read(&dir, space)?;
+            let manifest = exists.then(|| Manifest::open(&dir, space)).transpose()?;
             Ok(Table::new(dir, space, manifest, Arc::clone(&caches)))
         };
         Ok(Arc::new(Self {
@@ -81,29 +81,6 @@ impl Segments {
             flushes: Arc::default(),
             is_closed: Mutex::new(false),
         }))
-    }
-
-    /// Opens the tables in `dir` without changing anything, or else returns empty ones that are not on disk yet.
-    pub(crate) fn open(dir: &Path, exists: bool) -> io::Result<Arc<Self>> {
-        Self::with_manifests(dir, |dir, space| {
-            exists.then(|| Manifest::read(dir, space)).transpose()
-        })
-    }
-
-    /// Opens tables whose manifests may be damaged, without changing anything. Also returns the tables that lacked one.
-    ///
-    /// # Errors
-    /// The disk failed.
-    pub fn salvage(dir: &Path) -> io::Result<(Arc<Self>, Vec<Keyspace>)> {
-        let reconstructed = std::cell::RefCell::new(Vec::new());
-        let segments = Self::with_manifests(dir, |dir, space| match Manifest::read(dir, space) {
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                reconstructed.borrow_mut().push(space);
-                Manifest::reconstruct(dir, space).map(Some)
-            }
-            manifest => manifest.map(Some),
-        })?;
-        Ok((segments, reconstructed.into_inner()))
     }
 
     fn table(&self, space: Keyspace) -> io::Result<&Table> {
@@ -134,7 +111,36 @@ impl Segments {
             .unwrap_or_else(PoisonError::into_inner) = true;
     }
 
-    pub(crate) fn apply(&self, op: &Op) -> io::Result<()> {
+    /// The keys that are within a segment, according to the manifest.
+    pub(crate) fn covered(&self, space: Keyspace) -> KeyRanges {
+        let version = self.table(space).map(Table::version).unwrap_or_default();
+        version
+            .manifest
+            .segments
+            .iter()
+            .map(|one| one.info.keys.clone())
+            .collect()
+    }
+
+    /// The size of all segments.
+    pub fn bytes(&self) -> u64 {
+        let bytes = |table: &Table| {
+            table
+                .version()
+                .manifest
+                .segments
+                .iter()
+                .map(|one| one.info.bytes)
+                .sum::<u64>()
+        };
+        self.tables.iter().map(bytes).sum()
+    }
+
+    /// Changes the memtable.
+    ///
+    /// # Errors
+    /// The keyspace is not a table.
+    pub fn apply(&self, op: &Op) -> io::Result<()> {
         self.table(op.space()).map(|table| table.apply(op))
     }
 
@@ -153,7 +159,7 @@ impl Segments {
             .any(|table| is_due(&table.state().current.memtable))
     }
 
-    /// Waits until no flush or repair is running.
+    /// Waits until no flush is running.
     pub async fn lock(self: &Arc<Self>) -> Exclusive {
         Exclusive {
             _flushes: Arc::clone(&self.flushes).lock_owned().await,
@@ -186,7 +192,7 @@ impl Segments {
     }
 
     /// Whether a read or the scrub has failed for keys that have not been found intact since.
-    pub fn suspects_damage(&self) -> bool {
+    pub(crate) fn suspects_damage(&self) -> bool {
         self.tables
             .iter()
             .any(|table| !table.suspected().is_empty())
@@ -311,21 +317,6 @@ impl Exclusive {
         Ok(())
     }
 
-    /// Replaces the stored records of `keys`. `records` must be at least as new as the last flush.
-    ///
-    /// # Errors
-    /// The keyspace is not a table.
-    pub fn repair(
-        &self,
-        space: Keyspace,
-        keys: &Range<u64>,
-        records: Vec<(u64, Bytes)>,
-    ) -> io::Result<()> {
-        self.segments
-            .table(space)
-            .map(|table| table.repair(keys, records))
-    }
-
     /// Writes the manifests, which creates tables that are not on disk yet. Blocks.
     ///
     /// # Errors
@@ -333,15 +324,11 @@ impl Exclusive {
     pub fn write_manifests(&self) -> io::Result<()> {
         let _open = self.segments.keep_open()?;
         for table in &self.segments.tables {
-            DirBuilder::new()
-                .recursive(true)
-                .mode(0o700)
-                .create(&table.dir)?;
+            table.create_dir()?;
             table.version().manifest.write(&table.dir, table.space)?;
             table.has_damaged_manifest.store(false, Ordering::Relaxed);
         }
-        let mut parents = self.segments.dir.ancestors().take(2);
-        parents.try_for_each(|dir| File::open(dir)?.sync_all())
+        Ok(())
     }
 
     /// Deletes all tables. Blocks.
@@ -351,6 +338,8 @@ impl Exclusive {
             *table.state_mut() = State::default();
         }
         match fs::remove_dir_all(&self.segments.dir) {
+            // A mount point is only emptied.
+            Err(error) if error.kind() == io::ErrorKind::ResourceBusy => Ok(()),
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }

@@ -96,6 +96,31 @@ impl Segment {
         }
     }
 
+    /// Describes a file that no manifest lists.
+    pub(super) fn inspect(
+        dir: &Path,
+        space: Keyspace,
+        id: u64,
+        verifies_blocks: bool,
+    ) -> io::Result<Self> {
+        let (keys, bytes) = (0..0, 0);
+        let mut segment = Self::new(dir, space, SegmentInfo { id, keys, bytes });
+        let file = segment.open()?;
+        segment.info.bytes = file.metadata()?.len();
+        let index = segment.read_index(&file)?;
+        if verifies_blocks {
+            index
+                .iter()
+                .try_for_each(|block| block.read(&file).map(drop))?;
+        }
+        let (first, last) = index
+            .first()
+            .zip(index.last())
+            .ok_or_else(|| damaged("a segment is empty"))?;
+        segment.info.keys = first.keys.start..last.keys.end;
+        Ok(segment)
+    }
+
     pub(super) fn set_obsolete(&self, is_obsolete: bool) {
         self.is_obsolete.store(is_obsolete, Ordering::Relaxed);
     }

@@ -1,18 +1,21 @@
 //! One table: reads of its memtable over its segments, and writes to the memtable.
 
+use std::fs::{DirBuilder, File};
 use std::io;
 use std::ops::Range;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Instant;
 
 use bytes::Bytes;
+use hearth_state::tables::{KeyRanges, intersection, locate};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
-use super::key_ranges::{KeyRanges, intersection, locate};
-use super::manifest::Manifest;
+use super::damage::Damage;
+use super::manifest::{Manifest, OpenedManifest};
 use super::memtable::Memtable;
 use super::segment::{BlockInfo, Records, Segment};
 use crate::engine::{Keyspace, Op, Order, damaged};
@@ -85,11 +88,16 @@ impl Table {
     pub(super) fn new(
         dir: PathBuf,
         space: Keyspace,
-        manifest: Option<Manifest>,
+        manifest: Option<OpenedManifest>,
         caches: Arc<Caches>,
     ) -> Self {
         let has_leftovers = AtomicBool::new(manifest.is_some());
-        let manifest = Arc::new(manifest.unwrap_or_default());
+        let OpenedManifest {
+            manifest,
+            is_rebuilt,
+            suspected,
+        } = manifest.unwrap_or_default();
+        let manifest = Arc::new(manifest);
         let last_id = manifest.segments.iter().map(|one| one.info.id).max();
         let memtable = Memtable::default();
         Self {
@@ -98,13 +106,26 @@ impl Table {
             caches,
             next_id: AtomicU64::new(last_id.unwrap_or(0) + 1),
             has_leftovers,
-            has_damaged_manifest: AtomicBool::new(false),
-            suspected: Mutex::new(manifest.lost.clone()),
+            has_damaged_manifest: AtomicBool::new(is_rebuilt),
+            suspected: Mutex::new(suspected),
             state: RwLock::new(State {
                 current: Version { manifest, memtable },
                 after_flush: None,
             }),
         }
+    }
+
+    /// Creates the table's directory durably, unless it exists.
+    pub(super) fn create_dir(&self) -> io::Result<()> {
+        if self.dir.try_exists()? {
+            return Ok(());
+        }
+        DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(&self.dir)?;
+        let mut parents = self.dir.ancestors().skip(1).take(2);
+        parents.try_for_each(|dir| File::open(dir)?.sync_all())
     }
 
     pub(super) fn state(&self) -> RwLockReadGuard<'_, State> {
@@ -264,7 +285,7 @@ impl Table {
     /// Has the keys checked for damage, and names them in the error.
     fn failed(&self, keys: &Range<u64>, error: io::Error) -> io::Error {
         self.suspected().insert(keys.clone());
-        let text = format!("cannot read {}: {error}", self.space.describe(keys));
-        io::Error::new(error.kind(), text)
+        let (space, keys) = (self.space, keys.clone());
+        Damage { space, keys }.into_error(error)
     }
 }

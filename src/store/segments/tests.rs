@@ -65,6 +65,18 @@ impl Store {
             .unwrap();
     }
 
+    fn repair(&self, keys: Range<u64>) {
+        for (key, value) in self.expected(keys) {
+            self.segments
+                .apply(&Op::Put {
+                    space: SPACE,
+                    key,
+                    value,
+                })
+                .unwrap();
+        }
+    }
+
     fn flush(&self) {
         let mut exclusive = self.lock();
         exclusive.freeze(FlushScope::All);
@@ -212,10 +224,9 @@ fn damage_to_any_part_of_a_segment_is_found_and_repaired() {
         assert!(store.segments.get(SPACE, keys.start).is_err());
         store.check(0..keys.start);
         store.check(keys.end..u64::MAX);
-        let from_peer = store.expected(keys.clone());
         store.put(keys.start + 1, 10);
         store.delete(keys.start + 2..keys.start + 3);
-        store.lock().repair(SPACE, keys, from_peer).unwrap();
+        store.repair(keys.clone());
         store.check(0..u64::MAX);
         store.flush();
         store.reopen();
@@ -240,10 +251,7 @@ fn records_of_a_damaged_block_stay_an_error_when_their_segment_is_rewritten() {
     store.check(401..402);
     assert_eq!(store.segments.quarantined().unwrap().len(), 1);
     for Damage { keys, .. } in lost {
-        store
-            .lock()
-            .repair(SPACE, &keys, store.expected(keys.clone()))
-            .unwrap();
+        store.repair(keys);
     }
     store.flush();
     assert!(store.scrub().is_empty() && store.segments.quarantined().unwrap().is_empty());
@@ -267,16 +275,46 @@ fn a_failed_flush_keeps_its_changes_and_the_old_files() {
 }
 
 #[test]
-fn a_damaged_manifest_is_refused_and_can_be_reconstructed() {
+fn a_damaged_manifest_is_rebuilt() {
     let mut store = Store::filled();
     flip(&store.dir().join("manifest"), |length| length / 2);
-    let dir = store.root.path().join(TABLES_DIR);
-    assert_eq!(
-        Segments::open(&dir, true).err().unwrap().kind(),
-        io::ErrorKind::InvalidData
-    );
-    let (segments, reconstructed) = Segments::salvage(&dir).unwrap();
-    assert_eq!(reconstructed, [SPACE]);
-    store.segments = segments;
+    store.reopen();
+    assert!(store.segments.has_damaged_manifest());
+    store.flush();
     store.check(0..u64::MAX);
+}
+
+#[test]
+fn an_outdated_manifest_loses_neither_new_nor_rewritten_segments() {
+    let mut store = Store::filled();
+    let path = store.dir().join("manifest");
+    let older = fs::read(&path).unwrap();
+    store.put(500, 10);
+    (1200..1600).for_each(|key| store.put(key, 1000));
+    store.flush();
+    fs::write(path, older).unwrap();
+    store.reopen();
+    store.flush();
+    store.check(0..u64::MAX);
+    assert_eq!(store.scrub(), []);
+}
+
+#[test]
+fn the_files_of_an_interrupted_flush_replace_no_listed_segment() {
+    let mut store = Store::filled();
+    let (model, files) = (store.model.clone(), store.files());
+    let kept = [&files[1], &store.dir().join("manifest")]
+        .map(|path| (path.clone(), fs::read(path).unwrap()));
+    store.delete(700..800);
+    store.put(1200, 1000);
+    store.flush();
+    flip(store.files().last().unwrap(), |_| 10);
+    for (path, bytes) in kept {
+        fs::write(path, bytes).unwrap();
+    }
+    store.model = model;
+    store.reopen();
+    store.flush();
+    store.check(0..u64::MAX);
+    assert!(store.files() == files && !store.segments.has_damaged_manifest());
 }

@@ -255,6 +255,7 @@ impl<E: LogEngine> WriterThread<E> {
             self.delay.end(has_synced);
         }
         self.sync();
+        self.probe();
         self.engine.close();
     }
 

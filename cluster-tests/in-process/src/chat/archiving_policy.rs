@@ -79,3 +79,33 @@ fn only_administrators_can_set_the_policy_and_only_to_valid_values() {
         admin.post("/system/properties", invalid).with_status(400);
     }
 }
+
+#[test]
+fn a_lowered_limit_and_a_compaction_expire_messages_at_once() {
+    let clock = Clock::exclusive();
+    let (node, api) = start_configured("[xmpp]\narchive_messages = 2");
+    let bot = bot_account(&node);
+    node.run_worker("archive-retention");
+    for text in ["one", "two", "three"] {
+        api.send(CALLER, &bot, text);
+    }
+    api.post("/cluster/compact", json!({})).ok();
+    assert_json!(api.bodies(&bot), ["two", "three"]);
+
+    expire_after(&node, &clock, 3 * DAY);
+    assert_json!(api.bodies(&bot), ["two", "three"]);
+    node.set_property(MAX_AGE, "1");
+    crate::harness::eventually("the purge", || json!(api.bodies(&bot)) == json!([]));
+}
+
+#[test]
+fn only_administrators_can_confirm_the_retention() {
+    let (node, api) = start_configured("[xmpp]\narchive_days = 30");
+    node.run_worker("archive-retention");
+    let (_, key) = node.create_key(&["cluster:write"]);
+    let (path, other) = ("/cluster/retention/confirmation", node.api().key(&key));
+    other.post(path, json!({})).with_status(403);
+    let limits = other.get("/cluster/retention").ok();
+    assert_eq!(limits["days"], 30);
+    assert_eq!(api.post(path, json!({})).ok(), limits);
+}

@@ -21,6 +21,10 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
             "Memory for work in flight",
             "operations/limits.md#memory-for-work-in-flight",
         ),
+        Check::Configuration => (
+            "Keys that must match",
+            "operations/configuration.md#keys-that-must-match",
+        ),
         Check::Clock => ("Clock skew", "operations/cluster.md#clock-skew"),
         Check::Certificate => ("TLS", "operations/tls.md"),
         Check::LdapSync => ("LDAP", "guides/ldap.md"),

@@ -61,6 +61,12 @@ pub fn disk(path: &Path) -> Option<[u64; 2]> {
     Some([disk.f_bavail, disk.f_blocks].map(|blocks| blocks.saturating_mul(disk.f_frsize)))
 }
 
+/// The free and total inodes of the file system that holds this path. The total is 0 if it has no limit.
+pub fn inodes(path: &Path) -> Option<[u64; 2]> {
+    let disk = rustix::fs::statvfs(path).ok()?;
+    Some([disk.f_favail, disk.f_files])
+}
+
 /// The nice value, from -20 to 19 (nice(2)).
 pub fn niceness() -> Option<i32> {
     field(&read("self/stat"), 19)

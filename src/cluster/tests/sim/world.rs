@@ -174,6 +174,8 @@ impl World {
             address: None,
             formats: (formats::OLDEST, me.newest),
             certificate_overrides: Vec::new(),
+            config: None,
+            founding_members: 0,
             draining: Arc::default(),
         };
         let process = Process::new(host, id, own, self.net.clone(), self.checker.clone());

@@ -98,7 +98,8 @@ async fn certificate(call: &Call, member: &MemberStatus) -> Markup {
 
 fn workers(member: &MemberStatus) -> Markup {
     let Some(report) = &member.report else {
-        return html! { p.empty { "The node is unreachable." } };
+        let reason = member.waiting.as_deref().unwrap_or("unreachable");
+        return html! { p.empty { "The node is " (reason) "." } };
     };
     if report.workers.is_empty() {
         return html! { p.empty { "This node runs an older release that does not report them." } };

@@ -114,6 +114,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
 pub(crate) fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     let is_leader = overview.leader == Some(member.id);
     let (class, sign, text) = match &member.report {
+        None if member.waiting.is_some() => ("bad", "■", "awaiting repair"),
         None if member.seniority.is_none() => ("bad", "■", "down"),
         None => ("bad", "■", "unreachable"),
         Some(own) if own.draining => ("warn", "▲", "drained"),

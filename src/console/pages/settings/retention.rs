@@ -44,7 +44,7 @@ pub(super) async fn confirmation(
     let question = Confirmation {
         title: format!("Keep messages only {}", period(new)),
         consequences: html! {
-            p { "Messages are now kept " (period(old)) ". The next cleanup deletes all archived messages of chats and rooms that are older than " b { (count(new as usize, "day", "days")) } ", on all nodes." }
+            p { "Messages are now kept " (period(old)) ". Saving this deletes all archived messages of chats and rooms that are older than " b { (count(new as usize, "day", "days")) } ", on all nodes." }
             p { "This cannot be undone. Make a backup first if you may need them." }
         },
         form: (page, call.form.get("do")),

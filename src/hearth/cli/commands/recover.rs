@@ -55,12 +55,6 @@ impl Recover {
             "saved     all writes up to log {last}\nlost      any later writes\n"
         ))?;
         list_lost(&salvage.damage)?;
-        for table in salvage.unlisted {
-            print_stdout(&format!(
-                "lost      the records of any files that are missing in tables/{}\n",
-                table.name()
-            ))?;
-        }
         print_stdout(&match salvage.set_aside {
             Some(aside) => format!(
                 "this node is now the only member of a new cluster. Start it as usual. The old log is in {}\n",
@@ -70,23 +64,23 @@ impl Recover {
         })
     }
 
-    fn discard(&self, node: StoppedNode, damage: &[Damage]) -> Result<(), Failure> {
+    fn accept_losses(&self, node: StoppedNode, damage: &[Damage]) -> Result<(), Failure> {
         list_lost(damage)?;
         if !self.yes {
             close(node)?;
             return print_stdout(
-                "dry run, nothing was changed; with --yes these records would be deleted, and all others kept\n",
+                "dry run, nothing was changed; with --yes the loss of these records would be accepted, and all others kept\n",
             );
         }
-        block_on(node.discard(damage))?;
-        print_stdout("the damaged records are deleted. Start the node as usual\n")
+        block_on(node.accept_losses(damage))?;
+        print_stdout("the loss is accepted. Start the node as usual\n")
     }
 
     fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
         if node.voters() == [node.identity().node_id] {
             let damage = node.find_damage()?;
             if !damage.is_empty() {
-                return self.discard(node, &damage);
+                return self.accept_losses(node, &damage);
             }
         }
         if !self.yes {

@@ -40,15 +40,16 @@ impl Restore {
             RestoreError::Backup(error) => self.source.named(&error),
             error => error.into(),
         })?;
-        let missing = records.missing_files();
+        hearth_raft::suspect_at_start(&self.data_dir, &records.missing_records())?;
+        let failure = incomplete(&records);
         drop(records); // clears the progress line
         if unsent > 0 {
             eprintln!(
                 "hearth: {unsent} stanzas for other servers were left out; restore with --resend-queued to send them"
             );
         }
-        if missing > 0 {
-            eprintln!("hearth: warning: {}", incomplete(missing));
+        if let Some(failure) = failure {
+            eprintln!("hearth: warning: {failure}");
         }
         print_stdout(&format!(
             "restored the backup of {time} to {}, as the only member of the new cluster {cluster}. Start this node, wait until it is ready, then start the other nodes with empty data directories\n",

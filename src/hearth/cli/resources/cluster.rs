@@ -3,7 +3,7 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::{Resource, next, report, status};
+use super::{Resource, integrity, next, report, status};
 use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
@@ -77,7 +77,21 @@ static VERBS: &[Verb] = &[
         "Return a drained node to service without a restart",
         delete("/cluster/drain").own(),
     ),
-    verb("compact", "Remove deleted and erased data from the disks of all nodes now", post("/cluster/compact").own()).run(compact),
+    verb("compact", "Remove expired, deleted and erased data from the disks of all nodes now", post("/cluster/compact").own()).run(compact),
+    integrity::SCRUB,
+    integrity::LOSSES,
+    integrity::ACCEPT_LOSS,
+    verb(
+        "retention",
+        "Show the limits of the message archive, and any that await confirmation",
+        get("/cluster/retention").own(),
+    ),
+    verb(
+        "confirm-retention",
+        "Apply shorter archive limits after a restore or a recovery, and delete the messages beyond them",
+        post("/cluster/retention/confirmation").own(),
+    )
+    .care(ConfirmPolicy::Ask),
     verb(
         "remove",
         "Remove a node from the cluster permanently; move its data directory away afterwards",

@@ -13,6 +13,7 @@ mod federation;
 mod files;
 mod groups;
 mod history;
+mod integrity;
 mod jobs;
 mod keys;
 mod login_tokens;

@@ -86,6 +86,7 @@ fn verdict_for_older_release(overview: &Value) -> Verdict {
     let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
         id: node["id"].as_u64().unwrap_or_default(),
         obstacle: None,
+        waiting: None,
         name,
         voter: node["voter"] == true,
         reachable: node["reachable"] == true,

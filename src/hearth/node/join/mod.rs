@@ -1,7 +1,7 @@
 //! Starts a clustered node: listens for other nodes, joins or creates the cluster, and opens the
 //! data directory.
 
-mod rejoin;
+mod repair;
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -16,6 +16,7 @@ use hearth_base::system;
 use hearth_cluster::membership::bootstrap::{BootstrapOutcome, JoiningNode};
 use hearth_cluster::{
     Cluster, ClusterService, FileService, LocalNode, OpenraftGroup, PeerClient, RelayService,
+    StartupWait,
 };
 use hearth_http::tls::NodeCertificates;
 use hearth_raft::{Identity, OpenError, StartMode};
@@ -24,6 +25,7 @@ use tokio::net::TcpListener;
 use tonic::transport::Server as Grpc;
 use uuid::Uuid;
 
+use self::repair::Repair;
 use super::{AbortOnDrop, OpenedNode, StartError, StartOptions, host_name};
 
 /// The RPC server for other nodes. It starts first, and its handlers are filled in later.
@@ -74,15 +76,31 @@ pub(crate) async fn open(
         Some(listen.ip()).filter(|ip| !ip.is_unspecified()),
     )?;
     let joining_node = joining_node(config, uuid, &advertise);
+    let wait = StartupWait::default();
+    wait.set(read.is_err().then_some(repair::AWAITS_REJOIN));
+    let rpc_server = start_rpc_server(
+        config,
+        listen,
+        &credentials,
+        uuid,
+        known.clone(),
+        wait.clone(),
+    )
+    .await?;
+    let repair = Repair {
+        dir,
+        node: &joining_node,
+        dialer: &dialer,
+        wait: &wait,
+    };
     if let Err(error) = read {
-        return Err(rejoin::after(error, dir, &joining_node, &dialer).await);
+        return Err(repair.rejoin(error).await);
     }
-    let rpc_server = start_rpc_server(config, listen, &credentials, uuid, known.clone()).await?;
     let (joined, awaited) = match &known {
         Some(known) => {
             if let Err(reason) = joining_node.verify_seeds(&dialer, known.cluster_id).await {
-                return Err(match rejoin::find_damage(dir).await {
-                    Some(error) => rejoin::after(error, dir, &joining_node, &dialer).await,
+                return Err(match repair::find_damage(dir).await {
+                    Some(error) => repair.rejoin(error).await,
                     None => StartError::Join(reason),
                 });
             }
@@ -101,17 +119,19 @@ pub(crate) async fn open(
         actors.pinned_snapshots(),
         Arc::downgrade(&actors),
     );
-    let mode = StartMode::Clustered {
-        dialer: dialer.clone(),
-        advertise: advertise.clone(),
-        joined,
+    let node = loop {
+        let mode = StartMode::Clustered {
+            dialer: dialer.clone(),
+            advertise: advertise.clone(),
+            joined: joined.clone(),
+        };
+        let engine = options.engine.clone();
+        match hearth_raft::open(dir, engine, &config.store, Arc::clone(&actors), mode).await {
+            Ok(node) => break node,
+            Err(error) => repair.after(error).await?,
+        }
     };
-    let engine = options.engine.clone();
-    let node = match hearth_raft::open(dir, engine, &config.store, actors, mode).await {
-        Ok(node) => node,
-        Err(error) => return Err(rejoin::after(error, dir, &joining_node, &dialer).await),
-    };
-    if known.is_some_and(|known| known != *node.identity()) {
+    if known.as_ref().is_some_and(|known| known != node.identity()) {
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(
             "its data directory was assigned to another cluster during startup".to_owned(),
@@ -132,6 +152,10 @@ pub(crate) async fn open(
         &config.data_dir,
     );
     own.certificate_overrides = NodeCertificates::overrides(config);
+    own.config = Some(hearth_cluster::shared_config(config));
+    if known.is_none() && node.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID {
+        own.founding_members = config.cluster.bootstrap_expect;
+    }
     let cluster = Cluster::new(group, views.clone(), marks, own);
     cluster.await_members(awaited);
     let _ = rpc_server.raft.set(node.clone()); // set here only
@@ -183,6 +207,7 @@ async fn start_rpc_server(
     credentials: &Arc<Credentials>,
     uuid: Uuid,
     known: Option<Identity>,
+    wait: StartupWait,
 ) -> Result<RpcServer, StartError> {
     let listener = system::listen(listen).map_err(StartError::Port)?;
     listener.set_nonblocking(true)?;
@@ -203,6 +228,7 @@ async fn start_rpc_server(
             uuid,
             config.cluster.sorted_seeds().join(","),
             config.cluster.newest_format(),
+            wait,
         ));
     let task = AbortOnDrop(tokio::spawn(async move {
         if let Err(error) = grpc_server().serve_with_incoming(services, incoming).await {

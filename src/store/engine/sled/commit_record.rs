@@ -14,7 +14,7 @@ use crate::engine::{Keyspace, damaged};
 
 /// Sorts before all other keys. sled rewrites this key's leaf with each batch, so it should have
 /// few neighbours: here they are the oldest log entries, which are soon deleted.
-const KEY: &[u8] = &[0];
+pub(super) const KEY: &[u8] = &[0];
 
 const FORMAT: u8 = 1;
 

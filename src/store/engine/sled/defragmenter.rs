@@ -22,9 +22,11 @@ use sled::{Db, IVec};
 use tokio::sync::oneshot;
 
 use super::opening::free_bytes;
+use super::reader::record_before;
+use super::record::record_key;
 use super::replacement::{self, Replacement};
 use super::synced_db::stored_size;
-use super::to_io_error;
+use super::{commit_record, to_io_error};
 use crate::engine::Keyspace;
 
 /// A smaller file is never defragmented.
@@ -53,7 +55,11 @@ const MAX_CHANGED: usize = 250_000;
 /// The records are measured again when this fraction of the file has been deleted.
 const DELETED_DIVISOR: u64 = 8;
 
-type Request = oneshot::Sender<io::Result<()>>;
+pub(crate) struct Request {
+    /// The log entries before this index are purged, and the copy does not read them.
+    pub first_entry: u64,
+    pub done: oneshot::Sender<io::Result<()>>,
+}
 
 /// Who waits for a copy that begins after their request, however little it frees. Clones share the list.
 #[derive(Clone, Default)]
@@ -122,6 +128,7 @@ impl Defragmenter {
             let result = result.as_ref().copied();
             drop(
                 request
+                    .done
                     .send(result.map_err(|error| io::Error::new(error.kind(), error.to_string()))),
             );
         }
@@ -171,17 +178,30 @@ impl Defragmenter {
             self.waiting = std::mem::take(&mut self.requests.lock());
             let has_shrunk = length >= MIN_LENGTH && self.deleted >= length / DELETED_DIVISOR;
             if !self.waiting.is_empty() {
-                self.start(db, u64::MAX)?;
+                self.running = Some(self.start(db, u64::MAX)?);
             } else if length >= self.due_at || has_shrunk && self.due_at != u64::MAX {
                 (self.due_at, self.deleted) = (due_after(length), 0);
                 if self.min_used <= length / MAX_AMPLIFICATION {
-                    self.start(db, length / MAX_AMPLIFICATION)?;
+                    self.running = Some(self.start(db, length / MAX_AMPLIFICATION)?);
                 }
             }
         }
-        let Some(ended) = self.running.take_if(|running| running.thread.is_finished()) else {
-            return Ok(None);
-        };
+        match self.running.take_if(|running| running.thread.is_finished()) {
+            Some(ended) => self.finish(ended, length),
+            None => Ok(None),
+        }
+    }
+
+    /// Like [`Self::poll`], but makes a new copy and waits for it.
+    pub(crate) fn copy_now(&mut self, db: &Arc<Db>, length: u64) -> io::Result<Replacement> {
+        self.requests.lock().append(&mut self.waiting);
+        self.stop();
+        let running = self.start(db, u64::MAX)?;
+        let copy = self.finish(running, length)?;
+        copy.ok_or_else(|| io::Error::other("the records were not copied"))
+    }
+
+    fn finish(&mut self, ended: Running, length: u64) -> io::Result<Option<Replacement>> {
         let panicked = |_| io::Error::other("the defragmentation thread panicked");
         let (used, copy) = ended.thread.join().map_err(panicked)??;
         self.min_used = self.min_used.max(used.saturating_sub(ended.removed));
@@ -196,8 +216,20 @@ impl Defragmenter {
     }
 
     /// Starts a copy that is made only if the records are no larger than `limit`.
-    fn start(&mut self, db: &Arc<Db>, limit: u64) -> io::Result<()> {
+    fn start(&mut self, db: &Arc<Db>, limit: u64) -> io::Result<Running> {
+        let start = match self.waiting.iter().map(|request| request.first_entry).max() {
+            None | Some(0) => Bound::Unbounded,
+            Some(first) => {
+                self.min_used = 0;
+                // The entry may be in a block that begins before it.
+                let block = record_before(db, Keyspace::Log, first)?;
+                Bound::Included(
+                    record_key(Keyspace::Log, block.map_or(first, |(key, _)| key)).into(),
+                )
+            }
+        };
         let task = Arc::new(CopyTask {
+            start,
             db: Arc::clone(db),
             dir: self.dir.clone(),
             end: self.end.clone(),
@@ -207,12 +239,11 @@ impl Defragmenter {
         let thread = thread::Builder::new()
             .name("defragmenter".into())
             .spawn(move || shared.run(limit, cache_bytes))?;
-        self.running = Some(Running {
+        Ok(Running {
             task,
             thread,
             removed: 0,
-        });
-        Ok(())
+        })
     }
 
     /// Stops the thread after its current step, and deletes its copy.
@@ -240,6 +271,8 @@ fn due_after(length: u64) -> u64 {
 struct CopyTask {
     db: Arc<Db>,
     dir: PathBuf,
+    /// The keys that are copied besides that of the commit record.
+    start: Bound<IVec>,
     end: Bound<IVec>,
     /// The keys of records that may differ in the copy. `None` stops the thread.
     changed: Mutex<Option<BTreeSet<Vec<u8>>>>,
@@ -254,7 +287,8 @@ impl CopyTask {
         }
         self.require_free_space(used * EXPECTED_AMPLIFICATION)?;
         let copy = Replacement::create(&self.dir, cache_bytes)?;
-        let mut from = Bound::Unbounded;
+        self.copy_keys(&copy, std::iter::once(commit_record::KEY.to_vec()))?;
+        let mut from = self.start.clone();
         while let Some(last) = self.copy_step(&copy, from)? {
             self.require_free_space(0)?;
             // Later steps read the other keys.
@@ -275,7 +309,11 @@ impl CopyTask {
     /// The total size of all records. Stops counting once it exceeds `limit`.
     fn measure(&self, limit: u64) -> io::Result<u64> {
         let mut used = 0;
-        for record in self.db.range((Bound::Unbounded, self.end.clone())).values() {
+        for record in self
+            .db
+            .range((self.start.clone(), self.end.clone()))
+            .values()
+        {
             used += stored_size(&record.map_err(to_io_error)?);
             if used > limit {
                 break;

@@ -12,6 +12,7 @@
 //!   batches is rejected.
 //! - *Safe startup.* sled's recovery can destroy what it cannot read. [`mod@opening`] gives it a copy,
 //!   and [`panics`] reports its panics as damage.
+//! - *Checks while it is open.* A sync first writes deleted files again, and [`LogIntegrity`] finds damaged ones.
 //! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
 //!   it.
 //!
@@ -23,6 +24,8 @@
 
 mod commit_record;
 mod defragmenter;
+mod file_format;
+mod integrity;
 mod opening;
 mod panics;
 mod reader;
@@ -32,30 +35,41 @@ mod synced_db;
 mod watermark;
 mod write_set;
 
-use std::fs::File;
+use std::fs::{DirBuilder, File};
 use std::io;
-use std::path::Path;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 
 use self::commit_record::CommitRecord;
-pub(super) use self::defragmenter::DefragmentationRequests;
 use self::defragmenter::Defragmenter;
+pub(super) use self::defragmenter::{DefragmentationRequests, Request};
+use self::integrity::Expected;
+pub use self::integrity::LogIntegrity;
 use self::opening::StoreCopy;
 pub use self::panics::{catch_sled_panic, report_sled_panic};
 use self::reader::SledReader;
+use self::replacement::Replacement;
 use self::synced_db::SyncedDb;
 use self::watermark::DurableWatermark;
 use self::write_set::{RecordChanges, WriteSet};
 use super::{Batch, Keyspace, LogEngine, Op, TableReader, damaged};
+
+/// Whatever has deleted the files may still be at work, so writing them again is tried several times.
+const RESTORE_ATTEMPTS: u32 = 5;
+const RESTORE_PAUSE: Duration = Duration::from_millis(100);
 
 /// sled's handle, shared with the readers. `None` once the engine is closed.
 type SharedDb = Arc<ArcSwapOption<::sled::Db>>;
 
 /// A [`LogEngine`] on top of sled.
 pub struct SledEngine {
+    dir: PathBuf,
     db: SyncedDb,
+    integrity: Arc<LogIntegrity>,
     watermark: DurableWatermark,
     /// The commit record of the newest batch.
     commit: CommitRecord,
@@ -117,8 +131,11 @@ impl SledEngine {
             )));
         }
         let mut db = SyncedDb::new(db, file);
+        let expected = Expected::of_recovered(opened, db.synced_end())?;
         delete_uncommitted(&mut db, &commit)?;
         Ok(Self {
+            dir: dir.to_owned(),
+            integrity: LogIntegrity::new(dir, expected),
             db,
             watermark,
             commit,
@@ -168,6 +185,10 @@ impl SledEngine {
         self.defragmenter.requests.clone()
     }
 
+    pub(super) fn integrity(&self) -> Arc<LogIntegrity> {
+        Arc::clone(&self.integrity)
+    }
+
     /// Calls `hook` after each sync, with the length of everything sled has written so far. Also
     /// disables defragmentation.
     #[cfg(any(test, feature = "testing"))]
@@ -205,11 +226,69 @@ impl SledEngine {
     /// before each write.
     pub fn defragment(&mut self) -> io::Result<()> {
         let ready = self.defragmenter.poll(&self.db.db()?, self.db.length()?);
-        if let Some(replacement) = ready {
-            let (db, file) = replacement.install()?;
-            self.db.replace(db, file);
-            self.defragmenter.answer(&Ok(()));
+        match ready {
+            // Otherwise the copy may be deleted too, and the next sync makes another.
+            Some(replacement) if self.has_files()? => self.switch_to(replacement),
+            _ => Ok(()),
         }
+    }
+
+    fn switch_to(&mut self, replacement: Replacement) -> io::Result<()> {
+        self.integrity.set_expected(None);
+        let (db, file) = replacement.install()?;
+        self.db.replace(db, file);
+        self.integrity
+            .set_expected(Some(Expected::of_new(&self.dir)?));
+        self.integrity.set_synced_end(self.db.synced_end());
+        self.defragmenter.answer(&Ok(()));
+        Ok(())
+    }
+
+    /// Whether the open files are still those in the directory.
+    fn has_files(&self) -> io::Result<bool> {
+        Ok(self.integrity.is_linked()? && self.watermark.is_linked(&self.dir)?)
+    }
+
+    /// Writes the files again if they were deleted or replaced. sled can still read the one that it has open.
+    fn restore_if_deleted(&mut self) -> io::Result<()> {
+        if self.has_files()? {
+            return Ok(());
+        }
+        tracing::error!("files of the log were deleted or replaced; writing them again");
+        let mut restored = self.restore();
+        for _ in 1..RESTORE_ATTEMPTS {
+            restored = restored.or_else(|_| {
+                std::thread::sleep(RESTORE_PAUSE);
+                self.restore()
+            });
+        }
+        restored.map_err(|error| {
+            let text = format!(
+                "files in {} were deleted, and cannot be written again: {error}",
+                self.dir.display()
+            );
+            io::Error::new(error.kind(), text)
+        })
+    }
+
+    fn restore(&mut self) -> io::Result<()> {
+        if !self.dir.try_exists()? {
+            DirBuilder::new().mode(0o700).create(&self.dir)?;
+            File::open(self.dir.join(".."))?.sync_all()?;
+        }
+        // First, so that a start after a crash rejects an older file in place of sled's.
+        let mut watermark = DurableWatermark::create(&self.dir)?;
+        watermark.set(self.watermark.batches())?;
+        watermark.sync()?;
+        self.watermark = watermark;
+        let copy = self
+            .defragmenter
+            .copy_now(&self.db.db()?, self.db.length()?)?;
+        self.switch_to(copy)?;
+        if !self.has_files()? {
+            return Err(io::Error::other("they were deleted once more"));
+        }
+        self.integrity.set_restored();
         Ok(())
     }
 }
@@ -265,6 +344,8 @@ impl LogEngine for SledEngine {
     fn sync(&mut self) -> io::Result<()> {
         self.activate()?;
         self.db.sync()?;
+        self.integrity.set_synced_end(self.db.synced_end());
+        self.restore_if_deleted()?;
         self.watermark.set(self.commit.batch)
     }
 
@@ -272,6 +353,7 @@ impl LogEngine for SledEngine {
         if !self.is_active {
             return Ok(());
         }
+        self.restore_if_deleted()?;
         self.watermark.set(self.watermark.batches())?;
         self.watermark.sync()
     }
@@ -289,6 +371,7 @@ impl LogEngine for SledEngine {
         if self.db.db().is_err() {
             return;
         }
+        self.integrity.set_expected(None);
         self.defragmenter.stop();
         if let Err(error) = self.watermark.sync() {
             tracing::warn!(%error, "cannot sync the log's watermark file");

@@ -81,7 +81,14 @@ impl Replacement {
     /// Moves the file, which must be synced, over the old one. It stays open: sled would need its
     /// path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
     pub(crate) fn install(self) -> io::Result<(Db, File)> {
-        install(&self.dir, &self.dir.join(COPY_DIR))?;
+        let copy = self.dir.join(COPY_DIR);
+        // sled's settings are the same for both files, but the old ones may be damaged.
+        let settings = fs::read(copy.join("conf"))?;
+        if fs::read(self.dir.join("conf")).ok() != Some(settings) {
+            File::open(copy.join("conf"))?.sync_all()?;
+            fs::rename(copy.join("conf"), self.dir.join("conf"))?;
+        }
+        install(&self.dir, &copy)?;
         Ok((self.db, self.file))
     }
 }

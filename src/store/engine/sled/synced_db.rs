@@ -18,7 +18,7 @@ use super::{SharedDb, to_io_error};
 use crate::engine::closed;
 
 /// The size of a segment of sled's file, in bytes.
-const SEGMENT: i64 = 512 * 1024;
+pub(super) const SEGMENT: i64 = 512 * 1024;
 
 /// sled's write amplification for a new record: it rewrites the neighbours, more than once while a
 /// leaf fills up. Measured: 3 to 4.7.
@@ -81,6 +81,11 @@ impl SyncedDb {
     fn max_unsynced(&self) -> usize {
         let rest = SEGMENT - 1 - self.synced.rem_euclid(SEGMENT);
         usize::try_from(rest + SEGMENT / 2).unwrap_or(0)
+    }
+
+    /// The position after the last synced byte.
+    pub(crate) fn synced_end(&self) -> i64 {
+        self.synced + 1
     }
 
     /// The length of the file.

@@ -10,9 +10,10 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
+use super::integrity::is_linked;
 use crate::engine::damaged;
 
 const FILE: &str = "synced";
@@ -27,6 +28,7 @@ const SLOT_LEN: usize = 20;
 #[derive(Debug)]
 pub(super) struct DurableWatermark {
     file: File,
+    inode: u64,
     next_slot: u64,
     batches: u64,
 }
@@ -50,6 +52,7 @@ impl DurableWatermark {
             .max()
             .ok_or_else(|| damaged(format_args!("the file `{FILE}` cannot be read")))?;
         Ok(Some(Self {
+            inode: file.metadata()?.ino(),
             file,
             next_slot: u64::from(slots[0] == Some(batches)),
             batches,
@@ -66,6 +69,7 @@ impl DurableWatermark {
             .truncate(true)
             .open(&unfinished)?;
         let mut watermark = Self {
+            inode: file.metadata()?.ino(),
             file,
             next_slot: 0,
             batches: 0,
@@ -76,6 +80,11 @@ impl DurableWatermark {
         fs::rename(unfinished, dir.join(FILE))?;
         File::open(dir)?.sync_all()?;
         Ok(watermark)
+    }
+
+    /// Whether the open file is still the one in `dir`.
+    pub(crate) fn is_linked(&self, dir: &Path) -> io::Result<bool> {
+        is_linked(&dir.join(FILE), self.inode)
     }
 
     /// The number of the newest batch that is known to be durable; 0 before the first.

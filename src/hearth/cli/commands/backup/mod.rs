@@ -2,6 +2,7 @@
 
 mod encryption;
 pub(crate) mod target;
+pub(crate) mod undelete;
 
 use std::cell::RefCell;
 use std::fs::File;
@@ -10,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
+use hearth_raft::Damage;
 use hearth_service::backup::{BackupReader, Inspection};
 use rustix::process::setpriority_process;
 use serde_json::Value;
@@ -35,7 +37,7 @@ pub(crate) const RECORD_TARGET: Endpoint = post("/backup").own();
 /// or encrypt it. It does not contain node-local files: hearth.toml, certificates and the cluster
 /// secret.
 ///
-/// If uploaded files are missing, the backup is still written, but the exit status is 7 and --keep
+/// If records or files are missing, the backup is still written, but the exit status is 7 and --keep
 /// deletes nothing.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
@@ -61,6 +63,7 @@ pub(crate) struct Backup {
 enum Command {
     /// Verify a backup and print a summary of its contents.
     Verify(Verify),
+    Undelete(Box<undelete::Undelete>),
 }
 
 #[derive(Args, Debug)]
@@ -116,6 +119,7 @@ impl Backup {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match &self.other {
             Some(Command::Verify(verify)) => verify.run(),
+            Some(Command::Undelete(undelete)) => undelete.run(),
             None => self.make(),
         }
     }
@@ -140,16 +144,16 @@ impl Backup {
         let mut inspection = Inspection::new(BackupReader::open(TeeReader { input, out: &out })?);
         // Everything read here is also written out. Only a valid backup gets its final name.
         inspection.try_for_each(|record| record.map(drop))?;
-        let missing = inspection.missing_files();
+        let failure = incomplete(&inspection);
         let mut summary = contents(inspection);
         let written = out.into_inner().finish()?.finish()?;
-        if missing > 0 {
-            // It does not count as the last backup, and older ones may have the missing files.
+        if let Some(failure) = failure {
+            // It does not count as the last backup, and older ones may have what it lacks.
             if let Some(written) = written {
                 summary.insert(0, ("file", written.to_string_lossy().into()));
                 let _ = show(&self.output, summary); // a closed pipe must not hide the exit code
             }
-            return Err(incomplete(missing));
+            return Err(failure);
         }
         let recorded = client.send(&build_request(
             RECORD_TARGET,
@@ -176,21 +180,29 @@ impl Verify {
         let mut inspection = self.source.open("reading")?;
         let read = inspection.try_for_each(|record| record.map(drop));
         read.map_err(|error| self.source.named(&error))?;
-        let missing = inspection.missing_files();
+        let failure = incomplete(&inspection);
         let shown = show(&self.output, contents(inspection));
-        match missing {
-            0 => shown,
-            _ => Err(incomplete(missing)),
-        }
+        failure.map_or(shown, Err)
     }
 }
 
-/// The failure of a backup that can be restored but lacks uploaded files.
-pub(crate) fn incomplete(missing: usize) -> Failure {
+/// The failure of a backup that can be restored but lacks records or uploaded files.
+pub(crate) fn incomplete(inspection: &Inspection<impl Read>) -> Option<Failure> {
+    let (records, files) = (inspection.missing_records(), inspection.missing_files());
+    let (mut lacks, mut advice) = (Vec::new(), String::new());
+    if !records.is_empty() {
+        lacks.push(Damage::summary(&records));
+        advice += ". `hearth cluster losses` lists the records that no node has";
+    }
+    if files > 0 {
+        lacks.push(format!("{files} of the uploaded files"));
+        advice += ". `hearth file list --unavailable` lists the files that no node has";
+    }
+    let lacks = lacks.join(" and ");
     let text = format!(
-        "the backup is incomplete: it lacks {missing} of the uploaded files, because the node had no intact copy. Everything else can be restored. `hearth file list --unavailable` lists the files that no node has"
+        "the backup is incomplete: it lacks {lacks}, because the node had no intact copy. Everything else can be restored{advice}"
     );
-    refusal(Status::Unhealthy, text)
+    (!lacks.is_empty()).then(|| refusal(Status::Unhealthy, text))
 }
 
 /// A reader that also writes everything it reads to `out`.
@@ -213,6 +225,7 @@ type Fields = Vec<(&'static str, Value)>;
 fn contents(inspection: Inspection<impl Read>) -> Fields {
     let head = inspection.head().clone();
     let count = |name: &str| head.counts.get(name).copied().into();
+    let names = |damage: Vec<Damage>| damage.iter().map(Damage::to_string).collect();
     vec![
         ("release", head.release.into()),
         ("format", head.format.into()),
@@ -227,6 +240,8 @@ fn contents(inspection: Inspection<impl Read>) -> Fields {
         ("auditEntries", count("auditEntries")),
         ("files", count("files")),
         ("missingFiles", inspection.missing_files().into()),
+        ("missingRecords", names(inspection.missing_records())),
+        ("acceptedLosses", names(inspection.accepted_losses())),
         ("checksum", HEXLOWER.encode(&inspection.checksum()).into()),
     ]
 }

@@ -60,6 +60,9 @@ fn directory_users(prefix: &str, input: Input) -> users::SyncBatch {
 fn user_builders() -> Vec<Builder> {
     vec![
         |input| {
+            crate::undeletions::tests::undelete(input.others(), &input.text::<String>(), u64::MAX)
+        },
+        |input| {
             let new = |number| users::NewUser {
                 username: numbered("new", number),
                 raw_username: format!("new{number}"),

@@ -6,16 +6,19 @@ use imbl::OrdMap;
 
 /// The end of each range by its start. Adjacent ranges are merged. Clones are cheap.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct KeyRanges(OrdMap<u64, u64>);
+pub struct KeyRanges(OrdMap<u64, u64>);
 
 /// The keys that both ranges have.
-pub(super) fn intersection(one: &Range<u64>, other: &Range<u64>) -> Range<u64> {
+pub fn intersection(one: &Range<u64>, other: &Range<u64>) -> Range<u64> {
     let start = one.start.max(other.start);
     start..one.end.min(other.end).max(start)
 }
 
 /// Among items with disjoint ranges in ascending order, the one that has `key`, or else the gap that has it.
-pub(super) fn locate<T>(
+///
+/// # Errors
+/// The gap.
+pub fn locate<T>(
     items: &[T],
     key: u64,
     keys_of: impl Fn(&T) -> &Range<u64>,
@@ -31,16 +34,19 @@ pub(super) fn locate<T>(
 }
 
 impl KeyRanges {
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = Range<u64>> {
+    pub fn iter(&self) -> impl Iterator<Item = Range<u64>> {
         self.0.iter().map(|(start, end)| *start..*end)
     }
 
     /// The range that has `key`, or else the gap that has it.
-    pub(super) fn locate(&self, key: u64) -> Result<Range<u64>, Range<u64>> {
+    ///
+    /// # Errors
+    /// The gap.
+    pub fn locate(&self, key: u64) -> Result<Range<u64>, Range<u64>> {
         match self.0.get_prev(&key) {
             Some((start, end)) if key < *end => Ok(*start..*end),
             before => {
@@ -50,12 +56,12 @@ impl KeyRanges {
         }
     }
 
-    pub(super) fn covers(&self, keys: &Range<u64>) -> bool {
+    pub fn covers(&self, keys: &Range<u64>) -> bool {
         self.locate(keys.start)
             .is_ok_and(|found| keys.end <= found.end)
     }
 
-    pub(super) fn overlaps(&self, keys: &Range<u64>) -> bool {
+    pub fn overlaps(&self, keys: &Range<u64>) -> bool {
         !keys.is_empty()
             && !self
                 .locate(keys.start)
@@ -63,7 +69,7 @@ impl KeyRanges {
     }
 
     /// The parts of `keys` that are not in the set.
-    pub(super) fn gaps(&self, mut keys: Range<u64>) -> Vec<Range<u64>> {
+    pub fn gaps(&self, mut keys: Range<u64>) -> Vec<Range<u64>> {
         let mut gaps = Vec::new();
         while !keys.is_empty() {
             keys.start = match self.locate(keys.start) {
@@ -77,7 +83,7 @@ impl KeyRanges {
         gaps
     }
 
-    pub(super) fn insert(&mut self, mut keys: Range<u64>) {
+    pub fn insert(&mut self, mut keys: Range<u64>) {
         if keys.is_empty() {
             return;
         }
@@ -90,7 +96,7 @@ impl KeyRanges {
         self.0.insert(keys.start, keys.end);
     }
 
-    pub(super) fn remove(&mut self, keys: &Range<u64>) {
+    pub fn remove(&mut self, keys: &Range<u64>) {
         while !keys.is_empty()
             && let Some((&start, &end)) = self.0.get_prev(&(keys.end - 1))
             && end > keys.start

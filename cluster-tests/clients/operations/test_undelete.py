@@ -1,0 +1,110 @@
+"""`hearth backup undelete` on real nodes. What returns is tested in process."""
+
+import json
+import os
+import shutil
+
+import pytest
+
+from harness import uploads
+from harness.cli import cli_output, run_cli
+from harness.cluster import leader_and_follower, start_cluster
+from harness.node import OLD, Node, jid
+from harness.rest import create_user
+from harness.waiting import eventually
+from harness.xmpp.client import Raw, wait_for_pubsub
+
+IDENTITY = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
+RECIPIENT = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
+
+
+def populate(node):
+    for name in ("ann", "bob", "cid"):
+        create_user(node, name)
+    wait_for_pubsub(node, "ann")
+    assert node.api("POST", "/users/ann/groups/Crew").ok
+    assert node.api("POST", "/users/bob/roster", json={"jid": jid("ann"), "subscriptionType": 3}).ok
+    assert node.api("POST", "/chatrooms", json={"roomName": "tea", "persistent": True, "owners": [jid("ann")]}).ok
+    assert node.api("POST", "/messages", own=True, json={"from": "bob", "to": "ann", "body": "Hello"}).ok
+
+
+def delete(node):
+    for path in ("/users/ann", "/groups/Crew", "/chatrooms/tea"):
+        assert node.api("DELETE", path).ok
+    assert node.api("POST", "/users/cid/erasure", own=True).ok
+
+
+def assert_returned(node):
+    Raw(node).start_tls().login("ann").socket.close()
+    for path in ("/users/bob/roster", "/groups/Crew", "/chatrooms/tea"):
+        assert jid("ann") in node.api("GET", path).text
+    assert "Hello" in node.api("GET", "/users/ann/messages", own=True).text
+    assert node.api("GET", "/users/cid").status_code == 404
+
+
+def test_an_interrupted_undeletion_from_an_encrypted_backup_continues_at_another_node(cleanup, tmp_path):
+    nodes = start_cluster(config=uploads.LISTENER)
+    for node in nodes:
+        cleanup.callback(node.kill)
+    first, second = leader_and_follower(nodes)
+    populate(first)
+    people = uploads.People()
+    files = {uploads.put(first, people, "ann", f"{n}.jpg", data): data for n, data in enumerate(os.urandom(1 << 20) for _ in range(3))}
+    backup, key = tmp_path / "backup", tmp_path / "key"
+    key.write_text(IDENTITY)
+    cli_output(first, "backup", "--recipient", RECIPIENT, backup)
+    delete(first)
+    # The sweep would do this ten minutes later.
+    for path in [path for node in nodes for path in (node.data / "files").iterdir()]:
+        path.unlink()
+    for node in nodes:
+        node.restart()
+    command = ["backup", "undelete", "--identity", key]
+
+    assert "To undelete: 1 user, 1 group, 1 room, 3 files.\nNothing was changed" in cli_output(first, *command, backup, "--missing")
+    for selection, status in [((), 2), (("--user=ann", "--user=anne"), 3), (("--user=cid",), 6)]:
+        assert run_cli(first, *command, backup, *selection, "--yes").returncode == status
+    assert first.api("GET", "/users/ann").status_code == 404
+
+    cut = run_cli(first, *command, "-", "--missing", "--yes", stdin=backup.read_bytes()[:-500_000], binary=True)
+    assert cut.returncode == 1 and b"repeating the command" in cut.stderr, cut.stderr
+    items = json.loads(cli_output(second, *command, backup, "--missing", "--yes", "--json"))["items"]
+    assert {item["kind"] for item in items if item["status"] == "undeleted"} == {"file"}
+    for node in nodes:
+        assert_returned(node)
+        assert all(uploads.https(node, "GET", url).data == data for url, data in files.items())
+    cli_output(second, "backup", tmp_path / "after")
+
+
+def test_after_a_restore_only_backups_of_the_surviving_history_are_accepted(cleanup, tmp_path):
+    node = Node().serving()
+    cleanup.callback(node.kill)
+    populate(node)
+    cli_output(node, "backup", tmp_path / "older")
+    delete(node)
+    for name in ("restored", "abandoned"):
+        cli_output(node, "backup", tmp_path / name)
+    node.halt()
+    shutil.rmtree(node.data)
+    run_cli(None, "restore", tmp_path / "restored", "--data-dir", node.data, check=True)
+    node.resume()
+
+    cli_output(node, "backup", "undelete", tmp_path / "older", "--user", "ann", "--group", "Crew", "--room", "tea", "--yes")
+    assert_returned(node)
+    refused = run_cli(node, "backup", "undelete", tmp_path / "abandoned", "--missing")
+    assert refused.returncode == 1 and "not from this cluster's history" in refused.stderr, refused.stderr
+
+
+@pytest.mark.needs("release")
+def test_what_the_last_release_backed_up_and_deleted_returns_after_the_upgrade(cleanup, tmp_path):
+    node = Node(binary=OLD).serving()
+    cleanup.callback(node.kill)
+    populate(node)
+    (tmp_path / "backup").write_bytes(node.api("GET", "/backup", own=True).content)
+    delete(node)
+    node.halt()
+    node.resume(os.environ["HEARTH_BIN"])
+    eventually(lambda: node.api("POST", "/undelete", own=True, data=bytes(4)).ok, "the new store format")
+
+    assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
+    assert_returned(node)

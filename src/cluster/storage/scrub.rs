@@ -1,0 +1,210 @@
+//! Verifies the disks of all nodes, on an operator's request.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use hearth_base::telemetry::health::Check;
+use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_raft::{NodeId, ScrubPace};
+use hearth_transport::cluster::{ScrubRequest, ScrubResponse};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::member_error;
+use crate::Cluster;
+use crate::raft_group::{GroupMember, RaftClient, RaftMember};
+
+/// How long a request waits for the end, before it returns the progress.
+const WAIT: Duration = Duration::from_secs(1);
+
+/// The progress of a scrub of all members.
+pub struct Scrub {
+    /// Each member began after this log entry.
+    pub index: u64,
+    pub members: Vec<(NodeId, ScrubResponse)>,
+}
+
+/// The scrubs of this node, each named by a log index.
+#[derive(Default)]
+pub(super) struct ScrubStatus {
+    requested: u64,
+    begun: u64,
+    progress: ScrubResponse,
+}
+
+struct RequestedScrub(Cluster);
+
+impl Task for RequestedScrub {
+    async fn run(&mut self) -> RunResult {
+        let (cluster, storage) = (&self.0, &self.0.storage);
+        let is_requested = storage.scrub.send_if_modified(|status| {
+            let is_requested = status.requested > status.begun;
+            if is_requested {
+                (status.begun, status.progress) = (status.requested, ScrubResponse::default());
+            }
+            is_requested
+        });
+        if !is_requested {
+            return Ok(Next::Skipped);
+        }
+        let before = storage.repairs.load(Ordering::Relaxed);
+        let problem = cluster.scrub_and_repair().await.err();
+        let repairs = storage.repairs.load(Ordering::Relaxed) - before;
+        storage.scrub.send_modify(|status| {
+            status.progress = ScrubResponse {
+                percent: 100,
+                finished: true,
+                repairs,
+                problem,
+            }
+        });
+        Ok(Next::Idle)
+    }
+
+    async fn woken(&mut self) {
+        let mut status = self.0.storage.scrub.subscribe();
+        let _ = status
+            .wait_for(|status| status.requested > status.begun)
+            .await; // `self` has the sender
+    }
+}
+
+impl Cluster {
+    pub(super) fn start_requested_scrubs(&self) {
+        self.workers().spawn(
+            Worker::per_node("requested-scrub"),
+            RequestedScrub(self.clone()),
+        );
+    }
+
+    /// Has every member scrub its disk, unless it has begun to since the log entry `index`. The default is the last entry.
+    pub async fn scrub_all(&self, index: Option<u64>) -> Scrub {
+        let index = index
+            .unwrap_or(u64::MAX)
+            .min(self.views.load().index)
+            .max(1);
+        let ask = |member: GroupMember| async move {
+            let failed = |reason| ScrubResponse {
+                finished: true,
+                problem: Some(format!("not checked: {reason}")),
+                ..ScrubResponse::default()
+            };
+            (
+                member.id,
+                self.scrub_member(&member, index)
+                    .await
+                    .unwrap_or_else(failed),
+            )
+        };
+        Scrub {
+            index,
+            members: join_all(self.group.members().into_iter().map(ask)).await,
+        }
+    }
+
+    async fn scrub_member(
+        &self,
+        member: &GroupMember,
+        index: u64,
+    ) -> Result<ScrubResponse, String> {
+        if member.id == self.group.me() {
+            return Ok(self.scrub(index).await);
+        }
+        let (calls, address) = self.route_to(member)?;
+        calls
+            .scrub(member.id, address, ScrubRequest { index })
+            .await
+            .map_err(|status| member_error(&status))
+    }
+
+    pub(crate) async fn scrub(&self, index: u64) -> ScrubResponse {
+        self.group.wait_applied(index).await;
+        self.storage
+            .scrub
+            .send_modify(|status| status.requested = status.requested.max(index));
+        let mut status = self.storage.scrub.subscribe();
+        let _ = timeout(
+            WAIT,
+            status.wait_for(|status| status.begun >= index && status.progress.finished),
+        )
+        .await;
+        let status = status.borrow();
+        match status.begun >= index {
+            true => status.progress.clone(),
+            false => ScrubResponse::default(),
+        }
+    }
+
+    /// Fails with the damage that remains.
+    async fn scrub_and_repair(&self) -> Result<(), String> {
+        let (node, state) = (self.group.node(), self.views.load_full());
+        let stored = state
+            .files
+            .iter()
+            .filter(|(_, file)| node.files().has(&file.hash));
+        let files = BTreeMap::from_iter(stored.map(|(_, file)| (file.hash, Arc::clone(file))));
+        drop(state);
+        let total = node.segments().map_or(0, |segments| segments.bytes())
+            + files.values().map(|file| file.size).sum::<u64>();
+        let done = AtomicU64::new(0);
+        let on_progress = |bytes| {
+            let percent = (done.fetch_add(bytes, Ordering::Relaxed) + bytes) * 100 / total.max(1);
+            self.storage
+                .scrub
+                .send_modify(|status| status.progress.percent = percent.min(99) as u32);
+        };
+        node.scrub(ScrubPace::Urgent, &on_progress)
+            .await
+            .map_err(|error| error.to_string())?;
+        let mut damaged_files = 0;
+        for (hash, file) in files {
+            let started = Instant::now();
+            on_progress(file.size);
+            match node.files().scrub(hash).await {
+                Ok(()) => sleep(started.elapsed()).await,
+                Err(error)
+                    if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData) =>
+                {
+                    return Err(format!("cannot verify the uploaded file {hash}: {error}"));
+                }
+                Err(_)
+                    if self
+                        .views
+                        .load()
+                        .files
+                        .iter()
+                        .all(|(_, kept)| kept.hash != hash) => {}
+                Err(_) => match self.fetch_files(vec![file]).await.is_empty() {
+                    true => {
+                        self.record_repair(format!("Replaced the damaged uploaded file {hash}"))
+                    }
+                    false => damaged_files += 1,
+                },
+            }
+        }
+        self.repair_now().await?;
+        let findings = self.findings().current();
+        let mut problems = Vec::from_iter(
+            findings
+                .iter()
+                .filter(|one| one.is(Check::Damage))
+                .map(|one| one.message.clone()),
+        );
+        if damaged_files > 0 {
+            problems.push(format!(
+                "{damaged_files} uploaded files are damaged; see `hearth file list --unavailable`"
+            ));
+        }
+        if node.has_old_layout() {
+            problems.push("the tables are not checked until they are migrated".to_owned());
+        }
+        if problems.is_empty() {
+            Ok(())
+        } else {
+            Err(problems.join("; "))
+        }
+    }
+}

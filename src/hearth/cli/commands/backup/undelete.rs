@@ -1,0 +1,171 @@
+//! `hearth backup undelete`: brings deleted accounts, groups and rooms back into a running cluster.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+use hearth_service::undelete::{ClientError, Plan, Report, Selection, Status, UndeleteResult};
+
+use super::Source;
+use crate::cli::client::{Body, Client};
+use crate::cli::connect_options::ConnectOptions;
+use crate::cli::failure::{Status as Exit, refusal};
+use crate::cli::output::Output;
+use crate::cli::progress::Ticker;
+use crate::cli::request::{build_request, path, stored_username};
+use crate::cli::verb::{Target, post};
+use crate::cli::{Failure, print_stdout};
+
+pub(crate) const TARGET: Target = post("/undelete").own();
+
+/// A node may first have to read the audit log since the backup.
+const EXTRA_TIME: Duration = Duration::from_secs(120);
+
+/// Bring deleted accounts, groups and rooms back from a backup into the running cluster.
+///
+/// Prints its plan, and changes nothing without --yes. Everything else stays as it is now.
+/// Administrative rights and issued credentials do not return. You can repeat the command, and an
+/// interrupted one resumes.
+///
+/// The exit status is 6 if something that you have named is left alone, because it was renamed or
+/// erased, or its name has a new holder.
+#[derive(Args, Debug)]
+#[command(group(ArgGroup::new("selection").required(true).multiple(true)))]
+pub(super) struct Undelete {
+    #[command(flatten)]
+    source: Source,
+    /// An account to undelete; can be repeated.
+    #[arg(long = "user", value_name = "NAME", group = "selection")]
+    users: Vec<String>,
+    /// A group to undelete; can be repeated.
+    #[arg(long = "group", value_name = "NAME", group = "selection")]
+    groups: Vec<String>,
+    /// A room to undelete, by name or JID; can be repeated.
+    #[arg(long = "room", value_name = "ROOM", group = "selection")]
+    rooms: Vec<String>,
+    /// Undelete all accounts, groups and persistent rooms that the cluster lacks.
+    #[arg(long, group = "selection", conflicts_with_all = ["users", "groups", "rooms"])]
+    missing: bool,
+    /// Carry out the plan.
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    connection: ConnectOptions,
+    #[command(flatten)]
+    output: Output,
+}
+
+impl Undelete {
+    pub(super) fn run(&self) -> Result<(), Failure> {
+        let client = self.connection.client()?;
+        let transport = |bytes| send(&client, bytes);
+        let plan = Plan::new(self.source.open("reading")?, &self.selection(), &transport);
+        let plan = plan.map_err(|error| self.failure(error))?;
+        let mut report = plan.report();
+        self.say(&format!(
+            "{report}To undelete: {}.\n",
+            report.counts(Status::Planned)
+        ))?;
+        match report.with_status(Status::Planned).count() {
+            0 => {}
+            _ if !self.yes => {
+                self.say("Nothing was changed. Add --yes to carry out this plan.\n")?
+            }
+            total => {
+                let done = self.execute(plan, total)?;
+                self.say(&deviations(&report, &done))?;
+                self.say(&format!("Undeleted {}.\n", done.counts(Status::Undeleted)))?;
+                report = done;
+            }
+        }
+        if !self.output.is_human_readable() && !self.output.is_quiet() {
+            self.output
+                .record(serde_json::to_vec(&report)?.as_slice())?;
+        }
+        self.check(&report)
+    }
+
+    fn selection(&self) -> Selection {
+        match self.missing {
+            true => Selection::Missing,
+            false => Selection::Named {
+                users: self.users.iter().cloned().map(stored_username).collect(),
+                groups: self.groups.clone(),
+                rooms: self.rooms.clone(),
+            },
+        }
+    }
+
+    fn execute(&self, plan: Plan, total: usize) -> Result<Report, Failure> {
+        let (mut ticker, mut done) = (Ticker::new(), 0);
+        let result = plan.execute(&mut |count| {
+            done += count;
+            let _ = ticker.show(|| format!("undeleting: {done} of {total}")); // no reason to stop
+        });
+        drop(ticker);
+        result.map_err(|error| {
+            eprintln!("hearth: stopped after {done} of {total}; repeating the command continues from there");
+            self.failure(error)
+        })
+    }
+
+    fn say(&self, text: &str) -> Result<(), Failure> {
+        drop(Ticker::new()); // clears the progress line
+        match self.output.is_human_readable() {
+            true => print_stdout(text),
+            false => Ok(()),
+        }
+    }
+
+    fn check(&self, report: &Report) -> Result<(), Failure> {
+        if report.with_status(Status::Failed).next().is_some() {
+            return Err(format!("{} cannot be undeleted", report.counts(Status::Failed)).into());
+        }
+        match !self.missing
+            && report
+                .with_status(Status::Skipped)
+                .any(|item| item.kind != "file")
+        {
+            true => Err(refusal(
+                Exit::Conflict,
+                format!("left alone: {}", report.counts(Status::Skipped)),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    fn failure(&self, error: ClientError) -> Failure {
+        match error {
+            ClientError::Node(failure) => failure,
+            ClientError::NotInBackup(_) => refusal(Exit::NotFound, error.to_string()),
+            ClientError::Ambiguous(_) => refusal(Exit::Usage, error.to_string()),
+            ClientError::Backup(_) | ClientError::Encoding(_) => self.source.named(&error),
+            ClientError::Temporary(_) => error.into(),
+        }
+    }
+}
+
+/// The items whose result is not what the plan said.
+fn deviations(plan: &Report, done: &Report) -> String {
+    let planned: HashMap<_, _> = plan
+        .items
+        .iter()
+        .map(|item| ((item.kind, &item.name), &item.outcome))
+        .collect();
+    let differing = done.items.iter().filter(|item| {
+        let planned = planned.get(&(item.kind, &item.name));
+        planned.is_none_or(|one| {
+            one.notes != item.outcome.notes || one.missing != item.outcome.missing
+        })
+    });
+    differing.map(ToString::to_string).collect()
+}
+
+fn send(client: &Client, bytes: Vec<u8>) -> Result<UndeleteResult, Failure> {
+    let mut request = build_request(TARGET, &path(TARGET, |_| None)?)?.with_extra_time(EXTRA_TIME);
+    request.body = Some(Body {
+        content_type: "application/octet-stream",
+        bytes,
+    });
+    client.execute(&request)?.json()
+}

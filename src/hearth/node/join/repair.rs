@@ -1,0 +1,153 @@
+//! Repairs a member that cannot open its data directory. A lost snapshot is fetched from a seed. Any other damage turns the
+//! member into a new node, once the others can do without it.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use hearth_cluster::StartupWait;
+use hearth_cluster::history::{self, Event};
+use hearth_cluster::membership::bootstrap::JoiningNode;
+use hearth_raft::{FetchFailure, Identity, NeededSnapshot, OpenError, StoppedNode};
+use hearth_transport::Dialer;
+
+use crate::node::{StartError, WAIT_LOG_INTERVAL};
+
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// What the cluster's status says about this node.
+const AWAITS_SNAPSHOT: &str = "waiting for a snapshot from another node";
+pub(super) const AWAITS_REJOIN: &str = "damaged, and waiting to rejoin as a new member";
+
+pub(super) struct Repair<'a> {
+    pub dir: &'a Path,
+    pub node: &'a JoiningNode,
+    pub dialer: &'a Dialer,
+    pub wait: &'a StartupWait,
+}
+
+impl Repair<'_> {
+    /// Handles the failure to open the directory. After a success it can be opened again.
+    pub(super) async fn after(&self, error: OpenError) -> Result<(), StartError> {
+        match &error {
+            OpenError::SnapshotMissing { needed, reason, .. } if self.seeds().next().is_some() => {
+                self.fetch_snapshot(*needed, reason, &error).await
+            }
+            _ => Err(self.rejoin(error).await),
+        }
+    }
+
+    fn seeds(&self) -> impl Iterator<Item = &String> {
+        self.node
+            .seeds
+            .iter()
+            .filter(|seed| **seed != self.node.advertise)
+    }
+
+    async fn fetch_snapshot(
+        &self,
+        needed: NeededSnapshot,
+        damage: &str,
+        error: &OpenError,
+    ) -> Result<(), StartError> {
+        self.wait.set(Some(AWAITS_SNAPSHOT));
+        let mut logged = None;
+        loop {
+            let (mut reasons, mut has_old_seed) = (Vec::new(), false);
+            for seed in self.seeds() {
+                match needed.fetch(self.dir, self.dialer, seed).await {
+                    Ok(index) => {
+                        record(
+                            self.dir,
+                            damage,
+                            format!("Fetched the snapshot at entry {index} from {seed}"),
+                        );
+                        self.wait.set(None);
+                        return Ok(());
+                    }
+                    Err(failure) => {
+                        has_old_seed |= matches!(failure, FetchFailure::Unsupported);
+                        reasons.push(format!("{seed}: {failure}"));
+                    }
+                }
+            }
+            // Such a seed sends a snapshot only to a new member.
+            if has_old_seed {
+                match self.check_rejoin(error).await {
+                    Ok(()) => return Err(self.set_aside(error)),
+                    Err(reason) => reasons.push(format!("it cannot rejoin either: {reason}")),
+                }
+            }
+            if is_log_due(&mut logged) {
+                tracing::error!(
+                    damage,
+                    "this node has lost its snapshot, and cannot fetch one yet: {}",
+                    reasons.join("; ")
+                );
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Damage ends with [`StartError::SetAside`], unless there is no other seed.
+    pub(super) async fn rejoin(&self, error: OpenError) -> StartError {
+        if !error.is_damage() || self.seeds().next().is_none() {
+            return error.into();
+        }
+        self.wait.set(Some(AWAITS_REJOIN));
+        let mut logged = None;
+        while let Err(reason) = self.check_rejoin(&error).await {
+            if is_log_due(&mut logged) {
+                tracing::error!(damage = %error, "this node's data is damaged, and it cannot rejoin as a new member yet: {reason}");
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+        self.set_aside(&error)
+    }
+
+    async fn check_rejoin(&self, error: &OpenError) -> Result<(), String> {
+        let is_trusted = !matches!(error, OpenError::IdentityMissing(_));
+        let old = Identity::read(self.dir)
+            .ok()
+            .flatten()
+            .filter(|_| is_trusted);
+        self.node.check_rejoin(self.dialer, old.as_ref()).await?;
+        hearth_raft::check_room_to_rejoin(self.dir)
+    }
+
+    fn set_aside(&self, damage: &OpenError) -> StartError {
+        hearth_raft::set_aside(self.dir).map_or_else(StartError::Open, |aside| {
+            let text = format!(
+                "Set the damaged data aside in {}, and rejoining as a new member",
+                aside.display()
+            );
+            record(self.dir, &damage.to_string(), text);
+            StartError::SetAside(aside)
+        })
+    }
+}
+
+fn is_log_due(logged: &mut Option<Instant>) -> bool {
+    let is_due = logged.is_none_or(|at| at.elapsed() > WAIT_LOG_INTERVAL);
+    if is_due {
+        *logged = Some(Instant::now());
+    }
+    is_due
+}
+
+/// Whether the identity, which the other seeds contradict, is also contradicted by the node's own log. Changes nothing.
+pub(super) async fn find_damage(dir: &Path) -> Option<OpenError> {
+    let opened = match StoppedNode::open(dir) {
+        Ok(node) => node.close().await,
+        Err(error) => Err(error),
+    };
+    opened
+        .err()
+        .filter(|error| matches!(error, OpenError::IdentityMissing(_)))
+}
+
+fn record(dir: &Path, damage: &str, text: String) {
+    tracing::warn!(event = Event::REPAIR, %damage, "{text}");
+    if let Err(error) = history::record_while_stopped(dir, Event::REPAIR, text) {
+        tracing::warn!(%error, "cannot record the repair in the metrics history");
+    }
+}

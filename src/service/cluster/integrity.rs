@@ -1,0 +1,143 @@
+//! Scrubs on request, and the acceptance of records that no node has any more.
+
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::worker::{Next, RunResult, Worker};
+use hearth_cluster::Scrub;
+use hearth_raft::Damage;
+use hearth_state::tables::Loss;
+use hearth_state::{Command, Table, nodes};
+use hearth_store::tables::{blocking, keyspace_of};
+
+use super::ClusterManager;
+use crate::backend::Request;
+use crate::{AuditText, Caller, ServiceError};
+
+const WORKER: &str = "recorded-losses";
+const INTERVAL: Duration = Duration::from_secs(5);
+
+fn damage_of(Loss { table, keys }: Loss) -> Damage {
+    Damage {
+        space: keyspace_of(table),
+        keys,
+    }
+}
+
+impl ClusterManager {
+    /// Verifies the disks of all nodes. `index` returns the progress of the scrub that an earlier call has begun.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn scrub(&self, caller: &Caller, index: Option<u64>) -> Result<Scrub, ServiceError> {
+        match index {
+            Some(_) => drop(self.backend.read().await?),
+            None => {
+                self.write_audit_entry(caller, "began to scrub the stores of all nodes")
+                    .await?
+            }
+        }
+        Ok(self.backend.cluster.scrub_all(index).await)
+    }
+
+    /// The known losses, each with whether it is accepted.
+    ///
+    /// # Errors
+    /// A node does not answer.
+    pub async fn losses(&self) -> Result<Vec<(Damage, bool)>, ServiceError> {
+        let state = self.backend.read().await?;
+        let open = self
+            .backend
+            .cluster
+            .find_losses()
+            .await?
+            .into_iter()
+            .map(|damage| (damage, false));
+        Ok(open
+            .chain(state.nodes.losses().map(|loss| (damage_of(loss), true)))
+            .collect())
+    }
+
+    /// Accepts the loss of the records that no node has, and returns them.
+    ///
+    /// # Errors
+    /// A node does not answer, or the cluster writes an older store format.
+    pub async fn accept_losses(&self, caller: &Caller) -> Result<Vec<Damage>, ServiceError> {
+        if !self.backend.read().await?.rules().records_losses() {
+            let reason = "A loss cannot be accepted until the cluster writes store format 5; finish the upgrade";
+            return Err(ServiceError::Temporary(reason.to_owned()));
+        }
+        let lost = self.backend.cluster.find_losses().await?;
+        for loss in Vec::from_iter(lost.iter().filter_map(Damage::as_loss)) {
+            // A retry finds other losses, so their position in the list cannot identify them.
+            let number = loss.keys.start * Table::ALL.len() as u64 + loss.table as u64;
+            self.accept(
+                &caller.nth(usize::try_from(number).map_err(ServiceError::internal)?),
+                loss,
+            )
+            .await?;
+        }
+        self.backend
+            .cluster
+            .repair_now()
+            .await
+            .map_err(ServiceError::Temporary)?;
+        Ok(lost)
+    }
+
+    async fn accept(&self, caller: &Caller, loss: Loss) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("accepted the loss of {}", damage_of(loss.clone())));
+        let command = match loss.table {
+            // The feed promises every change after a cursor, so earlier cursors must end.
+            Table::Changes => self.feed.expiry_before(loss.keys.end).await?,
+            _ => Command::Nodes(nodes::Command::AcceptLoss(loss)),
+        };
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await
+    }
+
+    pub(crate) fn start_recording_losses(self: &Arc<Self>) {
+        self.backend.spawn_worker(
+            Worker::per_node(WORKER).every(INTERVAL),
+            self,
+            Self::record_losses,
+        );
+    }
+
+    /// Lets the only node of a new cluster finish a recovery or a restore before it serves. The workers retry what fails.
+    pub async fn settle_losses(&self) {
+        let _ = self.backend.cluster.repair_now().await;
+        let _ = self.backend.workers().run_to_completion(WORKER).await;
+    }
+
+    /// Writes to the log what a restore or a recovery has left out.
+    async fn record_losses(self: Arc<Self>) -> RunResult {
+        let (cluster, state) = (&self.backend.cluster, self.backend.local());
+        if let Some(gap) = cluster
+            .feed_before_restore()
+            .filter(|gap| gap.keys.end > state.changes.keys().start)
+        {
+            tracing::info!("no node has the {gap}, as after a restore; they expire");
+            self.backend
+                .execute(Request::as_node(
+                    self.feed.expiry_before(gap.keys.end).await?,
+                ))
+                .await?;
+        }
+        let node = cluster.group().node().clone();
+        let (losses, node) = blocking(move || Ok((node.unrecorded_losses()?, node))).await?;
+        if !losses.is_empty() && state.rules().records_losses() {
+            for loss in losses {
+                self.accept(
+                    &Caller::new("hearth recover", Ipv4Addr::LOCALHOST.into(), "recovery"),
+                    loss,
+                )
+                .await?;
+            }
+            blocking(move || node.clear_unrecorded_losses()).await?;
+        }
+        Ok(Next::Idle)
+    }
+}

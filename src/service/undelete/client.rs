@@ -1,0 +1,437 @@
+//! The client's side of an undeletion. It reads the backup once, from its start to its end, and blocks.
+//!
+//! It holds the backup's state and one file in memory. The PubSub payloads that it needs wait in a temporary
+//! file, and messages are skipped.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::io::{self, Read};
+use std::iter::Peekable;
+use std::os::unix::fs::FileExt;
+use std::sync::Arc;
+
+use hearth_base::formats::NEWEST;
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_raft::backup::{BackupError, Record};
+use hearth_state::State;
+use hearth_state::encoding::{self, DecodeError};
+use hearth_state::files::{File, FileHash, Owner};
+use hearth_state::pubsub::Item;
+use hearth_state::undeletions::{Link, Undeletion};
+use hearth_store::Keyspace;
+
+use super::extract::BackupState;
+use super::names::Name;
+use super::protocol::{MESSAGE_BYTES_MAX, Message, Outcome, PROBE, Status, Step, UndeleteResult};
+use super::report::{Report, ReportItem};
+use crate::backup::Inspection;
+
+/// How many names or files one request asks about.
+const SURVEY_SIZE: usize = 2000;
+
+/// A request is sent once it has this many undeletions, or this many bytes.
+const BATCH_SIZE: usize = 25;
+const BATCH_BYTES: usize = 512 << 10;
+
+pub(super) const TOO_LARGE: &str = "it has too much data for one log entry";
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Sends the body of a request to a node.
+pub type Transport<'t> = &'t dyn Fn(Vec<u8>) -> Result<UndeleteResult, BoxError>;
+
+/// Is told how many more accounts, groups, rooms or files are done.
+type OnProgress<'p> = &'p mut dyn FnMut(usize);
+
+#[derive(Debug, thiserror::Error)]
+pub enum ClientError {
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error(transparent)]
+    Encoding(#[from] DecodeError),
+    #[error("the backup has no {0}")]
+    NotInBackup(String),
+    #[error("several chat services have a room {0}; give its JID")]
+    Ambiguous(String),
+    #[error("cannot use a temporary file: {0}; set TMPDIR to a writable directory")]
+    Temporary(#[from] io::Error),
+    #[error("{0}")]
+    Node(BoxError),
+}
+
+/// What to undelete.
+#[derive(Clone, Debug)]
+pub enum Selection {
+    /// All that the cluster lacks.
+    Missing,
+    /// Users and rooms can be given by name or by JID.
+    Named {
+        users: Vec<String>,
+        groups: Vec<String>,
+        rooms: Vec<String>,
+    },
+}
+
+impl Selection {
+    fn names(&self, backup: &BackupState) -> Result<Vec<Name>, ClientError> {
+        let Self::Named {
+            users,
+            groups,
+            rooms,
+        } = self
+        else {
+            return Ok(backup.names().collect());
+        };
+        let absent = |kind, text: &String| ClientError::NotInBackup(format!("{kind} {text}"));
+        let mut names = Vec::new();
+        for text in users {
+            let by_jid = || BareJid::parse(text).ok()?.local_user(&backup.domain);
+            let name = Localpart::parse(text)
+                .ok()
+                .or_else(by_jid)
+                .filter(|name| backup.state.users.contains(name));
+            names.push(Name::User(name.ok_or_else(|| absent("user", text))?));
+        }
+        for text in groups {
+            let (name, _) = backup
+                .state
+                .groups
+                .find(text)
+                .ok_or_else(|| absent("group", text))?;
+            names.push(Name::Group(Arc::clone(name)));
+        }
+        for text in rooms {
+            let (short, jid) = (Localpart::parse(text).ok(), BareJid::parse(text).ok());
+            let mut found = backup.names().filter(|name| match name {
+                Name::Room(id) => {
+                    short.as_ref() == Some(&id.address.room) || jid == Some(id.address.jid())
+                }
+                _ => false,
+            });
+            names.push(
+                found
+                    .next()
+                    .ok_or_else(|| absent("persistent room", text))?,
+            );
+            if found.next().is_some() {
+                return Err(ClientError::Ambiguous(text.clone()));
+            }
+        }
+        Ok(names)
+    }
+}
+
+/// An undeletion that the cluster has checked.
+pub struct Plan<'t> {
+    transport: Transport<'t>,
+    /// The part of the backup that has not been read.
+    records: Peekable<Box<dyn Iterator<Item = Result<Record, BackupError>> + 't>>,
+    backup: BackupState,
+    outcomes: BTreeMap<Name, Outcome>,
+    links: BTreeMap<Name, Vec<Arc<Link>>>,
+    /// By their numbers in the backup.
+    files: BTreeMap<u64, (Arc<File>, Outcome)>,
+    /// The numbers of the PubSub payloads that return.
+    payloads: HashSet<u64>,
+}
+
+impl<'t> Plan<'t> {
+    /// Reads the state of a backup, and asks the cluster what can return. It changes nothing.
+    ///
+    /// # Errors
+    /// See [`ClientError`].
+    pub fn new(
+        backup: Inspection<impl Read + 't>,
+        selection: &Selection,
+        transport: Transport<'t>,
+    ) -> Result<Self, ClientError> {
+        transport(PROBE.into()).map_err(ClientError::Node)?;
+        let domain = Domain::parse(&backup.head().domain).map_err(|_| BackupError::NotABackup)?;
+        let mut state = State {
+            index: backup.head().index,
+            ..State::default()
+        };
+        let records: Box<dyn Iterator<Item = _>> = Box::new(backup);
+        let mut records = records.peekable();
+        while let Some(record) =
+            records.next_if(|next| matches!(next, Ok(Record::State { .. }) | Err(_)))
+        {
+            if let Record::State { collection, bytes } = record? {
+                state.restore(collection, &bytes)?;
+            }
+        }
+        let mut plan = Self {
+            transport,
+            records,
+            backup: BackupState::new(state, domain),
+            outcomes: BTreeMap::new(),
+            links: BTreeMap::new(),
+            files: BTreeMap::new(),
+            payloads: HashSet::new(),
+        };
+        plan.survey(selection)?;
+        plan.survey_files()?;
+        Ok(plan)
+    }
+
+    /// Reads the rest of the backup, and undeletes what was planned. `on_progress` gets the number of
+    /// items that are done since its last call.
+    ///
+    /// # Errors
+    /// See [`ClientError`]. What has returned stays, and a new plan has the rest.
+    pub fn execute(mut self, on_progress: OnProgress) -> Result<Report, ClientError> {
+        let mut spool = Spool::new()?;
+        while let Some(record) = self
+            .records
+            .next_if(|next| !matches!(next, Ok(Record::File { .. })))
+        {
+            if let Record::Table {
+                space: Keyspace::Payloads,
+                key,
+                value,
+            } = record?
+                && self.payloads.contains(&key)
+            {
+                spool.write(key, &value)?;
+            }
+        }
+        self.send_planned(
+            Step::Undelete,
+            &mut |item| spool.read(item.number),
+            on_progress,
+        )?;
+        self.send_files(on_progress)?;
+        Ok(self.report())
+    }
+
+    pub fn report(&self) -> Report {
+        let returning = self.with_status(&[
+            Status::Planned,
+            Status::Undeleted,
+            Status::Returned,
+            Status::Present,
+        ]);
+        let returning: HashSet<String> = returning.iter().map(Name::to_string).collect();
+        let named = self.outcomes.iter().map(|(name, outcome)| {
+            let ((kind, name), mut outcome) = (name.kind_and_text(), outcome.clone());
+            outcome.missing.retain(|other| !returning.contains(other));
+            ReportItem {
+                kind,
+                name,
+                outcome,
+            }
+        });
+        let files = self
+            .files
+            .iter()
+            .map(|(number, (file, outcome))| ReportItem {
+                kind: "file",
+                name: format!("{number} of {}", file.owner.name()),
+                outcome: outcome.clone(),
+            });
+        Report {
+            items: named.chain(files).collect(),
+        }
+    }
+
+    fn with_status(&self, wanted: &[Status]) -> Vec<Name> {
+        let found = self
+            .outcomes
+            .iter()
+            .filter(|(_, outcome)| wanted.contains(&outcome.status));
+        found.map(|(name, _)| name.clone()).collect()
+    }
+
+    fn send(&self, step: Step, content: &[u8]) -> Result<Vec<Outcome>, ClientError> {
+        let body = Message {
+            anchor: self.backup.anchor,
+            step,
+        }
+        .encode(content)?;
+        Ok((self.transport)(body).map_err(ClientError::Node)?.outcomes)
+    }
+
+    fn survey(&mut self, selection: &Selection) -> Result<(), ClientError> {
+        let is_named = matches!(selection, Selection::Named { .. });
+        for names in selection.names(&self.backup)?.chunks(SURVEY_SIZE) {
+            let outcomes = names
+                .iter()
+                .cloned()
+                .zip(self.send(Step::Survey(names.to_vec()), &[])?);
+            self.outcomes
+                .extend(outcomes.filter(|(_, one)| is_named || one.status != Status::Present));
+        }
+        self.links = self
+            .backup
+            .links(self.with_status(&[Status::Planned]).into_iter());
+        let mut payloads = HashSet::new();
+        let mut placeholder = |item: &Item| {
+            payloads.insert(item.number);
+            Ok(Some(Arc::default()))
+        };
+        self.send_planned(Step::Plan, &mut placeholder, &mut |_| {})?;
+        self.payloads = payloads;
+        Ok(())
+    }
+
+    /// Includes the files of accounts that an interrupted run has brought back.
+    fn survey_files(&mut self) -> Result<(), ClientError> {
+        let mut all = Vec::new();
+        for name in self.with_status(&[Status::Planned, Status::Returned]) {
+            if let Name::User(name) = name {
+                let owner = Owner::User(name);
+                all.extend(
+                    self.backup
+                        .state
+                        .files
+                        .of(&owner)
+                        .map(|(number, file)| (number, Arc::clone(file))),
+                );
+            }
+        }
+        for files in all.chunks(SURVEY_SIZE) {
+            let outcomes = files
+                .iter()
+                .cloned()
+                .zip(self.send(Step::SurveyFiles(files.to_vec()), &[])?);
+            let missing = outcomes.filter(|(_, outcome)| outcome.status != Status::Present);
+            self.files
+                .extend(missing.map(|((number, file), outcome)| (number, (file, outcome))));
+        }
+        Ok(())
+    }
+
+    fn send_planned(
+        &mut self,
+        step: fn(Vec<Undeletion>) -> Step,
+        payload: ReadPayload,
+        on_progress: OnProgress,
+    ) -> Result<(), ClientError> {
+        let mut pending = self.with_status(&[Status::Planned]).into_iter();
+        while !pending.as_slice().is_empty() {
+            let (mut batch, mut sent, mut bytes) = (Vec::new(), Vec::new(), 0);
+            while batch.len() < BATCH_SIZE
+                && bytes < BATCH_BYTES
+                && let Some(name) = pending.next()
+            {
+                let (new, notes) = self.extract(&name, payload)?;
+                let size = encoding::encode(NEWEST, &new)?.len();
+                if size > MESSAGE_BYTES_MAX - 2 * BATCH_BYTES {
+                    self.outcomes
+                        .insert(name, Status::Failed.because(TOO_LARGE));
+                    continue;
+                }
+                bytes += size;
+                batch.push(new);
+                sent.push((name, notes));
+            }
+            for ((name, notes), mut outcome) in sent.into_iter().zip(self.send(step(batch), &[])?) {
+                if matches!(outcome.status, Status::Planned | Status::Undeleted) {
+                    outcome.notes.extend(notes);
+                }
+                self.outcomes.insert(name, outcome);
+                on_progress(1);
+            }
+        }
+        Ok(())
+    }
+
+    /// An undeletion, and notes on what it leaves out.
+    fn extract(
+        &self,
+        name: &Name,
+        payload: ReadPayload,
+    ) -> Result<(Undeletion, Vec<String>), ClientError> {
+        let object = self
+            .backup
+            .object(name)
+            .ok_or_else(|| ClientError::NotInBackup(name.to_string()))?;
+        let mut notes = Vec::from_iter(self.backup.withheld(name));
+        let nodes = self.backup.nodes(&object, &mut notes, payload)?;
+        let links = self.links.get(name).into_iter().flatten();
+        let links = links.map(|link| Link::clone(link)).collect();
+        Ok((
+            Undeletion {
+                object,
+                nodes,
+                links,
+            },
+            notes,
+        ))
+    }
+
+    fn send_files(&mut self, on_progress: OnProgress) -> Result<(), ClientError> {
+        let mut wanted = HashMap::<FileHash, Vec<(u64, Arc<File>)>>::new();
+        for (number, (file, outcome)) in &mut self.files {
+            if outcome.status == Status::Planned {
+                wanted
+                    .entry(file.hash)
+                    .or_default()
+                    .push((*number, Arc::clone(file)));
+                *outcome = Status::Failed.because("the backup lacks its content");
+            }
+        }
+        let mut content = Vec::new();
+        while !wanted.is_empty()
+            && let Some(record) = self.records.next()
+        {
+            let Record::File { hash, chunk } = record? else {
+                continue;
+            };
+            let Some((_, first)) = wanted.get(&hash).and_then(|files| files.first()) else {
+                continue;
+            };
+            content.extend_from_slice(&chunk);
+            if (content.len() as u64) < first.size {
+                continue;
+            }
+            for (number, file) in wanted.remove(&hash).unwrap_or_default() {
+                let outcome = self
+                    .send(Step::UndeleteFile(number, Arc::clone(&file)), &content)?
+                    .pop();
+                self.files
+                    .extend(outcome.map(|outcome| (number, (file, outcome))));
+                on_progress(1);
+            }
+            content.clear();
+        }
+        Ok(())
+    }
+}
+
+type ReadPayload<'r> = &'r mut dyn FnMut(&Item) -> io::Result<Option<Arc<str>>>;
+
+/// PubSub payloads in a temporary file that has no name.
+struct Spool {
+    file: std::fs::File,
+    end: u64,
+    /// The offset and the length of each payload, by its number.
+    places: HashMap<u64, (u64, usize)>,
+}
+
+impl Spool {
+    fn new() -> io::Result<Self> {
+        Ok(Self {
+            file: tempfile::tempfile()?,
+            end: 0,
+            places: HashMap::new(),
+        })
+    }
+
+    fn write(&mut self, number: u64, record: &[u8]) -> io::Result<()> {
+        self.file.write_all_at(record, self.end)?;
+        self.places.insert(number, (self.end, record.len()));
+        self.end += record.len() as u64;
+        Ok(())
+    }
+
+    fn read(&self, number: u64) -> io::Result<Option<Arc<str>>> {
+        let Some(&(offset, length)) = self.places.get(&number) else {
+            return Ok(None);
+        };
+        let mut record = vec![0; length];
+        self.file.read_exact_at(&mut record, offset)?;
+        encoding::decode(&record)
+            .map(Some)
+            .map_err(io::Error::other)
+    }
+}

@@ -1,0 +1,61 @@
+//! Puts back an undeleted group, memberships, and the groups that a group is shared with.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{Entry, Group, Groups};
+use crate::undeletions::{Link, Object, Undeletion};
+use crate::{Context, Output};
+
+impl Groups {
+    pub(super) fn undelete(&mut self, cx: &Context, new: &Undeletion) -> Output {
+        let mut by_group = BTreeMap::<&Arc<str>, Vec<&Link>>::new();
+        for link in &new.links {
+            if let Link::Member { group, .. } | Link::Audience { group, .. } = link {
+                by_group.entry(group).or_default().push(link);
+            }
+        }
+        let mut output = Output::default();
+        if let Object::Group(old) = &new.object {
+            // A group from the directory is empty until a sync finds it there.
+            let missing = |entry| Entry {
+                missing_since: Some(cx.at),
+                ..entry
+            };
+            let group = Group {
+                description: old.description.clone(),
+                shared: old.shared,
+                sharing: old.sharing.clone(),
+                entry: old.entry.clone().map(missing),
+                ..Group::default()
+            };
+            let links = by_group.remove(&old.name).unwrap_or_default();
+            output.append(self.put(&old.name, linked(group, &links)));
+        }
+        for (name, links) in by_group {
+            if let Some(group) = self.get(name).map(|group| Group::clone(group)) {
+                output.append(self.put(name, linked(group, &links)));
+            }
+        }
+        output
+    }
+}
+
+fn linked(mut group: Group, links: &[&Link]) -> Group {
+    let is_missing = group
+        .entry
+        .as_ref()
+        .is_some_and(|entry| entry.missing_since.is_some());
+    for link in links {
+        match link {
+            Link::Member { jid, role, .. } if !is_missing => {
+                group.members.entry(jid.clone()).or_insert(*role);
+            }
+            Link::Audience { viewers, .. } => {
+                group.sharing.with_groups.insert(Arc::clone(viewers));
+            }
+            _ => {}
+        }
+    }
+    group
+}

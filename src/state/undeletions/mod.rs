@@ -1,0 +1,154 @@
+//! Brings a deleted account, group, room or file back, with data that the proposer has from a backup.
+//!
+//! An [`Undeletion`] is the inverse of a deletion: one effect, from which each collection takes what it
+//! had removed. It is one log entry, so an account never exists without its lockout, bans and deny rules.
+//!
+//! The proposer decides who holds the names of the backup today. This collection only records when that
+//! last changed, and refuses a plan that is older.
+
+mod link;
+mod object;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use std::sync::Arc;
+
+use hearth_base::formats::Since;
+use serde::{Deserialize, Serialize};
+
+pub use self::link::{Link, NodeId, RoomId};
+pub use self::object::{Account, DeletedGroup, DeletedRoom, HostedNode, Object};
+use crate::affiliations::MAX_AFFILIATES;
+use crate::communication_rules::MAX_RULES;
+use crate::encoding::{self, DecodeError};
+use crate::groups::MAX_GROUP_SIZE;
+use crate::rooms::ROOMS_MAX;
+use crate::{
+    Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal, State,
+};
+
+/// Precedes the number of a deleted account's archive, in the changes of the deletion's audit entry.
+pub const ARCHIVE_LABEL: &str = "message archive: ";
+
+/// Precedes the new number of an undeleted file, in the details of its audit entry.
+pub const FILE_NUMBER_LABEL: &str = "new id = ";
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Undeletion {
+    pub object: Object,
+    /// The PubSub nodes of the account or room.
+    pub nodes: Vec<HostedNode>,
+    /// Whatever exists already in the place of a link stays.
+    pub links: Vec<Link>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// An undeletion, and the log index of the state for which it was planned.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Undelete((Arc<Undeletion>, u64)),
+}
+
+impl Undeletion {
+    pub fn account(&self) -> Option<&Account> {
+        match &self.object {
+            Object::Account(account) => Some(account),
+            _ => None,
+        }
+    }
+
+    /// Checks the limits of shared objects. The proposer does that, because an effect cannot be refused.
+    ///
+    /// # Errors
+    /// The first limit that would be exceeded.
+    pub fn check_limits(&self, state: &State) -> Result<(), Refusal> {
+        if matches!(self.object, Object::Room(_)) && state.rooms.len() >= ROOMS_MAX {
+            return Err(Refusal::TooMany(Exceeded::Rooms));
+        }
+        let rules = self.links.iter().filter(|link| matches!(link, Link::Rule { id, .. } if state.communication_rules.index_of(*id).is_err()));
+        if state.communication_rules.list().len() + rules.count() > MAX_RULES {
+            return Err(Refusal::TooMany(Exceeded::CommunicationRules));
+        }
+        let members = |name: &str| state.groups.get(name).map_or(0, |group| group.len());
+        let affiliates = |id: &RoomId| {
+            id.find(&state.rooms)
+                .map_or(0, |room| room.affiliations.len())
+        };
+        self.links.iter().try_for_each(|link| match link {
+            Link::Member { group, .. } if members(group) >= MAX_GROUP_SIZE => {
+                Err(Refusal::GroupFull(group.to_string()))
+            }
+            Link::Affiliation { room, .. } if affiliates(room) >= MAX_AFFILIATES => {
+                Err(Refusal::TooMany(Exceeded::RoomAffiliations))
+            }
+            _ => Ok(()),
+        })
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Undeletions {
+    /// The log index of the last undeletion, or deletion or rename of an account or a group.
+    names_changed: u64,
+}
+
+impl Collection for Undeletions {
+    type Command = Command;
+
+    fn lookups(_: &Context, Command::Undelete((new, _)): &Command) -> Vec<Lookup> {
+        match &new.object {
+            Object::Account(account) => vec![Lookup::User(account.name.clone())],
+            Object::Group(group) => vec![Lookup::Group(group.name.to_string())],
+            Object::Room(room) => vec![Lookup::Room(room.id.address.clone())],
+            Object::File(_) => Vec::new(),
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let Command::Undelete((new, planned_at)) = command;
+        let is_taken = match &new.object {
+            Object::Account(account) if cx.is_guest(&account.name) => {
+                return Err(Refusal::UserExists(account.name.to_string()));
+            }
+            Object::Account(account) => reads.user(&account.name).is_some(),
+            Object::Group(group) => reads.group(&group.name).is_some(),
+            Object::Room(room) => reads.room(&room.id.address).is_some(),
+            Object::File(_) => false,
+        };
+        if is_taken || planned_at < self.names_changed {
+            return Err(Refusal::PreconditionFailed);
+        }
+        self.names_changed = cx.index;
+        Ok(Output::with_effect(Effect::Undeleted(new)))
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let releases_name = matches!(
+            effect,
+            Effect::UserDeleted(_)
+                | Effect::UserRenamed { .. }
+                | Effect::GroupDeleted(_)
+                | Effect::GroupRenamed { .. }
+        );
+        if releases_name && cx.rules().has_undeletion() {
+            self.names_changed = cx.index;
+        }
+        Output::default()
+    }
+
+    fn records(&self) -> Records<'_> {
+        // Omitted while unset, because older releases do not know this collection.
+        let record = (self.names_changed > 0).then(|| encoding::record(&self.names_changed));
+        Box::new(record.into_iter())
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        self.names_changed = encoding::decode(record)?;
+        Ok(())
+    }
+}
