@@ -23,6 +23,7 @@ use super::extract::BackupState;
 use super::names::Name;
 use super::protocol::{MESSAGE_BYTES_MAX, Message, Outcome, PROBE, Status, Step, UndeleteResult};
 use super::report::{Report, ReportItem};
+use super::restrictions::locked_without;
 use crate::backup::Inspection;
 
 /// How many names or files one request asks about.
@@ -213,6 +214,16 @@ impl<'t> Plan<'t> {
         let returning: HashSet<String> = returning.iter().map(Name::to_string).collect();
         let named = self.outcomes.iter().map(|(name, outcome)| {
             let ((kind, name), mut outcome) = (name.kind_and_text(), outcome.clone());
+            if outcome.status == Status::Planned {
+                // Groups return before accounts.
+                for other in outcome
+                    .missing
+                    .iter()
+                    .filter(|other| returning.contains(*other))
+                {
+                    outcome.notes.retain(|note| *note != locked_without(other));
+                }
+            }
             outcome.missing.retain(|other| !returning.contains(other));
             ReportItem {
                 kind,

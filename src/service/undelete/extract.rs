@@ -182,7 +182,8 @@ impl BackupState {
             subject: room.subject.clone(),
             created: room.created,
             modified: room.modified,
-            history: Vec::new(),
+            // It tells the node whether the archive has newer messages.
+            history: Vec::from_iter(room.history.last().cloned()),
             bookmark: self
                 .state
                 .shared_bookmarks

@@ -68,6 +68,9 @@ pub(super) struct Holders {
     originals: HashMap<String, Option<String>>,
     /// The original names, by the entry of their deletion.
     deleted: HashMap<u64, String>,
+    /// By the last name of anything that was renamed.
+    former_names: HashMap<String, Vec<(String, Timestamp)>>,
+    renames: usize,
 }
 
 impl Holders {
@@ -77,6 +80,11 @@ impl Holders {
         holder
             .map(|holder| Holder::clone(holder))
             .unwrap_or_default()
+    }
+
+    /// The names that preceded this one since the backup, each with the time of its rename.
+    pub(super) fn former_names(&self, last: &str) -> &[(String, Timestamp)] {
+        self.former_names.get(last).map_or(&[], Vec::as_slice)
     }
 
     fn original(&self, name: &str) -> Option<String> {
@@ -122,7 +130,11 @@ impl Holders {
                 (holder.lockout, holder.is_erased) = (Some(None), false);
             }
             "edited" => match detail(entry, "renamed to ") {
-                Some(to) => self.rename(name, to.strip_suffix(" in the directory").unwrap_or(to)),
+                Some(to) => self.rename(
+                    name,
+                    to.strip_suffix(" in the directory").unwrap_or(to),
+                    entry.at,
+                ),
                 None if detail(entry, "set name = ")?.ends_with(", set password") => {
                     self.current(name)?.has_new_password = true
                 }
@@ -133,7 +145,11 @@ impl Holders {
         Some(())
     }
 
-    fn rename(&mut self, from: &str, to: &str) {
+    fn rename(&mut self, from: &str, to: &str, at: Timestamp) {
+        let mut names = self.former_names.remove(from).unwrap_or_default();
+        names.push((from.to_owned(), at));
+        self.former_names.insert(to.to_owned(), names);
+        self.renames += 1;
         let original = self.original(from);
         if let Some(holder) = self.current(from) {
             holder.renamed = (original.as_deref() != Some(to)).then(|| to.to_owned());
@@ -164,7 +180,7 @@ impl Holders {
     }
 
     fn len(&self) -> usize {
-        self.by_original.len() + self.originals.len()
+        self.by_original.len() + self.originals.len() + self.renames
     }
 }
 

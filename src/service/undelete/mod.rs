@@ -8,6 +8,7 @@
 //! extract, links       what the backup has about an account, a group or a room
 //! protocol, names      the requests; the names in a link
 //! history, planner     what has happened since the backup, and what therefore returns
+//! restrictions         those that were added between the backup and the deletion
 //! rights, room_texts   what never returns; the history and the subject of a room
 //! ```
 
@@ -19,6 +20,7 @@ mod names;
 mod planner;
 mod protocol;
 mod report;
+mod restrictions;
 mod rights;
 mod room_texts;
 
@@ -43,7 +45,8 @@ use self::planner::Planner;
 use self::protocol::{MESSAGE_BYTES_MAX, Message, PROBE, Step};
 pub use self::protocol::{Outcome, Status, UndeleteResult};
 pub use self::report::{Report, ReportItem};
-use crate::archive::ArchiveManager;
+use self::room_texts::RebuildError;
+use crate::archive::{ArchiveError, ArchiveManager};
 use crate::audit::AuditManager;
 use crate::backend::Request;
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
@@ -190,9 +193,14 @@ impl Undeleter {
         let name = Name::of(&new.object).ok_or_else(|| invalid("a file needs its content"))?;
         let mut outcome = planner.plan(&name, new);
         if let (Status::Planned, Object::Room(room)) = (outcome.status, &mut new.object) {
-            outcome
-                .notes
-                .extend(room_texts::rebuild(&self.archive, planner, room).await?);
+            match room_texts::rebuild(&self.archive, planner, room).await {
+                Ok(notes) => outcome.notes.extend(notes),
+                Err(RebuildError::Archive(
+                    error @ (ArchiveError::Damaged(_) | ArchiveError::TooMany),
+                )) => outcome = Status::Failed.because(error),
+                Err(RebuildError::Archive(error)) => return Err(error.into()),
+                Err(RebuildError::Service(error)) => return Err(error),
+            }
         }
         let mut details = vec![format!(
             "from the backup that ends with audit entry {}",

@@ -107,6 +107,7 @@ impl Planner<'_> {
             Object::Group(group) => adapt_group(group, &holder, &new.links, notes),
             Object::Room(_) | Object::File(_) => {}
         }
+        let must_lock = self.restrict(name, new, notes);
         let mut lost_rules = self.select_rules(&holder, &mut new.links);
         outcome.missing = self.follow_names(name, new);
         for group in self.withhold_memberships(&mut new.links) {
@@ -119,6 +120,8 @@ impl Planner<'_> {
                 notes.push(format!("returns locked out, because communication rule {id} cannot apply to it as it last did"));
             } else if account.locked.is_some() {
                 notes.push("returns locked out".into());
+            } else if must_lock {
+                account.locked = Some(Timestamp::now());
             }
         }
         match new.check_limits(self.state) {

@@ -9,19 +9,29 @@ use hearth_state::rooms::GroupchatMessage;
 use hearth_state::undeletions::DeletedRoom;
 use hearth_xml::ns;
 
+use super::names::Name;
 use super::planner::Planner;
+use super::restrictions::close;
 use crate::ServiceError;
 use crate::archive::{
     ArchiveError, ArchiveManager, Content, IndexedMessage, Owner, PAGE_MAX, Query,
 };
 use crate::rooms::HISTORY_LENGTH;
 
-/// Returns a note if the subject does not return.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RebuildError {
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+}
+
+/// Closes a room if it is unknown who could read its newest messages. Returns the notes for the plan.
 pub(super) async fn rebuild(
     archive: &ArchiveManager,
     planner: &Planner<'_>,
     room: &mut DeletedRoom,
-) -> Result<Option<String>, ServiceError> {
+) -> Result<Vec<String>, RebuildError> {
     let owner = Owner::Room(room.id.address.jid(), room.id.since);
     let newest = Query {
         from_end: true,
@@ -29,6 +39,17 @@ pub(super) async fn rebuild(
         ..Query::default()
     };
     let page = archive.page(owner.clone(), newest.clone()).await??;
+    let mut notes = Vec::new();
+    let has_newer = page.messages.last().map(|(id, _)| *id) > room.history.last().map(|one| one.id);
+    if has_newer
+        && !room.settings.members_only
+        && planner.tombstone(&Name::Room(room.id.clone())).is_none()
+    {
+        close(Arc::make_mut(&mut room.settings));
+        notes.push(
+            "returns members-only, because it may have messages from after the backup".into(),
+        );
+    }
     // A page lacks the index keys, which identify the authors.
     let view = archive.open(Arc::new(planner.state.clone())).await?;
     let read = tokio::task::spawn_blocking(move || {
@@ -51,7 +72,7 @@ pub(super) async fn rebuild(
     room.history.reverse();
 
     let Some(subject) = room.subject.clone().filter(|subject| subject.by.is_some()) else {
-        return Ok(None);
+        return Ok(notes);
     };
     let at_that_time = Query {
         start: Some(subject.at),
@@ -66,7 +87,10 @@ pub(super) async fn rebuild(
             .is_some_and(|text| *text.text() == *subject.text)
     });
     let removed = room.subject.take_if(|_| !is_archived);
-    Ok(removed.map(|_| "does not return: the subject, whose message is not in the archive".into()))
+    notes.extend(
+        removed.map(|_| "does not return: the subject, whose message is not in the archive".into()),
+    );
+    Ok(notes)
 }
 
 fn history_entry(found: IndexedMessage) -> Option<Arc<GroupchatMessage>> {

@@ -30,7 +30,7 @@ use crate::pubsub::{Host, Revision, Split};
 use crate::reach::Reach;
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
-use crate::undeletions::Undeletion;
+use crate::undeletions::{Access, Digest, Undeletion};
 use crate::webhooks::Webhook;
 use crate::{Authority, FormatRules, IndexKey};
 
@@ -41,6 +41,8 @@ pub enum Effect {
     UserDeleted(Localpart),
     /// Every collection puts back what it had removed with this object.
     Undeleted(Arc<Undeletion>),
+    /// An account, a group or a room is deleted, and this governed its access. From format 5 on.
+    AccessEnded(Digest, Box<Access>),
     /// Data of a deleted account is left for a later entry.
     CleanupPending(Localpart),
     /// The next slice of a deleted account's data is removed.
@@ -375,6 +377,7 @@ impl Effect {
                 Audit,
             ],
             Self::CleanupPending(_) | Self::RevocationPending(_) => &[Cleanups],
+            Self::AccessEnded(..) => &[Undeletions],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
             Self::UserLocked(_) => &[
                 Sessions,

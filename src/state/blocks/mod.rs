@@ -270,7 +270,10 @@ impl Collection for Blocks {
             Effect::Undeleted(new) => self.undelete(&new),
             Effect::UserDeleted(name) => {
                 self.store(&name, Lists::default());
-                self.replace_user(&jid(&name), None)
+                let ending = self.blocks_ending(cx, &jid(&name));
+                let mut output = self.replace_user(&jid(&name), None);
+                output.effects.extend(ending);
+                output
             }
             Effect::UserRenamed { from, to } => {
                 let lists = self.store(&from, Lists::default());

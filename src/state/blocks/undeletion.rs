@@ -3,11 +3,36 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{Blocks, Item, List, Lists};
-use crate::Output;
-use crate::undeletions::{Link, Undeletion};
+use hearth_base::jid::BareJid;
+
+use super::{Blocks, Item, List, Lists, Peer};
+use crate::affiliations::Affiliation;
+use crate::undeletions::{Access, Digest, Link, Undeletion};
+use crate::{Context, Effect, Output};
 
 impl Blocks {
+    /// Reports who has blocked an account that is being deleted.
+    pub(super) fn blocks_ending(&self, cx: &Context, jid: &BareJid) -> Option<Effect> {
+        if !cx.rules().has_undeletion() {
+            return None;
+        }
+        let (account, mut access) = (Digest::user(jid), Access::default());
+        let denies = |item: &Item| {
+            !item.allows && matches!(&item.peer, Peer::Jid(peer) if peer.bare == *jid)
+        };
+        for owner in self.owners.get(jid) {
+            if self.lists(owner).is_some_and(|lists| {
+                lists
+                    .iter()
+                    .any(|(_, list)| list.items().iter().any(denies))
+            }) {
+                let owner = Digest::user(&BareJid::new(Some(owner), &cx.domain));
+                access.add(owner, account, Affiliation::Outcast);
+            }
+        }
+        (access != Access::default()).then(|| Effect::AccessEnded(account, Box::new(access)))
+    }
+
     pub(super) fn undelete(&mut self, new: &Undeletion) -> Output {
         let mut by_list = BTreeMap::<_, Vec<Item>>::new();
         for link in &new.links {

@@ -7,9 +7,11 @@ use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 
 use super::index::MembershipDiff;
+use super::undeletion::memberships_ending;
 use super::{Definition, Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
 use crate::diff::difference;
-use crate::{Effect, Event, FormatRules, Output, Refusal};
+use crate::undeletions::Digest;
+use crate::{Context, Effect, Event, FormatRules, Output, Refusal};
 
 type Membership = OrdMap<BareJid, Role>;
 
@@ -37,12 +39,16 @@ impl Groups {
         })
     }
 
-    pub(super) fn delete(&mut self, name: &str) -> Result<Output, Refusal> {
+    pub(super) fn delete(&mut self, cx: &Context, name: &str) -> Result<Output, Refusal> {
         let (name, old) = self.require(name)?;
         let mut output = self.put(&name, Group::default());
         self.by_name.remove(&name);
         self.replace_audience(&name, None);
         output.effects.push(Effect::GroupDeleted(name.to_string()));
+        let members = old.members.keys().map(|jid| (&name, jid));
+        output
+            .effects
+            .extend(memberships_ending(cx, Digest::group(&name), members));
         // Groups have no id before format 3.
         if old.entry.as_ref().is_some_and(|entry| entry.id.is_some()) {
             output.effects.push(Effect::DirectoryGroupDeleted(name));
@@ -113,11 +119,18 @@ impl Groups {
     }
 
     /// Removes a user from every group.
-    pub(super) fn remove_user(&mut self, jid: &BareJid) -> Output {
+    pub(super) fn remove_user(&mut self, cx: &Context, jid: &BareJid) -> Output {
         let groups = self.of(jid).cloned().collect();
-        self.edit_members(groups, |membership| {
+        let ending = memberships_ending(
+            cx,
+            Digest::user(jid),
+            self.of(jid).map(|group| (group, jid)),
+        );
+        let mut output = self.edit_members(groups, |membership| {
             membership.remove(jid);
-        })
+        });
+        output.effects.extend(ending);
+        output
     }
 
     /// Renames a user in every group. If a group contains both names, the higher role is kept.

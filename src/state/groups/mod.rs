@@ -280,7 +280,7 @@ impl Collection for Groups {
         match command {
             Command::Create { name, definition } => self.create(&name, definition),
             Command::Update { name, definition } => self.update(cx.rules(), &name, definition),
-            Command::Delete(name) => self.delete(&name),
+            Command::Delete(name) => self.delete(cx, &name),
             Command::Join { jid, groups } => self.join(&jid, &groups),
             Command::Leave { jid, groups } => self.leave(&jid, &groups),
             Command::SetMemberships { jid, groups } => self.join_only(&jid, &groups),
@@ -295,7 +295,7 @@ impl Collection for Groups {
         match effect {
             Effect::FilterNeedsGroups(filtering) => filtering.add_groups(self),
             Effect::Undeleted(new) => self.undelete(cx, &new),
-            Effect::UserDeleted(name) => self.remove_user(&jid(name)),
+            Effect::UserDeleted(name) => self.remove_user(cx, &jid(name)),
             Effect::UserRenamed { from, to } => self.rename_user(&jid(from), &jid(to)),
             Effect::UsersCreated(users) => self.rosters_after_creation(users, &cx.domain),
             Effect::FullNamesChanged(users) => self.rosters_listing(&users, &cx.domain),

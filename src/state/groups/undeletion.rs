@@ -1,11 +1,15 @@
-//! Puts back an undeleted group, memberships, and the groups that a group is shared with.
+//! Puts back an undeleted group, memberships, and the groups that a group is shared with. A deletion
+//! reports the memberships that it ends.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
+
 use super::{Entry, Group, Groups};
-use crate::undeletions::{Link, Object, Undeletion};
-use crate::{Context, Output};
+use crate::affiliations::Affiliation;
+use crate::undeletions::{Access, Digest, Link, Object, Undeletion};
+use crate::{Context, Effect, Output};
 
 impl Groups {
     pub(super) fn undelete(&mut self, cx: &Context, new: &Undeletion) -> Output {
@@ -39,6 +43,20 @@ impl Groups {
         }
         output
     }
+}
+
+pub(super) fn memberships_ending<'a>(
+    cx: &Context,
+    item: Digest,
+    memberships: impl Iterator<Item = (&'a Arc<str>, &'a BareJid)>,
+) -> Option<Effect> {
+    cx.rules().has_undeletion().then(|| {
+        let mut access = Access::default();
+        for (group, jid) in memberships {
+            access.add(Digest::group(group), Digest::user(jid), Affiliation::Member);
+        }
+        Effect::AccessEnded(item, Box::new(access))
+    })
 }
 
 fn linked(mut group: Group, links: &[&Link]) -> Group {

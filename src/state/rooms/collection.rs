@@ -59,7 +59,7 @@ impl Rooms {
                     alternative,
                     password,
                 };
-                self.destroy(reads, address, retire, by.as_ref(), cause)
+                self.destroy(cx, reads, address, retire, by.as_ref(), cause)
             }
             Command::Grant(grant) => self.grant(cx, reads, grant),
             Command::Revoke {
@@ -202,18 +202,26 @@ impl Collection for Rooms {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         self.meter.charges.follow(&effect);
         let user = |name| Affiliate::User(BareJid::new(Some(&name), &cx.domain));
+        let is_deletion = matches!(effect, Effect::UserDeleted(_));
         match effect {
             Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
                 let mut slice = Slice::new(cx);
-                let output = self.rename(&user(name.clone()), None, &mut slice);
+                let affiliate = user(name.clone());
+                let ending = is_deletion.then(|| self.affiliate_ending(cx, &affiliate));
+                let mut output = self.rename(&affiliate, None, &mut slice);
+                output.effects.extend(ending.flatten());
                 slice.finish(&name, output)
             }
             Effect::UserRenamed { from, to } => {
                 self.rename(&user(from), Some(&user(to)), &mut Slice::unlimited())
             }
             Effect::GroupDeleted(name) => {
-                self.rename(&Affiliate::Group(name), None, &mut Slice::unlimited())
+                let affiliate = Affiliate::Group(name);
+                let ending = self.affiliate_ending(cx, &affiliate);
+                let mut output = self.rename(&affiliate, None, &mut Slice::unlimited());
+                output.effects.extend(ending);
+                output
             }
             Effect::FormatRaised { from, to } => self.migrate(from, to),
             Effect::GroupRenamed { from, to, .. } => self.rename_group(&from, &to),

@@ -460,6 +460,7 @@ impl Rooms {
 
     fn destroy(
         &mut self,
+        cx: &Context,
         reads: &ReadSet,
         address: Address,
         retire: bool,
@@ -473,7 +474,9 @@ impl Rooms {
         if retire && self.retired.len() >= RETIRED_MAX {
             return Err(Refusal::TooMany(Exceeded::RetiredRooms));
         }
-        let output = self.remove_and_notify(&address, cause);
+        let ending = self.room_ending(cx, &address);
+        let mut output = self.remove_and_notify(&address, cause);
+        output.effects.extend(ending);
         if retire {
             self.retired.insert(address);
         }

@@ -1,14 +1,61 @@
-//! Puts back an undeleted room, and the affiliations of an undeleted account or group.
+//! Puts back an undeleted room, and the affiliations of an undeleted account or group. A deletion
+//! reports what it ends.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Address, Cause, Room, Rooms};
-use crate::affiliations::Affiliate;
-use crate::undeletions::{Link, Object, RoomId, Undeletion};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::undeletions::{Access, Digest, Link, Object, RoomId, Undeletion};
 use crate::{Context, Effect, Output};
 
 impl Rooms {
+    pub fn is_banned_anywhere(&self, affiliate: &Affiliate) -> bool {
+        self.affiliations_held(affiliate)
+            .any(|(_, held)| held == Affiliation::Outcast)
+    }
+
+    fn affiliations_held<'a>(
+        &'a self,
+        affiliate: &'a Affiliate,
+    ) -> impl Iterator<Item = (RoomId, Affiliation)> + 'a {
+        self.by_affiliate.get(affiliate).filter_map(move |address| {
+            let room = self.get(&address.service, &address.room)?;
+            let id = RoomId {
+                address: address.clone(),
+                since: room.since,
+            };
+            Some((id, room.affiliations.of(affiliate)?))
+        })
+    }
+
+    pub(super) fn affiliate_ending(&self, cx: &Context, affiliate: &Affiliate) -> Option<Effect> {
+        if !cx.rules().has_undeletion() {
+            return None;
+        }
+        let (holder, mut access) = (Digest::affiliate(affiliate), Access::default());
+        for (id, affiliation) in self.affiliations_held(affiliate) {
+            access.add(Digest::room(&id), holder, affiliation);
+        }
+        (access != Access::default()).then(|| Effect::AccessEnded(holder, Box::new(access)))
+    }
+
+    pub(super) fn room_ending(&self, cx: &Context, address: &Address) -> Option<Effect> {
+        let room = self.get(&address.service, &address.room)?;
+        if !cx.rules().has_undeletion() || !room.settings.persistent {
+            return None;
+        }
+        let item = Digest::room(&RoomId {
+            address: address.clone(),
+            since: room.since,
+        });
+        let mut access = Access::of_settings(item, room.settings.as_ref().clone());
+        for (affiliate, affiliation) in room.affiliations.in_order() {
+            access.add(item, Digest::affiliate(affiliate), affiliation);
+        }
+        Some(Effect::AccessEnded(item, Box::new(access)))
+    }
+
     pub(super) fn undelete(&mut self, cx: &Context, new: &Undeletion) -> Output {
         let mut by_room = BTreeMap::<&RoomId, Vec<&Link>>::new();
         for link in &new.links {

@@ -3,9 +3,10 @@
 //! An [`Undeletion`] is the inverse of a deletion: one effect, from which each collection takes what it
 //! had removed. It is one log entry, so an account never exists without its lockout, bans and deny rules.
 //!
-//! The proposer decides who holds the names of the backup today. This collection only records when that
-//! last changed, and refuses a plan that is older.
+//! The proposer decides who holds the names of the backup today. This collection records when that
+//! last changed, and refuses a plan that is older. It also keeps a [`Tombstone`] of each deletion.
 
+mod access;
 mod link;
 mod object;
 #[cfg(test)]
@@ -14,8 +15,10 @@ pub(crate) mod tests;
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
+use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
+pub use self::access::{Access, Digest, RESTRICTIONS, Tombstone, Tombstones};
 pub use self::link::{Link, NodeId, RoomId};
 pub use self::object::{Account, DeletedGroup, DeletedRoom, HostedNode, Object};
 use crate::affiliations::MAX_AFFILIATES;
@@ -90,6 +93,13 @@ impl Undeletion {
 pub struct Undeletions {
     /// The log index of the last undeletion, or deletion or rename of an account or a group.
     names_changed: u64,
+    pub tombstones: Tombstones,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Record {
+    NamesChanged(u64),
+    Tombstone(Digest, Arc<Tombstone>),
 }
 
 impl Collection for Undeletions {
@@ -124,6 +134,17 @@ impl Collection for Undeletions {
             return Err(Refusal::PreconditionFailed);
         }
         self.names_changed = cx.index;
+        let item = match &new.object {
+            Object::Account(account) => {
+                Some(Digest::user(&BareJid::new(Some(&account.name), &cx.domain)))
+            }
+            Object::Group(group) => Some(Digest::group(&group.name)),
+            Object::Room(room) => Some(Digest::room(&room.id)),
+            Object::File(_) => None,
+        };
+        if let Some(item) = item {
+            self.tombstones.mark_returned(cx, item);
+        }
         Ok(Output::with_effect(Effect::Undeleted(new)))
     }
 
@@ -138,17 +159,33 @@ impl Collection for Undeletions {
         if releases_name && cx.rules().has_undeletion() {
             self.names_changed = cx.index;
         }
+        if let Effect::AccessEnded(item, access) = effect {
+            self.tombstones.record(cx, item, *access);
+        }
         Output::default()
     }
 
     fn records(&self) -> Records<'_> {
         // Omitted while unset, because older releases do not know this collection.
-        let record = (self.names_changed > 0).then(|| encoding::record(&self.names_changed));
-        Box::new(record.into_iter())
+        let record = (self.names_changed > 0).then_some(Record::NamesChanged(self.names_changed));
+        let tombstones = self
+            .tombstones
+            .by_item
+            .iter()
+            .map(|(item, one)| Record::Tombstone(*item, Arc::clone(one)));
+        Box::new(
+            record
+                .into_iter()
+                .chain(tombstones)
+                .map(|one| encoding::record(&one)),
+        )
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        self.names_changed = encoding::decode(record)?;
+        match encoding::decode(record)? {
+            Record::NamesChanged(index) => self.names_changed = index,
+            Record::Tombstone(item, one) => self.tombstones.insert(item, one),
+        }
         Ok(())
     }
 }

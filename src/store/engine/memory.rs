@@ -98,6 +98,15 @@ impl MemoryDisk {
         inner.fail_sync = Some(inner.syncs + nth);
     }
 
+    /// Makes the records of a keyspace undecodable.
+    pub fn damage(&self, space: Keyspace) {
+        for ((own, _), value) in &mut self.lock().visible {
+            if *own == space {
+                *value = Bytes::from_static(&[0xff]);
+            }
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }

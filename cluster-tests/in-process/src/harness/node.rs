@@ -33,6 +33,7 @@ pub(crate) struct TestNode {
     runtime: Runtime,
     /// Holds the configuration, certificates, uploads, snapshots and the archive index.
     dir: TempDir,
+    pub(crate) disk: MemoryDisk,
     serial: AtomicUsize,
     _clock: clock::Guard,
 }
@@ -47,10 +48,11 @@ impl TestNode {
         observe_server();
         let _clock = clock::guard();
         let dir = tempfile::tempdir().unwrap();
+        let disk = MemoryDisk::new();
         let options = StartOptions {
             admin_password: Some(Secret::new(PASSWORD)),
             api_secret: Some(Secret::new(SECRET)),
-            engine: Some(Engine::Memory(MemoryDisk::new())),
+            engine: Some(Engine::Memory(disk.clone())),
             ..StartOptions::default()
         };
         let mut runtime = Builder::new_multi_thread();
@@ -60,6 +62,7 @@ impl TestNode {
             node: Some(node.unwrap()),
             runtime,
             dir,
+            disk,
             serial: AtomicUsize::new(0),
             _clock,
         }

@@ -8,7 +8,7 @@ use super::*;
 
 const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
 
-fn add_rule(node: &TestNode, action: &str, from: &str, to: &str) -> Value {
+pub(super) fn add_rule(node: &TestNode, action: &str, from: &str, to: &str) -> Value {
     node.api()
         .post(RULES, json!({"action": action, "from": from, "to": to}))
         .ok()

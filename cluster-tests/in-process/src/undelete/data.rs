@@ -182,3 +182,23 @@ fn an_undeleted_account_can_be_erased_from_the_audit_log() {
     erase(&node, "ann");
     assert!(!has_email());
 }
+
+#[test]
+fn a_room_with_unreadable_messages_does_not_stop_the_accounts() {
+    let node = node_with(&["ann"]);
+    let room = node.create_room("admin");
+    write(&node, "admin", &room, "lost");
+    let backup = Backup::of(&node);
+    delete_users(&node, &["ann"]);
+    node.openfire().delete(&room_path(&room)).ok();
+    node.disk.damage(hearth_store::Keyspace::Archive);
+
+    let report = backup
+        .try_undelete(&node.api(), &Selection::Missing)
+        .unwrap();
+    assert_eq!(report.counts(Status::Undeleted), "1 user");
+    assert_has(
+        &report.to_string(),
+        &["failed\n    the archive cannot be read"],
+    );
+}

@@ -4,6 +4,7 @@ mod access;
 mod data;
 mod histories;
 mod requests;
+mod restrictions;
 
 use hearth_service::backup::{BackupReader, Inspection};
 use hearth_service::undelete::{

@@ -159,7 +159,9 @@ fn a_room_whose_only_owner_is_deleted_gets_another_one() {
     let mut fixture = with(definition(&[(Owner, "bob"), (Member, "ann")]));
     let deleted = fixture.on_effect(Effect::UserDeleted(local("bob")));
     let rooms = vec![address()];
-    assert_eq!(deleted.effects, [Effect::RoomsOrphaned(rooms.clone())]);
+    assert!(
+        matches!(&deleted.effects[..], [Effect::RoomsOrphaned(all), Effect::AccessEnded(..)] if *all == rooms)
+    );
     let owner = bare("ann");
     fixture.on_effect(Effect::RoomsInherited { rooms, owner });
     assert_eq!(
@@ -168,7 +170,7 @@ fn a_room_whose_only_owner_is_deleted_gets_another_one() {
     );
     fixture.execute(grant(Owner, &["eve"], false)).unwrap();
     let deleted = fixture.on_effect(Effect::UserDeleted(local("eve")));
-    assert_eq!(deleted.effects, []);
+    assert!(matches!(deleted.effects[..], [Effect::AccessEnded(..)]));
 }
 
 #[test]
