@@ -237,7 +237,7 @@ pub(super) fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
 }
 
 /// Creates a directory that only this user can read, because it will hold secrets.
-fn create_private_dir(part: &Path) -> io::Result<()> {
+pub(crate) fn create_private_dir(part: &Path) -> io::Result<()> {
     match fs::set_permissions(part, Permissions::from_mode(0o700)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             DirBuilder::new().mode(0o700).create(part)

@@ -9,10 +9,12 @@ use std::time::Duration;
 use hearth_actors::Replica;
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_store::engine::{LogIntegrity, TableReader};
+use hearth_store::segments::unless_damaged;
 use hearth_store::tables::blocking;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::{sleep, timeout};
 
+use super::identity::{IDENTITY_FILE, Identity};
 use super::node::RaftNode;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
@@ -75,6 +77,26 @@ impl<R: Replica> RaftNode<R> {
         }
     }
 
+    /// Writes a damaged identity file again. [`RaftNode::has_damaged_snapshot`] reports a damaged snapshot.
+    pub(crate) async fn verify_identity_and_snapshot(&self) -> io::Result<()> {
+        let (dir, identity, newest) = (
+            self.inner.dir.clone(),
+            self.identity().clone(),
+            self.snapshots().newest(),
+        );
+        blocking(move || {
+            if unless_damaged(Identity::read(&dir))?.flatten().as_ref() != Some(&identity) {
+                tracing::error!("{IDENTITY_FILE} is damaged or missing; writing it again");
+                identity.write(&dir)?;
+            }
+            if let Some(newest) = newest {
+                newest.file.scrub();
+            }
+            Ok(())
+        })
+        .await
+    }
+
     pub fn has_damaged_log(&self) -> bool {
         self.log_integrity().is_some_and(|log| log.is_damaged())
     }
@@ -113,10 +135,10 @@ impl<R: Replica> RaftNode<R> {
         disk.rewrite_log(&self.inner.writer, index + 1).await
     }
 
-    /// Makes sure that a stop loses nothing to damage in the log. Call after the last write, before [`RaftNode::close`].
+    /// Makes sure that a stop loses nothing to damage in the log or the snapshot. Call after the last write, before [`RaftNode::close`].
     ///
     /// # Errors
-    /// The log is damaged, and cannot be repaired in time.
+    /// One of them is damaged, and cannot be repaired in time.
     pub async fn prepare_stop(&self) -> io::Result<()> {
         if self
             .raft()
@@ -127,7 +149,13 @@ impl<R: Replica> RaftNode<R> {
         {
             return Ok(());
         }
-        let verified = timeout(STOP_CHECK_TIMEOUT, self.verify_log()).await;
+        let (verified, _) = tokio::join!(
+            timeout(STOP_CHECK_TIMEOUT, self.verify_log()),
+            timeout(STOP_CHECK_TIMEOUT, self.verify_identity_and_snapshot()),
+        );
+        if self.has_damaged_snapshot() {
+            timeout(STOP_REPAIR_TIMEOUT, self.take_snapshot()).await??;
+        }
         if self.has_damaged_log() {
             let repaired = timeout(STOP_REPAIR_TIMEOUT, self.repair_log()).await;
             return repaired

@@ -62,15 +62,10 @@ impl<R: Replica> RaftNode<R> {
         pace: ScrubPace,
         on_progress: &(dyn Fn(u64) + Sync),
     ) -> io::Result<()> {
-        let node = self.clone();
-        let small_files = move || {
-            if let Some(newest) = node.snapshots().newest() {
-                newest.file.scrub();
-            }
-            node.segments()
-                .map_or(Ok(()), |segments| segments.scrub_manifests())
-        };
-        blocking(small_files).await?;
+        self.verify_identity_and_snapshot().await?;
+        if let Some(segments) = self.segments().cloned() {
+            blocking(move || segments.scrub_manifests()).await?;
+        }
         // sled panics at some kinds of damage. The migration reads all of its tables.
         if !self.inner.tables.has_old_layout() {
             for space in Keyspace::TABLES {

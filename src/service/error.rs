@@ -37,6 +37,14 @@ pub enum ServiceError {
 }
 
 impl ServiceError {
+    /// Damage is temporary: another node can answer, and this one after its repair.
+    pub(super) fn unreadable(error: std::io::Error) -> Self {
+        match hearth_raft::Damage::of(&error) {
+            Some(_) => Self::Temporary(error.to_string()),
+            None => Self::internal(error),
+        }
+    }
+
     pub(super) fn internal(error: impl std::fmt::Display) -> Self {
         Self::Internal(error.to_string())
     }

@@ -132,13 +132,16 @@ impl RetentionManager {
         Ok(overview.retention_plan())
     }
 
-    /// Expires all kinds now. One that fails holds up no other, and its worker reports a failure that lasts.
-    pub(crate) async fn expire_all(&self) {
-        for (worker, kind) in WORKERS {
-            if let Err(error) = self.expire(kind).await {
-                tracing::warn!(worker, %error, "cannot delete expired data");
+    /// Expires all kinds now. One that fails holds up no other.
+    pub(crate) async fn expire_all(&self) -> Result<(), ServiceError> {
+        let mut result = Ok(());
+        for (_, kind) in WORKERS {
+            // The first attempt may have raced with the worker.
+            if self.expire(kind).await.is_err() {
+                result = result.and(self.expire(kind).await.map(drop));
             }
         }
+        result
     }
 
     /// The members' statuses, with the current membership and limits.

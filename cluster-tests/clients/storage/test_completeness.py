@@ -7,15 +7,16 @@ import subprocess
 
 import pytest
 
-from harness.chat_api import call, get, retract, send
+from harness.chat_api import account, call, get, online, retract, send, upload
 from harness.cli import cli_output, run_cli
 from harness.cluster import start_cluster
 from harness.faults.disk import Disk, Operation
 from harness.faults.files import flip
 from harness.health import expect, finding
-from harness.node import Node
+from harness.node import OLD, Node
 from harness.offline import rejoin_empty, start_all, stored_bytes, succeeds
 from harness.process import crash
+from harness.uploads import LISTENER
 from harness.waiting import eventually
 from storage.support import add_reader, archive, compact, copy_data, fill, is_healthy, repairs, restored, roll_back, segments
 
@@ -69,6 +70,7 @@ def test_a_gap_that_no_node_can_fill_is_a_finding_until_it_is_accepted(nodes, tm
     for number, node in enumerate(nodes):
         crash(node)
         roll_back(node, tmp_path / str(number), "tables/archive")
+    assert "lacks     archived messages 6 to 20" in succeeds(first, "recover")
     start_all(nodes)
     lost = [{"table": "archive", "first": 16, "last": 20, "accepted": False}]
     status, results = scrub(first)
@@ -109,11 +111,11 @@ def test_an_interrupted_transfer_continues_and_needs_no_second_copy(nodes):
         new._start()
         eventually((new.data / "transfer").exists, "the checkpoint")
         crash(new)
-    received = segments(new)
+    arrived = segments(new)
     assert sum(path.stat().st_size for path in (new.data / "snapshots").iterdir()) < 100_000
     shutil.rmtree(new.data / "snapshots")
     start_all([new])
-    assert archive(new) == bodies and segments(new) == received and not repairs(new) and "resuming the transfer" in "".join(new.log)
+    assert archive(new) == bodies and segments(new) == arrived and not repairs(new) and "resuming the transfer" in "".join(new.log)
 
 
 def test_the_loss_of_audit_and_feed_entries_can_be_accepted(tmp_path):
@@ -129,7 +131,7 @@ def test_the_loss_of_audit_and_feed_entries_can_be_accepted(tmp_path):
     node.halt()
     roll_back(node, older, "tables")
     node.resume()
-    assert not node.api("GET", "/logs/security").ok and call(node, "GET", "/changes", params={"after": cursor}).status_code >= 500
+    assert node.api("GET", "/logs/security").status_code == call(node, "GET", "/changes", params={"after": cursor}).status_code == 503
     cli_output(node, "cluster", "accept-loss", "--yes")
     assert "reader" in node.api("GET", "/logs/security").text and not finding(node, "damage")
     assert call(node, "GET", "/changes", params={"after": cursor}).status_code == 410
@@ -138,15 +140,35 @@ def test_the_loss_of_audit_and_feed_entries_can_be_accepted(tmp_path):
     node.kill()
 
 
+def test_a_loss_locks_nobody_out_and_no_command_hides_it():
+    node = Node(LISTENER).serving()
+    name = account(node)
+    send(node, name, "lost")
+    assert upload(node, "lost.png", b"lost content").ok
+    compact(node)
+    node.halt()
+    segments(node)[0].unlink()
+    node.resume()
+    send(node, name, "kept")
+    assert online(node, name).expect("message").body == "kept"
+    assert "would be incomplete" in call(node, "GET", "/export").text
+    assert "expired data cannot be deleted" in call(node, "POST", "/cluster/compact").text
+    cli_output(node, "cluster", "accept-loss", "--yes")
+    assert "were lost" in str(call(node, "POST", "/archive/search", json={"text": "lost"}).json()["warnings"])
+    flip(next(path for path in (node.data / "files").rglob("*") if path.is_file() and path.read_bytes() == b"lost content"))
+    assert [scrub(node)[0] for _ in range(2)] == [7, 7]
+    node.kill()
+
+
 @pytest.mark.upgrade
 def test_a_gap_that_0_4_has_left_is_found(tmp_path):
-    node = Node(binary=os.environ["OLD"]).serving()
+    node = Node(binary=OLD).serving()
     add_reader(node)
     bodies = fill(node, 300, 200)
     compact(node)
     node.halt()
     flip(segments(node)[0])
-    subprocess.run([os.environ["OLD"], "recover", "--yes", "--data-dir", node.data], check=True)
+    subprocess.run([OLD, "recover", "--yes", "--data-dir", node.data], check=True)
     node.resume()
     kept = eventually(lambda: archive(node), "the messages")
     assert 0 < len(kept) < len(bodies)

@@ -185,3 +185,12 @@ def test_the_last_release_opens_a_rewritten_log_and_two_snapshots(cleanup):
     assert snapshot(node).with_suffix(".copy").exists()
     node.resume(OLD)
     assert archive(node) == bodies
+
+
+def test_a_stop_writes_a_deleted_snapshot_and_identity_again(node):
+    bodies, before = fill(node, 3), identity(node)
+    compact(node)
+    shutil.rmtree(node.data / "snapshots")
+    (node.data / "node.json").unlink()
+    node.restart()
+    assert archive(node) == bodies and identity(node) == before

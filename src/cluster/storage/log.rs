@@ -5,14 +5,13 @@ use std::io;
 use hearth_base::telemetry::health::{Check, Severity};
 
 use crate::Cluster;
-use crate::history::Event;
 
 impl Cluster {
     /// A step of the repair task, which clears the finding once this has succeeded.
     pub(super) async fn repair_log(&self) -> io::Result<()> {
         let node = self.group.node();
         for text in node.take_repairs() {
-            self.record_event(Event::REPAIR, text);
+            self.record_repair(text);
         }
         if !node.has_damaged_log() {
             return Ok(());
@@ -28,10 +27,7 @@ impl Cluster {
                 "the log is damaged on disk, and cannot be rewritten: {error}"
             ));
         })?;
-        self.record_event(
-            Event::REPAIR,
-            "Rewrote the damaged log from memory".to_owned(),
-        );
+        self.record_repair("Rewrote the damaged log from memory".to_owned());
         Ok(())
     }
 }

@@ -47,6 +47,15 @@ impl Cluster {
         Ok(losses)
     }
 
+    /// The messages that no member had at the last attempt to repair them.
+    pub fn lost_messages(&self) -> KeyRanges {
+        let lost = self.storage.lost.borrow();
+        lost.iter()
+            .filter(|one| one.space == Keyspace::Archive)
+            .map(|one| one.keys.clone())
+            .collect()
+    }
+
     /// The oldest entries of the change feed, if no member has them. Backups omit the feed, so that is no damage.
     pub fn feed_before_restore(&self) -> Option<Damage> {
         self.storage.restored_feed.borrow().clone()

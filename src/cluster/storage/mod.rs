@@ -52,6 +52,8 @@ pub(crate) struct Storage {
     scrub: watch::Sender<scrub::ScrubStatus>,
     /// How many repairs this process has made.
     repairs: AtomicU64,
+    /// The damage that no member could repair in the last attempt.
+    lost: watch::Sender<Vec<Damage>>,
     /// See [`Cluster::feed_before_restore`].
     restored_feed: watch::Sender<Option<Damage>>,
 }

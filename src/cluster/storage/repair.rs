@@ -100,6 +100,10 @@ impl Task for Repair {
         let (restored_feed, damage): (Vec<_>, Vec<_>) = damage
             .into_iter()
             .partition(|one| is_lost && self.is_start_of_feed(one));
+        cluster
+            .storage
+            .lost
+            .send_replace(if is_lost { damage.clone() } else { Vec::new() });
         self.report(&damage, is_lost);
         let unrepaired = [&damage[..], &restored_feed].concat();
         cluster

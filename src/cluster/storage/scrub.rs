@@ -10,6 +10,7 @@ use futures_util::future::join_all;
 use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_raft::{NodeId, ScrubPace};
+use hearth_state::files::File;
 use hearth_transport::cluster::{ScrubRequest, ScrubResponse};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -138,14 +139,29 @@ impl Cluster {
         }
     }
 
+    /// Fetches those of the files that still exist, and returns how many have failed.
+    async fn replace_files(&self, mut files: Vec<Arc<File>>) -> usize {
+        let kept = self.views.load().files.hashes();
+        files.retain(|file| kept.contains(&file.hash));
+        let (wanted, failed) = (files.len(), self.fetch_files(files).await.len());
+        if wanted > failed {
+            self.record_repair(format!(
+                "Fetched {} damaged or missing uploaded files",
+                wanted - failed
+            ));
+        }
+        failed
+    }
+
     /// Fails with the damage that remains.
     async fn scrub_and_repair(&self) -> Result<(), String> {
         let (node, state) = (self.group.node(), self.views.load_full());
-        let stored = state
-            .files
-            .iter()
-            .filter(|(_, file)| node.files().has(&file.hash));
-        let files = BTreeMap::from_iter(stored.map(|(_, file)| (file.hash, Arc::clone(file))));
+        let files = BTreeMap::from_iter(
+            state
+                .files
+                .iter()
+                .map(|(_, file)| (file.hash, Arc::clone(file))),
+        );
         drop(state);
         let total = node.segments().map_or(0, |segments| segments.bytes())
             + files.values().map(|file| file.size).sum::<u64>();
@@ -159,7 +175,7 @@ impl Cluster {
         node.scrub(ScrubPace::Urgent, &on_progress)
             .await
             .map_err(|error| error.to_string())?;
-        let mut damaged_files = 0;
+        let mut lacking = Vec::new();
         for (hash, file) in files {
             let started = Instant::now();
             on_progress(file.size);
@@ -170,21 +186,10 @@ impl Cluster {
                 {
                     return Err(format!("cannot verify the uploaded file {hash}: {error}"));
                 }
-                Err(_)
-                    if self
-                        .views
-                        .load()
-                        .files
-                        .iter()
-                        .all(|(_, kept)| kept.hash != hash) => {}
-                Err(_) => match self.fetch_files(vec![file]).await.is_empty() {
-                    true => {
-                        self.record_repair(format!("Replaced the damaged uploaded file {hash}"))
-                    }
-                    false => damaged_files += 1,
-                },
+                Err(_) => lacking.push(file),
             }
         }
+        let damaged_files = self.replace_files(lacking).await;
         self.repair_now().await?;
         let findings = self.findings().current();
         let mut problems = Vec::from_iter(
@@ -195,7 +200,7 @@ impl Cluster {
         );
         if damaged_files > 0 {
             problems.push(format!(
-                "{damaged_files} uploaded files are damaged; see `hearth file list --unavailable`"
+                "{damaged_files} uploaded files are damaged or missing; see `hearth file list --unavailable`"
             ));
         }
         if node.has_old_layout() {

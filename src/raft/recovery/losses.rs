@@ -16,7 +16,7 @@ use crate::known_gaps;
 use crate::types::LogId;
 
 impl StoppedNode {
-    /// Reads all tables of a node that is the only voter, and returns the records that it lacks. Blocks.
+    /// Reads all tables, and returns the records that the node lacks if all of its log is committed. Blocks.
     ///
     /// # Errors
     /// The disk failed.

@@ -32,6 +32,7 @@ use self::format::{SnapshotReader, SnapshotWriter};
 pub(crate) use self::receiver::SnapshotReceiver;
 use self::receiver::TemporaryFile;
 pub use self::receiver::table_space;
+use super::data_dir::create_private_dir;
 use super::types::{LogId, SnapshotMeta};
 
 const EXTENSION: &str = "snapshot";
@@ -347,6 +348,11 @@ impl SnapshotStore {
             state.last_number += 1;
             state.last_number
         };
+        // A cleanup job may have deleted it.
+        if !self.dir.try_exists()? {
+            create_private_dir(&self.dir)?;
+            File::open(self.dir.join(".."))?.sync_all()?;
+        }
         let path = self.dir.join(format!("{number}.{TEMP_EXTENSION}"));
         let file = OpenOptions::new()
             .write(true)

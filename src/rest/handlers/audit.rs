@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use actix_web::http::StatusCode;
+use hearth_service::ServiceError;
 use hearth_service::audit::{AuditError, Query};
 use hearth_state::audit::Entry;
 
@@ -77,10 +78,7 @@ fn number<T: FromStr>(parameters: &Parameters, name: &str, default: T) -> Result
 fn api_error(error: &AuditError, path: &str) -> ApiError {
     match error {
         AuditError::TooMany => ApiError::illegal(error.to_string(), path),
-        AuditError::Damaged(_) => {
-            tracing::error!(%error, "the audit log cannot be read");
-            ApiError::plain(StatusCode::INTERNAL_SERVER_ERROR, path)
-        }
+        AuditError::Damaged(_) => ServiceError::Temporary(error.to_string()).into(),
     }
 }
 

@@ -246,13 +246,18 @@ impl ClusterManager {
         self.write_audit_entry(caller, "began to compact the stores of all nodes")
             .await?;
         let deadline = Instant::now() + COMPACTION_TIMEOUT;
+        let mut expired = Ok(());
         if index.is_none() {
             let unfinished =
                 "not all expired data has been deleted yet; repeat the compaction to continue";
             let expiry = timeout_at(deadline, Box::pin(self.retention.expire_all())).await;
-            expiry.map_err(|_| ServiceError::Temporary(unfinished.to_owned()))?;
+            expired = expiry.map_err(|_| ServiceError::Temporary(unfinished.to_owned()))?;
         }
-        Ok(self.backend.cluster.compact_all(index, deadline).await?)
+        let compaction = self.backend.cluster.compact_all(index, deadline).await?;
+        expired.map_err(|error| {
+            ServiceError::Temporary(format!("expired data cannot be deleted: {error}"))
+        })?;
+        Ok(compaction)
     }
 
     /// Writes an audit entry without changing anything else.

@@ -19,7 +19,7 @@ use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use hearth_base::jid::{Domain, Localpart};
 use hearth_state::{Command, State, audit};
-use hearth_store::TableReader;
+use hearth_store::{Keyspace, TableReader};
 use hearth_xml::XmlWriter;
 
 use self::account::Account;
@@ -178,6 +178,13 @@ impl Exporter {
             .begin()
             .ok_or_else(crate::backup::too_many_backups)?;
         let state = self.backend.read().await?;
+        // Once the download has begun, an error can only abort it.
+        if let Some(lost) = self.backend.cluster.lost_messages().iter().next() {
+            let lost = Keyspace::Archive.describe(&lost);
+            return Err(ServiceError::Temporary(format!(
+                "The export would be incomplete, because no node has the {lost}; see `hearth cluster status`"
+            )));
+        }
         let port = self.backend.config().files.address().port();
         let source = ExportSource {
             secret: occupant_id_secret(&state),

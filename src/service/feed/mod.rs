@@ -164,7 +164,7 @@ impl Feed {
         let find = move || cursor_after(&*table, &changes, &position);
         let found = trace::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
-        let cursor = found.map_err(ServiceError::internal)?.ok_or_else(lost)?;
+        let cursor = found.map_err(ServiceError::unreadable)?.ok_or_else(lost)?;
         Ok(Reader {
             feed: Arc::clone(self),
             cursor,
@@ -269,7 +269,7 @@ async fn read(feed: &Feed, keys: Range<u64>) -> Result<Entries, ServiceError> {
     };
     let read: Result<std::io::Result<Entries>, _> = trace::spawn_blocking(read).await;
     let read = read.map_err(ServiceError::internal)?;
-    read.map_err(ServiceError::internal)
+    read.map_err(ServiceError::unreadable)
 }
 
 /// The cursor of the first change after a position. `None` if some of those changes have expired.

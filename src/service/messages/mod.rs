@@ -168,11 +168,13 @@ impl MessageManager {
         max_bytes: usize,
     ) -> Result<Vec<(u64, Archived)>, ServiceError> {
         let (state, table) = (self.backend.local(), Arc::clone(&self.backend.tables));
+        // They would hold up their queue, and disconnect its owner, until an operator accepts the loss.
+        let lost = self.backend.cluster.lost_messages();
         let mut unread = messages.clone().into_iter();
         let read = trace::spawn_blocking(move || {
             let kept = unread
                 .by_ref()
-                .filter(|id| !state.messages.erased.contains(*id));
+                .filter(|id| !state.messages.erased.contains(*id) && lost.locate(*id).is_err());
             (read(table.as_ref(), kept, max_bytes), unread)
         });
         let (read, unread) = read.await.map_err(ServiceError::internal)?;

@@ -56,7 +56,7 @@ impl PubSubManager {
     /// Reads the payloads of items. Items that were removed in the meantime are omitted.
     ///
     /// # Errors
-    /// [`ServiceError::Internal`] if the disk fails or a payload is damaged.
+    /// The disk fails, or a payload is damaged.
     pub async fn read_payloads(
         &self,
         items: Vec<Arc<Item>>,
@@ -138,13 +138,13 @@ pub(crate) fn item_change(
 /// Reads the payload of an item. Returns `None` if it has been removed. Blocks on disk I/O.
 ///
 /// # Errors
-/// [`ServiceError::Internal`] if the disk fails or the payload is damaged.
+/// The disk fails, or the payload is damaged.
 pub fn read(table: &dyn TableReader, item: Arc<Item>) -> Result<Option<Published>, ServiceError> {
     if let Some(payload) = item.payload.clone() {
         return Ok(Some((item, payload)));
     }
     let stored = table.get(Keyspace::Payloads, item.number);
-    let Some(stored) = stored.map_err(ServiceError::internal)? else {
+    let Some(stored) = stored.map_err(ServiceError::unreadable)? else {
         return Ok(None);
     };
     let payload = encoding::decode(&stored).map_err(ServiceError::internal)?;

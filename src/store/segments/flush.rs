@@ -27,8 +27,8 @@ const STEP_BYTES: u64 = 2 * SEGMENT_BYTES;
 
 /// Writes the memtable of `version`. The caller holds the lock for flushes.
 pub(super) fn flush(table: &Table, version: Version) -> io::Result<()> {
+    table.create_dir()?;
     if table.has_leftovers.load(Ordering::Relaxed) {
-        table.create_dir()?;
         version.manifest.delete_unlisted(&table.dir, table.space)?;
         table.has_leftovers.store(false, Ordering::Relaxed);
     }

@@ -77,11 +77,15 @@ impl Recover {
     }
 
     fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
-        if node.voters() == [node.identity().node_id] {
-            let damage = node.find_damage()?;
-            if !damage.is_empty() {
+        let damage = node.find_damage()?;
+        if !damage.is_empty() {
+            if node.voters() == [node.identity().node_id] {
                 return self.accept_losses(node, &damage);
             }
+            print_stdout(&format!(
+                "lacks     {}\nwarning: the other nodes may have the only copies of these records; recover one of them if you can, and keep their data directories\n",
+                Damage::summary(&damage)
+            ))?;
         }
         if !self.yes {
             close(node)?;

@@ -3,8 +3,8 @@
 use chrono::{DateTime, NaiveDate, NaiveTime};
 use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_base::jid::{BareJid, Domain};
-use hearth_state::State;
 use hearth_state::messages::{Archived, archives_with};
+use hearth_state::{State, Table};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -131,6 +131,13 @@ impl Filter {
                     None => Some(format!("This server has no room {jid}. {UNKNOWN}")),
                 }),
         );
+        let archive = state.required_keys(Table::Archive);
+        if archive.lost.overlaps(&archive.range) {
+            warnings.push(
+                "Some messages were lost to damage on disk; `hearth cluster losses` lists them."
+                    .to_owned(),
+            );
+        }
         if self.rooms.is_empty() && !state.messages.archives_chats() {
             warnings.push("New one-to-one messages are not archived.".to_owned());
         }
