@@ -154,7 +154,7 @@ def test_a_loss_locks_nobody_out_and_no_command_hides_it():
     assert "would be incomplete" in call(node, "GET", "/export").text
     assert "expired data cannot be deleted" in call(node, "POST", "/cluster/compact").text
     cli_output(node, "cluster", "accept-loss", "--yes")
-    assert "were lost" in str(call(node, "POST", "/archive/search", json={"text": "lost"}).json()["warnings"])
+    assert "were lost" in str(call(node, "POST", "/archive/search", json={"criteria": {"text": "lost"}}).json()["warnings"])
     flip(next(path for path in (node.data / "files").rglob("*") if path.is_file() and path.read_bytes() == b"lost content"))
     assert [scrub(node)[0] for _ in range(2)] == [7, 7]
     node.kill()

@@ -18,8 +18,8 @@ use super::member_error;
 use crate::Cluster;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 
-/// How long a request waits for the end, before it returns the progress.
-const WAIT: Duration = Duration::from_secs(1);
+/// How long a request waits for the end, before it returns the progress. A second would be logged as a slow request.
+const WAIT: Duration = Duration::from_millis(500);
 
 /// The progress of a scrub of all members.
 pub struct Scrub {
