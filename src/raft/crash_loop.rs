@@ -63,6 +63,11 @@ impl Crash {
         }
     }
 
+    /// Whether it is unlikely to be a coincidence.
+    pub(crate) const fn is_repeated(&self) -> bool {
+        self.count >= MIN_REPORTED_CRASHES
+    }
+
     /// The index, if the crash is narrowed down to one entry.
     pub fn index(&self) -> Option<u64> {
         Some(*self.entries.start()).filter(|first| first == self.entries.end())
@@ -123,7 +128,7 @@ impl ApplyTracker {
             return Ok(());
         }
         let (index, crashes) = (entry.index, crash.count);
-        if crashes < MIN_REPORTED_CRASHES {
+        if !crash.is_repeated() {
             tracing::info!("the previous run ended while applying log {entry}");
             return Ok(());
         }

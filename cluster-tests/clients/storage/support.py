@@ -24,7 +24,8 @@ def noise(size: int) -> str:
 
 
 def add_reader(node: Node) -> None:
-    """Creates the user `reader`, whose messages are only archived."""
+    """Creates the user `reader`, whose messages are only archived. First waits until a new node has moved its tables out of sled."""
+    eventually(lambda: all(one["lastRunDate"] for one in overview(node).get("workers", []) if one["name"] == "table-migration"), "the tables")
     properties = [{"key": "hearth.offlineQueue", "value": "false"}]
     assert node.api("POST", "/users", json={"username": "reader", "password": "secret", "properties": properties}).ok
 

@@ -35,6 +35,7 @@ def scrub(node):
     return done.returncode, json.loads(done.stdout)["nodes"]
 
 
+@pytest.mark.smoke
 def test_an_older_table_serves_no_retracted_text_and_the_scrub_repairs_it(nodes, tmp_path):
     first, second, node = nodes
     assert first.api("POST", "/users", json={"username": "author", "password": "secret"}).ok

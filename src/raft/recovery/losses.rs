@@ -23,7 +23,7 @@ impl StoppedNode {
     pub fn find_damage(&self) -> Result<Vec<Damage>, OpenError> {
         let log = &*self.data.reader;
         // The entry that crashes the node would crash this process too.
-        let can_replay = self.last_crash().and_then(|crash| crash.index()).is_none();
+        let can_replay = self.last_crash().is_none_or(|crash| !crash.is_repeated());
         let Some(disk) = log.disk().filter(|disk| disk.is_segmented() && can_replay) else {
             return Ok(Vec::new());
         };
