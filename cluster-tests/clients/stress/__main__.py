@@ -18,6 +18,7 @@ from harness.needs import require
 from stress.company import GROUP_SIZE, Options
 from stress.discovery import modules
 from stress.history import History
+from stress.report import figures
 from stress.run import run
 
 # When the first process of these namespaces ends, so do all others, and the mounts with them.
@@ -88,16 +89,16 @@ def main() -> int:
         loop.run_until_complete(running)
     except (Exception, asyncio.CancelledError):  # noqa: BLE001
         report.append(f"the run has ended early:\n{traceback.format_exc()}")
-    history.save(folder / "history.jsonl")  # first, in case a checker raises an exception
+    history.save(folder / "history.jsonl")
     for name, checker in modules("checkers").items():
-        found = list(checker.violations(history))
+        try:
+            found = list(checker.violations(history))
+        except Exception:  # noqa: BLE001
+            found = [f"the checker has failed:\n{traceback.format_exc()}"]
         report += [f"{name}: {text}" for text in found[:SHOWN_VIOLATIONS]]
         report += [f"{name}: and {len(found) - SHOWN_VIOLATIONS} more"] * (len(found) > SHOWN_VIOLATIONS)
     (folder / "violations.txt").write_text("\n".join(report) + "\n")  # before printing, which fails if the terminal is gone
-    print(", ".join(f"{len(history.of(kind))} {kind}" for kind in ("fault", "acknowledged", "refused", "read", "change", "uploaded", "revoked", "resumption")))
-    if samples := history.of("memory"):
-        peak, mapped = max(samples, key=lambda sample: sample.peak_mib), max(sample.mapped_mib for sample in samples)
-        print(f"Peak memory: {peak.peak_mib} MiB resident (node {peak.node}, by {peak.at:.0f} s), {mapped} MiB mapped. The cap applies to mapped memory.")
+    print(*figures(history), sep="\n")
     if not report:
         shutil.rmtree(folder)
         print(f"Passed: {repetition}")

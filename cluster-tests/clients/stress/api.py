@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import json
 import random
 import uuid
 from collections.abc import Coroutine
@@ -75,6 +76,15 @@ class Api:
         roles = ["moderator", "participant", "visitor"]
         room = {"roomName": name, "persistent": True, "logEnabled": True, "maxUsers": 0, "broadcastPresenceRoles": roles}
         await self.call("POST", f"{OPENFIRE}/chatrooms", json=room)
+
+    async def submit_job(self, lines: list[dict]) -> dict:
+        file = "".join(json.dumps(line) + "\n" for line in lines)
+        return (await self.call("POST", f"{HEARTH}/jobs", headers={"Content-Type": "application/x-ndjson"}, data=file)).json()
+
+    async def wait_for_job(self, job: dict) -> dict:
+        while (job := await self.get(f"{HEARTH}/jobs/{job['id']}"))["state"] in ("arriving", "running"):
+            await asyncio.sleep(1)
+        return job
 
     async def archive(self, owner: str, **query: object) -> list[dict]:
         """All messages of `users/<name>` or `rooms/<name>`."""

@@ -56,6 +56,8 @@ class Client:
         self.status, self.announced = "here", None
         # The statuses that it sees, by the full JID of a contact or an occupant.
         self.view: dict[str, str] = {}
+        # The usernames in its roster, once that has arrived.
+        self.roster: set[str] | None = None
 
     @property
     def jid(self) -> str:
@@ -80,8 +82,11 @@ class Client:
             except LOST as error:
                 self.history.record("reconnecting", client=self.jid, reason=repr(error))
                 self.turn += 1
-            await self.company.pause(self.backoff)
-            self.backoff = min(2 * self.backoff, MAX_BACKOFF)
+            await self.back_off()
+
+    async def back_off(self) -> None:
+        await self.company.pause(self.backoff)
+        self.backoff = min(2 * self.backoff, MAX_BACKOFF)
 
     async def serve(self) -> None:
         """Uses one connection until it fails."""
@@ -131,13 +136,12 @@ class Client:
         await self.stream.until("features")
         if self.previd and await self.resume():
             return
-        self.previd, self.announced, self.view = None, None, {}
+        self.previd, self.announced, self.view, self.roster = None, None, {}, None
         bind = f"<bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{self.resource}</resource></bind>"
         bound = await self.negotiate(f"<iq type='set' id='bind'>{bind}</iq>", "iq", "error")
         self.name, self.resource = bound.findtext(".//{*}jid").split(f"@{self.domain}/")
         if self.is_resumable:
             self.previd, self.handled = (await self.negotiate(f"<enable xmlns='{SM}' resume='true'/>", "enabled", "failed")).get("id"), 0
-        self.stream.send("<iq type='get' id='roster'><query xmlns='jabber:iq:roster'/></iq>")
 
     async def resume(self) -> bool:
         """It does not resend what was unconfirmed: the checkers accept either outcome for that."""
@@ -146,6 +150,8 @@ class Client:
 
     async def keep_alive(self) -> None:
         while True:
+            if self.roster is None:
+                self.stream.send(self.stanza("iq", "<query xmlns='jabber:iq:roster'/>", type="get", id="roster"))
             if (status := self.status) != self.announced:
                 self.stream.send(self.stanza("presence", f"<status>{status}</status>"))
             for room in self.rooms:
@@ -193,7 +199,15 @@ class Client:
             stored = message.find("{urn:xmpp:sid:0}stanza-id")
             self.history.record("read", reader=self.jid, text=text, id=(message if stored is None else stored).get("id"))
 
+    def on_roster(self, query: Element, is_complete: bool) -> None:
+        if is_complete:
+            self.roster = set()
+        for item in () if self.roster is None else query:
+            (self.roster.discard if item.get("subscription") == "remove" else self.roster.add)(item.get("jid").partition("@")[0])
+
     def on_iq(self, iq: Element) -> None:
+        if (query := iq.find("{jabber:iq:roster}query")) is not None:
+            self.on_roster(query, is_complete=iq.get("type") == "result")
         if iq.get("type") in ("get", "set"):
             self.stream.send(self.stanza("iq", "", type="result", id=iq.get("id"), to=iq.get("from"), **{"from": iq.get("to")}))
         elif (response := self.pending.get(iq.get("id"))) and not response.done():

@@ -12,6 +12,8 @@ from stress.deployment import Deployment
 from stress.gate import Gate
 
 GROUP_SIZE = 50
+# The prefix of the accounts that come and go at any time, so that a roster may have them or not.
+TRAINEE = "trainee"
 CLIENT_NETWORK = ipaddress.ip_network("127.1.0.0/16")
 
 
@@ -33,9 +35,16 @@ class Company:
         self.options, self.site, self.history, self.nodes = options, site, site.history, site.nodes
         self.api, self.rng = Api(site.history, site.nodes), random.Random(options.seed)
         names = [f"user{number}" for number in range(options.users)]
+        # The members of the shared groups once the running job is done, without the trainees.
         self.groups = {f"department{at // GROUP_SIZE}": names[at : at + GROUP_SIZE] for at in range(0, len(names), GROUP_SIZE)}
         # The clients whose presence others should see, by full JID.
         self.clients: dict = {}
+        # The desktop clients whose users also have a phone.
+        self.phone_owners: list = []
+        # The phones whose view has not been right since they woke, each with the event that is set when it is.
+        self.catching_up: dict = {}
+        # Every bulk change of a shared group passes this gate, which is closed while views are compared.
+        self.regrouping = Gate()
         # The archives that are read at the end.
         self.archives: set[str] = set()
         # Every one-to-one message that must be archived passes this gate, which is closed while archiving is off.

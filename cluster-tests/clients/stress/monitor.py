@@ -5,14 +5,14 @@ import contextlib
 from collections.abc import Callable
 
 from harness.faults import MIB, memory_usage
+from harness.metrics import memory_parts
+from stress import views
 from stress.api import HEARTH, OPENFIRE, request
-from stress.client import Client
 from stress.company import Company
 from stress.deployment import Member
 
 RECOVERY_TIMEOUT, CONVERGENCE_TIMEOUT = 240, 120
-# The occupants of a failed node stay in their rooms for a minute.
-LINGERING = 150
+MEMORY_INTERVAL, METRICS_TIMEOUT = 5, 2
 
 
 async def until(condition: Callable[[], object], timeout: float | None) -> None:
@@ -54,11 +54,18 @@ async def watch_writes(company: Company, node: Member) -> None:
 
 
 async def watch_memory(company: Company, node: Member) -> None:
+    """Takes a sample at intervals, and at each new peak of the process."""
+    due, last_peak = 0.0, 0
     while True:
         with contextlib.suppress(ProcessLookupError):
-            usage = memory_usage(node.process.pid)
-            company.history.record("memory", node=node.index, mib=usage.resident // MIB, peak_mib=usage.peak_resident // MIB, mapped_mib=usage.mapped // MIB)
-        await asyncio.sleep(5)
+            usage, is_old = memory_usage(node.process.pid), company.options.binary not in node.process.args
+            if usage.peak_resident // MIB > last_peak or company.history.now() >= due:
+                due, last_peak = company.history.now() + MEMORY_INTERVAL, usage.peak_resident // MIB
+                sizes = {"mib": usage.resident // MIB, "peak_mib": last_peak, "mapped_mib": usage.mapped // MIB}
+                sample = company.history.record("memory", node=node.index, is_old=is_old, parts={}, **sizes)
+                if page := await request(node, "GET", "/metrics", headers={"Accept": "text/plain"}, timeout=METRICS_TIMEOUT):
+                    sample.parts = {part: round(size / MIB, 1) for part, size in memory_parts(page.text).items()}
+        await asyncio.sleep(1)
 
 
 async def recovers(company: Company) -> bool:
@@ -77,31 +84,22 @@ async def recovers(company: Company) -> bool:
     return not any(complaints)
 
 
-def differences(company: Company) -> dict[str, str]:
-    """What each steady client sees wrongly."""
-    clients: list[Client] = list(company.clients.values())
-    steady = [one for one in clients if one.is_steady]
-    recent = [one for one in clients if not one.is_steady and company.history.now() < one.left_at + LINGERING]
-    uncertain = {address for one in recent for address in (one.jid, *map(one.occupant, one.rooms))}
-    statuses = {group: {one.jid: one.status for one in steady if one.group == group} for group in {one.group for one in steady}}
-    occupants = {room: {one.occupant(room): "" for one in steady if room in one.rooms} for room in {room for one in steady for room in one.rooms}}
-    found = {}
-    for client in steady:
-        expected = dict(statuses[client.group]) if client.group else {client.jid: client.status}
-        for room in client.rooms:
-            expected |= occupants[room]
-        seen = {address: status for address, status in client.view.items() if address not in uncertain}
-        if not client.is_online.is_set():
-            found[client.jid] = "is not online"
-        elif seen != expected:
-            found[client.jid] = f"lacks {sorted(expected.items() - seen.items())[:3]}, sees {sorted(seen.items() - expected.items())[:3]}"
-    return found
-
-
 async def compare_views(company: Company) -> None:
-    """Waits until the clients agree on presence and occupants. Then some change their status for the next round."""
-    await until(lambda: not differences(company), CONVERGENCE_TIMEOUT)
-    company.history.record("views", differences=differences(company))
+    """Waits until the steady clients, and the phones that have woken, see the right presence, occupants and rosters."""
+    phones = dict(company.catching_up)
+    # These have failed the run already, and would hold up every further round.
+    reported = {client for event in company.history.of("views") for client in event.differences}
+
+    def differences() -> dict[str, str]:
+        viewers = [one for one in company.clients.values() if one.is_steady or one in phones and not phones[one].is_set()]
+        return views.differences(company, [one for one in viewers if one.jid not in reported])
+
+    with company.regrouping.closed():
+        await until(lambda: not differences(), CONVERGENCE_TIMEOUT)
+        company.history.record("views", differences=differences())
+
+
+def change_statuses(company: Company) -> None:
     for client in company.clients.values():
         if company.rng.random() < 0.2:
             asyncio.get_running_loop().call_later(company.rng.uniform(0, 5), setattr, client, "status", company.unique("status"))

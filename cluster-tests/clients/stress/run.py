@@ -56,6 +56,7 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
     if not await inject(company, plan):
         return
     company.history.announce("waiting for every workload to make progress without faults")
+    monitor.change_statuses(company)
     await asyncio.sleep(AFTERMATH)
     for name, workload in workloads.items():
         company.history.record("expected", name=name, kinds=workload.signs_of_progress)
@@ -66,6 +67,7 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
     async with asyncio.timeout(INSPECTION_TIMEOUT):
         await asyncio.gather(*(workload.stop() for workload in workloads.values()))
         await monitor.until(lambda: not any(messages.undelivered(company.history)), DELIVERY_TIMEOUT)
+        await monitor.compare_views(company)
         await monitor.inspect_replicas(company)
         for workload in workloads.values():
             await workload.inspect()
@@ -79,6 +81,7 @@ async def inject(company: Company, plan: schedule.Schedule) -> bool:
             company.is_upgraded.set()
             if company.history.now() >= end:
                 break
+        monitor.change_statuses(company)
         earlier = len(company.history.of("fault"))
         async with asyncio.timeout(ROUND_TIMEOUT), asyncio.TaskGroup() as faults:
             for step in steps:

@@ -4,10 +4,12 @@ import copy
 
 import pytest
 
+from harness.metrics import memory_parts
 from stress import schedule
 from stress.company import Options
 from stress.discovery import modules
 from stress.history import History
+from stress.report import figures
 
 pytestmark = pytest.mark.smoke
 
@@ -20,6 +22,8 @@ COUNTED = {"kind": "counted", "conversation": "bob with ann", "total": 3, "count
 DRAFT, EDITED, FINAL = ({"body": body, "metadata": {"ticket": 1}} for body in ("draft", "edited", "final"))
 BOOKMARKS = {"kind": "bookmarks", "protocol": "XEP-0402", "own": {"tea": "Mine"}, "shared": {"tea": "Tea", "sales": "Sales"}}
 RETRACTED = {"retracted": True}
+LOST = {"kind": "resumption", "client": "bob", "hours": 36, "nodes": [1, 0], "is_resumed": False}
+MEMORY = {"kind": "memory", "node": 0, "is_old": False, "mib": 400, "peak_mib": 710, "mapped_mib": 800, "parts": {}}
 CORRECT = {
     "first sent": MESSAGE | {"at": 1, "text": "one"},
     "first acknowledged": {"kind": "acknowledged", "at": 2, "text": "one"},
@@ -42,7 +46,9 @@ CORRECT = {
     "silence": {"kind": "disconnected", "at": 150, "client": "eve", "node": 1, "reason": "TimeoutError()"},
     "disconnection": {"kind": "disconnected", "at": 105, "client": "bob", "node": 1, "reason": ""},
     "days": {"kind": "fault", "at": 300, "until": 310, "name": "days", "nodes": [0, 1, 2], "ends_process": False},
-    "lost session": {"kind": "resumption", "at": 320, "since": 90, "client": "bob", "hours": 36, "nodes": [1, 0], "is_resumed": False},
+    "lost session": LOST | {"since": 90, "woke": 319, "at": 320},
+    "lost while detaching": LOST | {"since": 299, "woke": 349, "at": 350},
+    "lost while resuming": LOST | {"since": 200, "woke": 299, "at": 301},
     "first probe": {"kind": "probe", "at": 200, "since": 200, "node": 0, "is_live": True},
     "last probe": {"kind": "probe", "at": 240, "since": 205, "node": 0, "is_live": True},
     "last write": {"kind": "written", "at": 100},
@@ -58,10 +64,14 @@ CORRECT = {
     "bounce": {"kind": "refused", "at": 170, "text": "four", "reason": ""},
     "said in a room": MESSAGE | {"at": 104, "text": "five", "readers": [], "stores": [], "listeners": ["bob"]},
     "acknowledged by the room": {"kind": "acknowledged", "at": 105, "text": "five"},
-    "first memory": {"kind": "memory", "at": 0, "node": 0, "mib": 100},
-    "burst": {"kind": "memory", "at": 100, "node": 0, "mib": 700},
-    "after the burst": {"kind": "memory", "at": 200, "node": 0, "mib": 200},
-    "after a restart": {"kind": "memory", "at": 300, "node": 0, "mib": 100},
+    "first memory": MEMORY | {"at": 0, "mib": 100, "peak_mib": 100, "parts": {"unexplained": 50}},
+    "burst": MEMORY | {"at": 100, "mib": 700, "parts": {"sessions": 100, "unexplained": 600}},
+    "after the burst": MEMORY | {"at": 200, "mib": 200},
+    "after a restart": MEMORY | {"at": 300, "mib": 100, "parts": {"unexplained": 60}},
+    "burst after an outage": MEMORY | {"at": 500, "parts": {"unexplained": 300}},
+    "full caches": MEMORY | {"at": 630, "parts": {"unexplained": 100}},
+    "old node": MEMORY | {"at": 0, "node": 1, "is_old": True, "mib": 100},
+    "grown old node": MEMORY | {"at": 200, "node": 1, "is_old": True, "mib": 700},
     "expectation": {"kind": "expected", "at": 400, "name": "backups", "kinds": ["backup"]},
     "progress": {"kind": "backup", "at": 410, "workload": "backups"},
     "replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
@@ -129,6 +139,8 @@ MISTAKES = [
     ("isolation", "another's archive", {"kind": "admitted"}),
     ("linearizability", "registers", {"is_linearizable": False}),
     ("memory", "after the burst", {"mib": 700}),
+    ("memory", "full caches", {"parts": {"unexplained": 300}}),
+    ("memory", "old node", {"is_old": False}),
     ("messages", "said in a room", {"listeners": ["ann"]}),
     ("messages", "said in a room", {"stores": ["never read"]}),
     ("messages", "second read", {"reader": "eve"}),
@@ -164,6 +176,8 @@ MISTAKES = [
     ("sessions", "silence", {"reason": "ConnectionAbortedError()"}),
     ("sessions", "silence", {"node": 0}),
     ("sessions", "lost session", {"since": 290}),
+    ("sessions", "lost while detaching", {"since": 320}),
+    ("sessions", "lost while resuming", {"at": 299.5}),
     ("status", "late status", {"is_healthy": True}),
     ("status", "status at the end", {"since": 160, "at": 161}),
     ("status", "recovery", {"complaints": ["", "Degraded", ""]}),
@@ -192,11 +206,26 @@ MISTAKES = [
 ]
 
 
-def violations(checker, events):
+def history_of(events):
     history = History(3)
     for event in events.values():
         history.record(**event)
-    return list(CHECKERS[checker].violations(history))
+    return history
+
+
+def violations(checker, events):
+    return list(CHECKERS[checker].violations(history_of(events)))
+
+
+def test_the_report_has_the_peak_of_each_node_and_its_parts():
+    parts = memory_parts('hearth_memory_bytes{part="sessions"} 100\nhearth_memory_bytes{part="unexplained"} 6e2\nhearth_other 1\n')
+    assert parts == CORRECT["burst"]["parts"]
+    assert list(figures(history_of(CORRECT)))[2:] == [
+        "Peak memory of node 1 on the last release: 710 MiB resident (by 0 s), 800 MiB mapped",
+        "Peak memory of node 0: 710 MiB resident (by 100 s), 800 MiB mapped",
+        "  Parts of the highest sample (700 MiB at 100 s): unexplained 600, sessions 100",
+        "  Unexplained: 50 MiB at first, 600 at most, 100 at the end",
+    ]
 
 
 @pytest.mark.parametrize("checker", CHECKERS)

@@ -1,4 +1,4 @@
-"""After each round, all clients come to see the right presence and the right occupants."""
+"""After each round, all clients that are awake come to see the right presence, occupants and roster."""
 
 from collections.abc import Iterator
 

@@ -45,6 +45,7 @@ class Base:
         await self.api.create_users([name])
         if group := options.get("group"):
             await self.api.call("POST", f"{OPENFIRE}/users/{name}/groups/{group}")
+            self.company.groups[group].append(name)
         client = kind(self.company, name, kind.__name__.lower(), **options)
         client.start()
         return client

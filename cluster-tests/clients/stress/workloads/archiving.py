@@ -10,7 +10,7 @@ from stress import monitor
 from stress.api import OPENFIRE
 from stress.checkers import messages, updates
 from stress.workloads import Base
-from stress.workloads.phones import Phone
+from stress.workloads.phones import Traveller
 
 # For how long the other chats wait for those in flight, and then for this workload's. In seconds.
 DRAIN_TIMEOUT, SEND_TIMEOUT = 10, 10
@@ -53,7 +53,7 @@ class Workload(Base):
         await self.sender.say_to(self.colleague)
 
     async def send(self) -> None:
-        phone = self.rng.choice([one for one in self.company.clients.values() if isinstance(one, Phone)])
+        phone = self.rng.choice([one for one in self.company.clients.values() if isinstance(one, Traveller)])
         for client in (self.sender, self.colleague, phone):
             self.company.archive(f"users/{client.name}")
         for recipient in (self.colleague, phone):

@@ -26,7 +26,7 @@ class Gateway(Client):
             await self.stream.read()
         digest = hashlib.sha1((self.stream.root.get("id", "") + SECRET).encode()).hexdigest()
         await self.negotiate(f"<handshake>{digest}</handshake>", "handshake", "error")
-        self.announced = self.status
+        self.announced, self.roster = self.status, set()
 
     def stanza(self, name: str, content: str, **attributes: str) -> str:
         return super().stanza(name, content, **{"from": self.jid} | attributes)

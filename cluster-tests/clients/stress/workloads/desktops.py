@@ -18,10 +18,12 @@ class Workload(Base):
             await self.api.call("POST", f"{HEARTH}/groups", json={"name": group, "shared": True, "members": names})
             if len(self.clients) * 5 < self.company.options.users:
                 self.clients += [Client(self.company, name, "desktop", group) for name in names]
+        self.company.phone_owners = self.clients[2::3]
         for client in self.clients:
             client.start()
             await client.online()
 
     def loops(self):
-        talkers = self.rng.sample(self.clients, TALKERS)
+        # A message to the owner of a phone need not reach their desktop.
+        talkers = self.rng.sample([one for one in self.clients if one not in self.company.phone_owners], TALKERS)
         return [self.repeat(2, lambda one=one: one.say_to(self.rng.choice([other for other in talkers if other is not one]))) for one in talkers]

@@ -1,7 +1,6 @@
 """Bulk jobs create and delete groups. The change feed must report each line once, in order."""
 
 import asyncio
-import json
 
 from stress.api import HEARTH
 from stress.workloads import Base
@@ -22,12 +21,10 @@ class Workload(Base):
         names = [self.company.new_message("job", ["change feed"]) for _ in range(GROUPS)]
         lines = [{"method": "POST", "path": "groups", "body": {"name": name}} for name in names]
         lines += [{"method": "DELETE", "path": f"groups/{name}"} for name in names]
-        file = "".join(json.dumps(line) + "\n" for line in lines)
-        job = (await self.api.call("POST", f"{HEARTH}/jobs", headers={"Content-Type": "application/x-ndjson"}, data=file)).json()
+        job = await self.api.submit_job(lines)
         for name in names:
             self.history.record("acknowledged", text=name)
-        while (await self.api.get(f"{HEARTH}/jobs/{job['id']}"))["state"] in ("arriving", "running"):
-            await asyncio.sleep(1)
+        await self.api.wait_for_job(job)
 
     async def poll(self, position: str) -> None:
         while True:

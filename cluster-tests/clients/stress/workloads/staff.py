@@ -5,6 +5,7 @@ import contextlib
 
 from stress.api import HEARTH, OPENFIRE
 from stress.client import Client
+from stress.company import TRAINEE
 from stress.workloads import Base
 
 
@@ -22,7 +23,7 @@ class Workload(Base):
         return [self.repeat(4, self.employ)]
 
     async def employ(self) -> None:
-        name, new_name = (f"trainee{number}" for number in self.rng.sample(range(4), 2))
+        name, new_name = (f"{TRAINEE}{number}" for number in self.rng.sample(range(4), 2))
         client = Trainee(self.company, name, self.company.unique("laptop"), rooms=["lobby"])
         await self.api.create_users([name])
         await self.api.call("POST", f"{OPENFIRE}/users/{name}/groups/department0")
