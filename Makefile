@@ -299,7 +299,7 @@ bench-cluster: bench-binaries ## Benchmark a three-node cluster against etcd, in
 bench-federation: bench-binaries venv ## Benchmark federation against Prosody (needs root, Prosody and dnsmasq)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_federation.py
 
-bench-overload: bench-binaries venv ## Benchmark login waves, failures and floods (needs root, Prosody, ejabberd and dnsmasq; BENCH, HEARTH_BEFORE)
+bench-overload: bench-binaries venv ## Benchmark login waves, failures, floods and sleeping phones (needs root, Prosody, ejabberd and dnsmasq; BENCH, SCALE, HEARTH_BEFORE)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
 
 bench-storage: bench-binaries venv ## Benchmark the archive's disk use, the start, a cold search and a join (HEARTH_BEFORE, MESSAGES)

@@ -1,6 +1,7 @@
 """Measures three nodes with 1 GiB each and default settings under bursts and floods.
 
-The arguments select among `wave`, `peers`, `failures`, `floods` and `rooms`. `wave` also measures the release in `HEARTH_BEFORE`.
+The arguments select among `wave`, `peers`, `failures`, `floods`, `rooms`, `group`, `phones` (on one node) and `restart`.
+`wave` also measures the release in `HEARTH_BEFORE`. `SCALE=0.1` tries `wave` and the last three with a tenth of the users.
 """
 
 import asyncio
@@ -18,7 +19,7 @@ import requests
 
 from harness import floods
 from harness.chat_api import call, post
-from harness.faults.memory import GIB, MIB, MemoryCap, memory_usage
+from harness.faults.memory import GIB, MemoryCap
 from harness.node import DOMAIN, Node
 from harness.process import cpu_seconds, crash
 from harness.servers.internet import Internet, private_internet
@@ -28,31 +29,30 @@ from harness.waiting import eventually
 from harness.xmpp.bosh import WEB
 from harness.xmpp.crowd import PRESENCE, Client, each, until
 from harness.xmpp.streams import MUC, SM, BackgroundClient
+from tools.large_groups import add_everybody, come_and_go, fill_group, peak_mib, restart_in_turn
 
-WAVE, PEER_WAVE, COMPANY = 2_000, 400, int(os.environ.get("USERS", "5000"))
+SCALE = float(os.environ.get("SCALE", "1"))
+WAVE, ONLINE, SLEEPING, JOINS, PHONES = (round(count * SCALE) for count in (2_000, 2_000, 1_000, 1_000, 1_500))
+PEER_WAVE, COMPANY = 400, int(os.environ.get("USERS", "5000"))
 FLOOD_SECONDS = 15
 PARTNERS, REMOTE_OCCUPANTS = 500, 5_000
 # The limit in Debian's configuration of Prosody, and for how long the peer keeps it.
 PEER_BYTES_PER_S, LIMITED_SECONDS = 30_000, 30
 
 
-def cluster(internet: Internet, binary: str = "") -> Hearth:
-    return Hearth(internet, size=3, config=WEB, binary=binary, faults=[MemoryCap(GIB)])
+def cluster(internet: Internet, binary: str = "", size: int = 3) -> Hearth:
+    return Hearth(internet, size=size, config=WEB, binary=binary, faults=[MemoryCap(GIB)])
 
 
 def names(count: int) -> list[str]:
     return [f"user{number}" for number in range(count)]
 
 
-def add_group(hearth: Hearth, name: str, members: list[str], is_shared: bool) -> None:
+def add_group(hearth: Hearth, name: str, members: list[str]) -> None:
     for first in range(0, len(members), 500):
         users = [{"username": member, "password": "secret"} for member in members[first : first + 500]]
         assert hearth.node.api("POST", "/users", json={"users": users}).ok
-    assert call(hearth.node, "POST", "/groups", json={"name": name, "shared": is_shared, "members": members}).ok
-
-
-def peak_mib(hearth: Hearth) -> int:
-    return max(memory_usage(node.process.pid).peak_resident for node in hearth.running()) // MIB
+    assert call(hearth.node, "POST", "/groups", json={"name": name, "members": members}).ok
 
 
 async def login_wave(what: str, server: Server, pids: list[int], count: int) -> float:
@@ -76,7 +76,7 @@ async def login_wave(what: str, server: Server, pids: list[int], count: int) -> 
 
 def wave_at_hearth(internet: Internet, what: str, count: int, binary: str = "") -> float:
     with cluster(internet, binary) as hearth:
-        add_group(hearth, "Everybody", names(count), is_shared=True)
+        add_everybody(hearth, names(count))
         return asyncio.run(login_wave(what, hearth, [node.process.pid for node in hearth.nodes], count))
 
 
@@ -141,7 +141,7 @@ async def lose_nodes(hearth: Hearth) -> None:
 
 def failures(internet: Internet) -> None:
     with cluster(internet) as hearth:
-        add_group(hearth, "Everybody", names(COMPANY), is_shared=True)
+        add_everybody(hearth, names(COMPANY))
         asyncio.run(lose_nodes(hearth))
 
 
@@ -182,7 +182,7 @@ def ordinary_work(hearth: Hearth, ann: BackgroundClient, bob: BackgroundClient) 
 def flooding(internet: Internet) -> None:
     for flood in (floods.key, floods.user, floods.guest, floods.peer, floods.address):
         with cluster(internet) as hearth, hearth.setting("xmpp.auth.anonymous", "true"), scripted_peers(hearth) as start_peer:
-            add_group(hearth, "Absent", [floods.FLOODER, *floods.GROUP], is_shared=False)
+            add_group(hearth, "Absent", [floods.FLOODER, *floods.GROUP])
             ann, bob, _ = hearth.online("ann"), hearth.online("bob"), hearth.account("cid")
             with in_background(functools.partial(flood, hearth, *([start_peer()] if flood is floods.peer else []))):
                 time.sleep(2)
@@ -218,7 +218,24 @@ def rooms(internet: Internet) -> None:
         print(f"A remote room of {REMOTE_OCCUPANTS}, through another node: {len(bob.pending('presence', containing=remote))} occupants arrived")
 
 
+def group_job(internet: Internet) -> None:
+    with cluster(internet) as hearth:
+        users = names(ONLINE + SLEEPING)
+        asyncio.run(fill_group(hearth, users[:ONLINE], users[ONLINE:], JOINS))
+
+
+def phones(internet: Internet) -> None:
+    with cluster(internet, size=1) as hearth:
+        asyncio.run(come_and_go(hearth, names(PHONES)))
+
+
+def restart(internet: Internet) -> None:
+    with cluster(internet) as hearth:
+        asyncio.run(restart_in_turn(hearth, names(PHONES)))
+
+
 BENCHMARKS = {"wave": wave, "peers": peers, "failures": failures, "floods": flooding, "rooms": rooms}
+BENCHMARKS |= {"group": group_job, "phones": phones, "restart": restart}
 
 if __name__ == "__main__":
     _, files = resource.getrlimit(resource.RLIMIT_NOFILE)

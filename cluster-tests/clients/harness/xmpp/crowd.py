@@ -41,6 +41,10 @@ class Client(asyncio.Protocol):
         self.tail = b""
         self.awaited: tuple[re.Pattern[bytes], asyncio.Future[bytes]] | None = None
 
+    @property
+    def jid(self) -> str:
+        return f"{self.name}@{self.domain}/{self.resource}"
+
     def connection_lost(self, _: Exception | None) -> None:
         self.is_open = False
         if self.awaited and not self.awaited[1].done():
@@ -59,7 +63,7 @@ class Client(asyncio.Protocol):
             self.handled += presences + iqs + count(b"<message ")
             if count(b"<r "):
                 self.send(f"<a xmlns='{SM}' h='{self.handled}'/>")
-        for attributes, child in re.findall(rb"<iq ([^>]*type='get'[^>]*)><(ping|query)", data) if iqs else ():
+        for attributes, child in re.findall(rb"<iq ([^>]*type='get'[^>]*)><(ping|query)", data) if iqs and b"type='get'" in data else ():
             request = dict(re.findall(r"(\w+)='([^']*)'", attributes.decode()))
             self.send(f"<iq type='result' id='{request['id']}' to='{request.get('from', self.domain)}'>{INFO if child == b'query' else ''}</iq>")
         if self.awaited and not self.awaited[1].done() and (found := self.awaited[0].search(text)):
@@ -94,8 +98,8 @@ class Client(asyncio.Protocol):
         id = f"q{next(serials)}"
         return await self.ask(f"<iq type='{kind}' id='{id}'>{payload}</iq>", f"<iq [^>]*id='{id}'[^>]*>")
 
-    async def log_in(self, port: int, is_managed: bool = False) -> Self:
-        """Logs in as a guest if it has no name."""
+    async def authenticate(self, port: int) -> None:
+        self.is_managed = False
         loop = asyncio.get_running_loop()
         header = f"<stream:stream to='{self.domain}' version='1.0' xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'>"
         self.transport, _ = await loop.create_connection(lambda: self, "127.0.0.1", port, local_addr=(self.source, 0))
@@ -106,13 +110,24 @@ class Client(asyncio.Protocol):
         await self.ask(header, "</stream:features>")
         await (self.scram() if self.name else self.ask(f"<auth xmlns='{SASL}' mechanism='ANONYMOUS'>=</auth>", "<success"))
         await self.ask(header, "</stream:features>")
-        bound = await self.iq("set", f"<bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{next(serials)}</resource></bind>")
+
+    async def log_in(self, port: int, is_managed: bool = False) -> Self:
+        """Logs in as a guest if it has no name."""
+        await self.authenticate(port)
+        self.resource = next(serials)
+        bound = await self.iq("set", f"<bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{self.resource}</resource></bind>")
         if b"result" not in bound:
             raise ConnectionError(bound.decode())
         if is_managed:
-            await self.ask(f"<enable xmlns='{SM}' resume='true'/>", "<enabled")
+            self.enabled = await self.ask(f"<enable xmlns='{SM}' resume='true'/>", "<enabled[^>]*>")
             self.is_managed, self.tail = True, b""
         return self
+
+    async def resume_session(self, port: int) -> bool:
+        await self.authenticate(port)
+        self.is_managed, self.tail = True, b""
+        (previd,) = re.findall(r" id='([^']*)'", self.enabled.decode())
+        return await self.ask(f"<resume xmlns='{SM}' previd='{previd}' h='{self.handled}'/>", "<resumed|<failed") == b"<resumed"
 
     async def scram(self) -> None:
         """SCRAM-SHA-1 (RFC 5802), with which real clients spare the server the hashing."""
