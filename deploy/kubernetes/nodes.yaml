@@ -87,6 +87,9 @@ spec:
               valueFrom: {secretKeyRef: {name: "hearth", key: admin-password, optional: true}}
             - name: HEARTH_API_SECRET
               valueFrom: {secretKeyRef: {name: "hearth", key: api-secret, optional: true}}
+            # Caches and buffers follow the memory request. Without one, this is 0 and they follow the machine.
+            - name: HEARTH_AVAILABLE_MEMORY_BYTES
+              valueFrom: {resourceFieldRef: {resource: requests.memory, divisor: "1"}}
           ports:
             - {name: cluster, containerPort: 5275}
             - {name: files, containerPort: 5443}

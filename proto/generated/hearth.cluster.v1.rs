@@ -263,6 +263,17 @@ pub struct StatusResponse {
     pub inodes_free: u64,
     #[prost(uint64, tag = "34")]
     pub inodes_total: u64,
+    /// What its memory consists of. Releases before format 5 send none.
+    #[prost(message, repeated, tag = "35")]
+    pub memory_parts: ::prost::alloc::vec::Vec<MemoryPart>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MemoryPart {
+    /// A newer release may send names that the receiver does not know.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub bytes: u64,
 }
 /// The keys of a node's configuration that affect the whole cluster.
 #[derive(Clone, PartialEq, ::prost::Message)]

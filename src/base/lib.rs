@@ -6,7 +6,7 @@
 //! config                  the configuration of a node
 //! telemetry               logging, request tracing, metrics and health checks
 //! worker, system          background tasks; TCP listeners and uptime
-//! memory                  the memory budget for work in flight
+//! memory                  the memory budget, cache sizes, and what each part holds
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
 //! groupjid, userref       references to groups and users
 //! guests                  the usernames of anonymous clients

@@ -135,7 +135,7 @@ pub fn open<'a>(
     mode: StartMode,
 ) -> BoxFuture<'a, Result<RaftNode<Actors>, OpenError>> {
     let engine = engine.unwrap_or(Engine::Sled {
-        cache_bytes: config.cache_bytes,
+        cache_bytes: config.page_cache_bytes(),
     });
     Box::pin(open_with(dir, engine, config, actors, mode))
 }

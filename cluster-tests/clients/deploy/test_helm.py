@@ -145,6 +145,11 @@ def test_the_seeds_are_the_first_voters_and_scaling_restarts_no_pod(replicas, vo
 
 
 @pytest.mark.needs("helm")
+def test_a_node_is_told_its_memory_request_in_bytes():
+    sources = {one["name"]: one["valueFrom"] for one in node_pod({})["spec"]["containers"][0]["env"]}
+    assert sources["HEARTH_AVAILABLE_MEMORY_BYTES"] == {"resourceFieldRef": {"resource": "requests.memory", "divisor": "1"}}
+
+
 def test_a_change_of_the_configuration_restarts_the_pods():
     assert node_pod({"config": {"xmpp": {"archive_days": 1}}}) != node_pod({})
 

@@ -69,6 +69,7 @@ persistence:
   accessModes: [ReadWriteOnce]
   annotations: {}
 
+# A node sizes its caches and buffers from the memory request.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
 

@@ -23,6 +23,8 @@ pub struct Limits {
     pub idle_s: u64,
     /// The maximum number of open connections. Further ones wait in the listen backlog.
     pub connections: usize,
+    /// The memory from which caches and the budget are sized, if that is less than the detected limit. 0 is unset.
+    pub available_memory_bytes: usize,
     /// The memory for work in flight, in bytes. 0 derives it from the available memory.
     pub memory_bytes: usize,
 }
@@ -38,6 +40,7 @@ impl Default for Limits {
             request_timeout_s: 30,
             idle_s: 75,
             connections: 10_000,
+            available_memory_bytes: 0,
             memory_bytes: 0,
         }
     }

@@ -54,7 +54,7 @@ impl Config {
             ("limits.connections", to_u64(limits.connections), COUNT),
             ("throttle.window_s", throttle.window_s, SECONDS),
             ("throttle.remembered", to_u64(throttle.remembered), COUNT),
-            ("store.cache_bytes", store.cache_bytes, STORE_BYTES),
+            ("store.cache_bytes", store.page_cache_bytes(), STORE_BYTES),
             ("store.snapshot_log_bytes", store.snapshot_log_bytes, STORE_BYTES),
             ("store.snapshot_log_entries", store.snapshot_log_entries, COUNT),
             ("store.kept_log_bytes", store.kept_log_bytes, 0..=*STORE_BYTES.end()),

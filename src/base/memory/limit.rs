@@ -1,7 +1,7 @@
 //! How much memory the machine, the container and the process limits allow.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustix::process::{Resource, getrlimit};
 
@@ -15,7 +15,6 @@ pub fn available() -> Option<usize> {
 
 /// The machine's memory, and the limits of this process's cgroup and its ancestors.
 fn of_system(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
-    let number = |path: &Path| read(path)?.trim().parse::<u64>().ok();
     let machine = read(Path::new("/proc/meminfo")).and_then(|text| {
         let kib = text
             .lines()
@@ -26,40 +25,90 @@ fn of_system(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
             .ok()?
             .checked_mul(1024)
     });
-    let groups = read(Path::new("/proc/self/cgroup")).unwrap_or_default();
-    let own = groups
+    let [groups, mounts] = ["/proc/self/cgroup", "/proc/self/mountinfo"]
+        .map(|path| read(Path::new(path)).unwrap_or_default());
+    let files = mounts
         .lines()
-        .find_map(|line| line.strip_prefix("0::/"))
-        .unwrap_or_default();
-    let root = Path::new("/sys/fs/cgroup");
-    let version_2 = Path::new(own)
-        .ancestors()
-        .map(|group| number(&root.join(group).join("memory.max")));
-    let version_1 = number(&root.join("memory/memory.limit_in_bytes"));
-    version_2.chain([version_1, machine]).flatten().min()
+        .filter_map(|mount| limit_files(mount, &groups));
+    let limits = files
+        .flatten()
+        .filter_map(|path| read(&path)?.trim().parse::<u64>().ok());
+    limits.chain(machine).min()
+}
+
+/// The files that limit this process's memory, if a line of `mountinfo` is a cgroup hierarchy. See cgroups(7).
+fn limit_files(mount: &str, groups: &str) -> Option<Vec<PathBuf>> {
+    let has = |list: &str, name: &str| list.split(',').any(|one| one == name);
+    let (location, file_system) = mount.split_once(" - ")?;
+    let (controller, names): (&str, &[&str]) = match file_system.split(' ').collect::<Vec<_>>()[..]
+    {
+        // Above `memory.high`, the kernel throttles the process.
+        ["cgroup2", ..] => ("", &["memory.max", "memory.high"]),
+        ["cgroup", _, options] if has(options, "memory") => ("memory", &["memory.limit_in_bytes"]),
+        _ => return None,
+    };
+    let own = groups.lines().find_map(|line| {
+        let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
+        has(controllers, controller).then_some(Path::new(path))
+    })?;
+    // A container may have only its own subtree mounted.
+    let unescape = |path: &str| PathBuf::from(path.replace("\\040", " ").replace("\\134", "\\"));
+    let mut paths = location.split(' ').skip(3).map(unescape);
+    let (subtree, mount_point) = (paths.next()?, paths.next()?);
+    let enclosing = own.strip_prefix(subtree).ok()?.ancestors();
+    let dirs = enclosing.map(|group| mount_point.join(group));
+    Some(
+        dirs.flat_map(|dir| names.iter().map(move |name| dir.join(name)))
+            .collect(),
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const MACHINE: Option<u64> = Some(2048 * 1024);
+
+    /// The result if only the file `limited` has a limit, of 1000.
+    fn found(mounts: &str, groups: &str, limited: &str) -> Option<u64> {
+        of_system(|path| {
+            let text = match path.to_str()? {
+                "/proc/meminfo" => "MemTotal:        2048 kB\nMemFree: 1 kB\n",
+                "/proc/self/cgroup" => groups,
+                "/proc/self/mountinfo" => mounts,
+                path if path == limited => "1000\n",
+                path if path.ends_with("limit_in_bytes") => "9223372036854771712\n",
+                _ => "max\n",
+            };
+            Some(text.to_owned())
+        })
+    }
+
     #[test]
     fn the_smallest_limit_of_the_machine_and_all_enclosing_cgroups_counts() {
-        let with = |slice: &'static str| {
-            of_system(move |path| {
-                let text = match path.to_str()? {
-                    "/proc/meminfo" => "MemTotal:        2048 kB\nMemFree: 1 kB\n",
-                    "/proc/self/cgroup" => "0::/system.slice/hearth.service\n",
-                    "/sys/fs/cgroup/system.slice/hearth.service/memory.max" => "max\n",
-                    "/sys/fs/cgroup/system.slice/memory.max" => slice,
-                    _ => return None,
-                };
-                Some(text.to_owned())
-            })
-        };
-        assert_eq!(
-            [with("max\n"), with("1000\n")],
-            [Some(2048 * 1024), Some(1000)]
-        );
+        let mounts = "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n30 22 0:26 / /cg rw shared:4 - cgroup2 cgroup2 rw\n";
+        let with = |file: &str| found(mounts, "0::/slice/hearth\n", file);
+        for group in ["/cg", "/cg/slice", "/cg/slice/hearth"] {
+            assert_eq!(with(&format!("{group}/memory.max")), Some(1000));
+            assert_eq!(with(&format!("{group}/memory.high")), Some(1000));
+        }
+        assert_eq!(with("/cg/slice/other/memory.max"), MACHINE);
+    }
+
+    #[test]
+    fn nested_cgroups_of_version_1_count_on_a_host_and_in_a_container() {
+        let groups = "5:cpu:/other\n4:blkio,memory:/pod\\x2d1/hearth\n0::/\n";
+        for (subtree, group, expected) in [
+            ("/", "/cg/pod\\x2d1/hearth", Some(1000)),
+            ("/", "/cg/pod\\x2d1", Some(1000)),
+            ("/", "/cg/other", MACHINE),
+            ("/pod\\134x2d1", "/cg/hearth", Some(1000)),
+            ("/pod\\134x2d1/hearth", "/cg", Some(1000)),
+            ("/other", "/cg", MACHINE),
+        ] {
+            let mounts = format!("30 22 0:26 {subtree} /cg ro - cgroup cgroup rw,blkio,memory\n");
+            let file = format!("{group}/memory.limit_in_bytes");
+            assert_eq!(found(&mounts, groups, &file), expected, "{subtree} {group}");
+        }
     }
 }

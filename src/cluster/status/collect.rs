@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, join_all};
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
+use hearth_base::memory::Breakdown;
 use hearth_base::telemetry::health::{Finding, Findings, Severity};
 use hearth_base::telemetry::metrics::process;
 use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_EXPIRY;
@@ -82,6 +83,7 @@ impl Cluster {
         let identity = self.group.node().identity();
         let [disk_free, disk_size] = process::disk(&self.own.data_dir).unwrap_or_default();
         let [inodes_free, inodes_total] = process::inodes(&self.own.data_dir).unwrap_or_default();
+        let memory = Breakdown::now();
         StatusResponse {
             uuid: identity.uuid.into_bytes().to_vec().into(),
             node: identity.node_id,
@@ -96,7 +98,8 @@ impl Cluster {
             applied: self.group.applied(),
             checksum: checksum.map(|sum| sum.to_vec().into()),
             draining: self.own.is_draining(),
-            memory: process::memory().unwrap_or(0),
+            memory: memory.resident.unwrap_or(0),
+            memory_parts: memory.parts.into_iter().map(encode_memory_part).collect(),
             disk_free,
             disk_size,
             disk_reserve: self.disk_reserve(disk_size),
@@ -396,6 +399,11 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         lag: last.saturating_sub(own.applied),
         draining: own.draining,
         memory: own.memory,
+        memory_parts: own
+            .memory_parts
+            .into_iter()
+            .map(|part| (part.name, part.bytes))
+            .collect(),
         disk: [own.disk_free, own.disk_size],
         disk_reserve: own.disk_reserve,
         migration: own.migration,
@@ -412,6 +420,11 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         config: own.config,
         inodes: [own.inodes_free, own.inodes_total],
     }
+}
+
+fn encode_memory_part((name, bytes): (&str, u64)) -> wire::MemoryPart {
+    let name = name.to_owned();
+    wire::MemoryPart { name, bytes }
 }
 
 fn encode_finding(finding: Finding) -> wire::HealthFinding {

@@ -58,6 +58,8 @@ pub struct NodeReport {
     pub checksum: Option<(u64, Bytes)>,
     /// The memory of the process, in bytes; 0 if it is not known.
     pub memory: u64,
+    /// The name and size of each part of that memory. Older releases send none.
+    pub memory_parts: Vec<(String, u64)>,
     /// The free space and the size of the disk with its data, in bytes.
     pub disk: [u64; 2],
     /// The free space that it keeps for deletions and its own upkeep, in bytes; 0 for older releases.

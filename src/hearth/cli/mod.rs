@@ -139,7 +139,11 @@ impl Settings {
             .as_deref()
             .map_or_else(|| Ok(Config::default()), Config::load)?;
         config.data_dir = self.data_dir.unwrap_or(config.data_dir);
-        config.domain = self.domain.or(domain_from_environment()?).or(config.domain);
+        let domain = from_environment("HEARTH_DOMAIN", Domain::parse)?;
+        config.domain = self.domain.or(domain).or(config.domain);
+        if let Some(bytes) = from_environment("HEARTH_AVAILABLE_MEMORY_BYTES", parse_bytes)? {
+            config.limits.available_memory_bytes = bytes;
+        }
         config.rest.listen = self.rest_listen.unwrap_or(config.rest.listen);
         config.files.listen = self.files_listen.or(config.files.listen);
         let xmpp = &mut config.xmpp;
@@ -156,17 +160,22 @@ impl Settings {
     }
 }
 
+fn parse_bytes(text: &str) -> Result<usize, &'static str> {
+    text.parse()
+        .map_err(|_| "must be a number of bytes, without a unit")
+}
+
 /// An empty variable counts as absent, because Compose passes an unset one on as empty.
-fn domain_from_environment() -> Result<Option<Domain>, ConfigError> {
-    const KEY: &str = "HEARTH_DOMAIN";
-    let text = std::env::var_os(KEY).filter(|text| !text.is_empty());
-    let domain = text
-        .map(|text| Domain::parse(&text.to_string_lossy()))
-        .transpose();
-    domain.map_err(|error| ConfigError::InvalidValue {
+fn from_environment<T, E: ToString>(
+    key: &'static str,
+    parse: fn(&str) -> Result<T, E>,
+) -> Result<Option<T>, ConfigError> {
+    let text = std::env::var_os(key).filter(|text| !text.is_empty());
+    let value = text.map(|text| parse(&text.to_string_lossy())).transpose();
+    value.map_err(|error| ConfigError::InvalidValue {
         file: None,
         line: None,
-        key: KEY,
+        key,
         reason: error.to_string(),
     })
 }

@@ -145,8 +145,7 @@ impl Node {
     }
 
     async fn open(config: Config, options: StartOptions) -> Result<Self, StartError> {
-        let bytes = hearth_base::memory::configure(config.limits.memory_bytes);
-        tracing::debug!(bytes, "set the memory budget for work in flight");
+        hearth_base::memory::configure(&config.limits);
         // Check now rather than when the listeners start: before that, a new node may wait long for others.
         tls::check(&config)?;
         let rest = ApiPorts::bind(&config).map_err(StartError::Port)?;

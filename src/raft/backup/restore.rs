@@ -139,7 +139,7 @@ fn fill(
         .enable_time()
         .build()
         .map_err(disk)?;
-    let cache_bytes = Store::default().cache_bytes;
+    let cache_bytes = Store::default().page_cache_bytes();
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
         Identity::bootstrap(BOOTSTRAP_NODE_ID)?.in_new_cluster()
     })?;

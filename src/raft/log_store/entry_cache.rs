@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use hearth_base::memory::{CacheSize, Charge, Part};
 use openraft::EntryPayload;
 
 use crate::types::Entry;
@@ -20,7 +21,7 @@ impl Default for CacheLimits {
     fn default() -> Self {
         Self {
             entries: 10_000,
-            bytes: 64 * 1024 * 1024,
+            bytes: CacheSize::LOG_ENTRIES.bytes(),
         }
     }
 }
@@ -33,6 +34,7 @@ pub(crate) struct EntryCache {
     /// Index of the first cached entry, or of the next entry if the cache is empty.
     start: u64,
     bytes: usize,
+    charge: Charge,
     /// Entries below this index can be read from the engine.
     written: u64,
     /// How many times the log has been truncated.
@@ -47,6 +49,7 @@ impl EntryCache {
             entries: VecDeque::new(),
             start: next,
             bytes: 0,
+            charge: Part::LogEntries.charge(),
             written: next,
             truncations: 0,
             limits,
@@ -63,7 +66,7 @@ impl EntryCache {
         if self.entries.is_empty() {
             self.start = entry.log_id.index;
         }
-        self.bytes += entry_size(&entry);
+        self.set_bytes(self.bytes + entry_size(&entry));
         self.entries.push_back(entry);
     }
 
@@ -89,7 +92,7 @@ impl EntryCache {
     pub(crate) fn truncate(&mut self, from: u64) {
         while self.start + self.entries.len() as u64 > from {
             match self.entries.pop_back() {
-                Some(entry) => self.bytes -= entry_size(&entry),
+                Some(entry) => self.set_bytes(self.bytes - entry_size(&entry)),
                 None => break,
             }
         }
@@ -124,9 +127,14 @@ impl EntryCache {
         found
     }
 
+    fn set_bytes(&mut self, bytes: usize) {
+        self.bytes = bytes;
+        self.charge.set(bytes);
+    }
+
     fn pop_front(&mut self) {
         if let Some(entry) = self.entries.pop_front() {
-            self.bytes -= entry_size(&entry);
+            self.set_bytes(self.bytes - entry_size(&entry));
             self.start += 1;
         }
     }

@@ -50,7 +50,7 @@ impl StoppedNode {
     /// # Errors
     /// See [`OpenError`].
     pub fn open(dir: &Path) -> Result<Self, OpenError> {
-        let cache_bytes = Store::default().cache_bytes;
+        let cache_bytes = Store::default().page_cache_bytes();
         Self::open_with(dir, &Engine::Sled { cache_bytes })
     }
 

@@ -150,7 +150,7 @@ async fn run(
 
 /// Copies the entries after the snapshot, up to the first that is missing or damaged.
 fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<Mutex<NewLog>>> {
-    let cache_bytes = Store::default().cache_bytes;
+    let cache_bytes = Store::default().page_cache_bytes();
     let mut engine = SledEngine::open(new, cache_bytes)?;
     if let Some(snapshot) = snapshot {
         let (space, key, value) = (Keyspace::Meta, META_PURGED, codec::encode_log_id(snapshot)?);

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError, RwLock};
 
+use hearth_base::memory::{CacheSize, Charge, Part};
 use hearth_state::changes::Entry;
 use tokio::sync::{Mutex, watch};
 
@@ -15,9 +16,30 @@ use super::{BATCH_SIZE, Entries, read};
 /// The maximum number of cached entries.
 const CAPACITY: usize = 256;
 
+struct Cached {
+    number: u64,
+    entry: Arc<Entry>,
+    /// An estimate of the entry's memory.
+    bytes: usize,
+}
+
+impl Cached {
+    fn new((number, entry): (u64, Arc<Entry>)) -> Self {
+        let touches = entry.touches.iter();
+        let sizes = touches.map(|touch| size_of_val(touch) + touch.name.len());
+        let bytes = size_of::<Entry>() + sizes.sum::<usize>();
+        Self {
+            number,
+            entry,
+            bytes,
+        }
+    }
+}
+
 pub(crate) struct Recent {
-    /// The cached entries with their numbers, without gaps.
-    entries: RwLock<VecDeque<(u64, Arc<Entry>)>>,
+    /// The cached entries, without gaps.
+    entries: RwLock<VecDeque<Cached>>,
+    charge: Charge,
     /// The number of the newest entry that a reader has seen in the state.
     newest: watch::Sender<u64>,
     /// Held by the reader that watches the log.
@@ -28,6 +50,7 @@ impl Default for Recent {
     fn default() -> Self {
         Self {
             entries: RwLock::default(),
+            charge: Part::Feed.charge(),
             newest: watch::Sender::new(0),
             watcher: Mutex::default(),
         }
@@ -38,13 +61,13 @@ impl Recent {
     /// The entries from this number on, if it is cached.
     pub(crate) fn from(&self, number: u64) -> Option<Entries> {
         let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
-        let (first, _) = entries.front()?;
-        let skip = usize::try_from(number.checked_sub(*first)?).ok()?;
+        let first = entries.front()?.number;
+        let skip = usize::try_from(number.checked_sub(first)?).ok()?;
         let found: Entries = entries
             .iter()
             .skip(skip)
             .take(BATCH_SIZE)
-            .cloned()
+            .map(|cached| (cached.number, Arc::clone(&cached.entry)))
             .collect();
         (!found.is_empty()).then_some(found)
     }
@@ -85,7 +108,7 @@ impl Recent {
     async fn refill(&self, feed: &Feed, last: u64) {
         let next = {
             let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
-            entries.back().map_or(0, |(number, _)| number + 1)
+            entries.back().map_or(0, |cached| cached.number + 1)
         };
         let first = next.max((last + 1).saturating_sub(BATCH_SIZE as u64));
         let Ok(new) = read(feed, first..last + 1).await else {
@@ -95,9 +118,15 @@ impl Recent {
         if first > next {
             entries.clear(); // there is a gap
         }
-        let known = entries.back().map_or(0, |(number, _)| *number);
-        entries.extend(new.into_iter().filter(|(number, _)| *number > known));
-        let surplus = entries.len().saturating_sub(CAPACITY);
-        entries.drain(..surplus);
+        let known = entries.back().map_or(0, |cached| cached.number);
+        let new = new.into_iter().filter(|(number, _)| *number > known);
+        entries.extend(new.map(Cached::new));
+        let mut bytes: usize = entries.iter().map(|cached| cached.bytes).sum();
+        while (entries.len() > CAPACITY || bytes > CacheSize::FEED.bytes())
+            && let Some(oldest) = entries.pop_front()
+        {
+            bytes -= oldest.bytes;
+        }
+        self.charge.set(bytes);
     }
 }

@@ -5,6 +5,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use hearth_base::memory::{CacheSize, Charge, Part};
 use hearth_state::Authority;
 use hearth_state::permissions::Permissions;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -12,7 +13,6 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::window::SortedWindow;
 use crate::Caller;
 
-const CACHE_BYTES_MAX: usize = 128 << 20;
 const WINDOWS_MAX: usize = 64;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Each build holds a whole window in memory.
@@ -44,6 +44,7 @@ struct Cached {
     id: SortedListId,
     window: Arc<SortedWindow>,
     last_used: Instant,
+    _charge: Charge,
 }
 
 #[derive(Default)]
@@ -55,6 +56,7 @@ struct Windows {
 pub struct SortCache {
     windows: Arc<Mutex<Windows>>,
     builds: Semaphore,
+    max_bytes: usize,
 }
 
 impl Default for SortCache {
@@ -62,13 +64,16 @@ impl Default for SortCache {
         Self {
             windows: Arc::default(),
             builds: Semaphore::new(CONCURRENT_BUILDS),
+            max_bytes: CacheSize::SORTED_LISTS.bytes(),
         }
     }
 }
 
 impl SortCache {
     /// The size limit of one window.
-    pub const WINDOW_BYTES_MAX: usize = 32 << 20;
+    pub fn max_window_bytes(&self) -> usize {
+        self.max_bytes / 4
+    }
 
     /// Waits until another window may be built.
     pub async fn build_permit(&self) -> Option<SemaphorePermit<'_>> {
@@ -99,20 +104,23 @@ impl SortCache {
 
     /// Adds a window, and evicts the least recently used ones beyond the limits.
     pub fn insert(&self, id: SortedListId, window: SortedWindow) {
-        if window.size() > CACHE_BYTES_MAX {
+        if window.size() > self.max_bytes {
             return;
         }
         let mut windows = lock(&self.windows);
         let all = &mut windows.all;
         all.retain(|cached| cached.id != id || cached.window.start != window.start);
         all.sort_by_key(|cached| cached.last_used);
+        let charge = Part::SortedLists.charge();
+        charge.set(window.size());
         all.push(Cached {
             id,
             window: Arc::new(window),
             last_used: Instant::now(),
+            _charge: charge,
         });
         let mut bytes: usize = all.iter().map(|cached| cached.window.size()).sum();
-        while bytes > CACHE_BYTES_MAX || all.len() > WINDOWS_MAX {
+        while bytes > self.max_bytes || all.len() > WINDOWS_MAX {
             bytes -= all.remove(0).window.size();
         }
         if !std::mem::replace(&mut windows.has_sweeper, true) {
@@ -173,8 +181,8 @@ mod tests {
             assert!(has(0));
         }
         assert!(!has(1) && has(2));
-        cache.insert(id(100), window(CACHE_BYTES_MAX / 2));
-        cache.insert(id(101), window(CACHE_BYTES_MAX / 2));
+        cache.insert(id(100), window(cache.max_bytes / 2));
+        cache.insert(id(101), window(cache.max_bytes / 2));
         assert!(!has(100) && has(101));
     }
 }

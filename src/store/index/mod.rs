@@ -244,7 +244,7 @@ impl ArchiveIndex {
         let slot = self.inner.store.read();
         let slot = slot.unwrap_or_else(PoisonError::into_inner);
         let done = match &*slot {
-            Slot::Open(store) => work(store),
+            Slot::Open(store) => work(store).inspect(|_| store.update_charge()),
             Slot::Closed => return Err(io::ErrorKind::NotConnected.into()),
             Slot::NotOpen => {
                 drop(slot);

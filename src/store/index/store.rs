@@ -22,6 +22,7 @@ use fjall::compaction::filter::{
 };
 use fjall::config::FilterPolicy;
 use fjall::{AbstractTree, Database, Keyspace, KeyspaceCreateOptions};
+use hearth_base::memory::{CacheSize, Charge, Part};
 use hearth_state::IndexKey;
 use rustix::io::Errno;
 
@@ -30,8 +31,6 @@ use crate::engine::{Order, damaged, first_in_order};
 
 const STORE_DIR: &str = "marks";
 
-/// The block cache size, in bytes.
-const CACHE_BYTES: u64 = 16 << 20;
 /// The memtable size, in bytes. There can be five memtables. With smaller ones, fjall spends most
 /// of its time on compaction.
 const MEMTABLE_BYTES: u64 = 16 << 20;
@@ -94,6 +93,7 @@ pub(crate) struct IndexStore {
     buffered: ArcSwap<Buffered>,
     /// The lock also serializes writes.
     last_flush: Mutex<Instant>,
+    charge: Charge,
 }
 
 #[derive(Clone)]
@@ -154,6 +154,13 @@ impl IndexStore {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
+    }
+
+    /// Accounts for the block cache, the memtables and the write buffer.
+    pub(super) fn update_charge(&self) {
+        let buffer = self.buffered.load().entries.len() * size_of::<Entry>();
+        self.charge
+            .set(self.db.cache_size() + self.db.write_buffer_size() + buffer as u64);
     }
 
     /// How far the archive is indexed.
@@ -371,7 +378,7 @@ fn open_store(dir: &Path) -> io::Result<IndexStore> {
     let first = Arc::new(AtomicU64::new(0));
     let purge = Arc::new(Purge(Arc::clone(&first)));
     let db = Database::builder(dir.join(STORE_DIR))
-        .cache_size(CACHE_BYTES)
+        .cache_size(CacheSize::ARCHIVE_INDEX.bytes() as u64)
         .max_journaling_size(JOURNAL_BYTES_MAX)
         .max_cached_files(Some(OPEN_FILES))
         .worker_threads(WORKERS)
@@ -396,6 +403,7 @@ fn open_store(dir: &Path) -> io::Result<IndexStore> {
         first,
         buffered: ArcSwap::from_pointee(Buffered { entries, position }),
         last_flush: Mutex::new(Instant::now()),
+        charge: Part::ArchiveIndex.charge(),
     })
 }
 

@@ -313,6 +313,7 @@ impl Exclusive {
             })?;
             let mut state = table.state_mut();
             state.current.memtable = state.after_flush.take().unwrap_or_default();
+            table.memtable_charge.set(state.current.memtable.bytes);
         }
         Ok(())
     }
@@ -336,6 +337,7 @@ impl Exclusive {
         let _open = self.segments.keep_open()?;
         for table in &self.segments.tables {
             *table.state_mut() = State::default();
+            table.memtable_charge.set(0);
         }
         match fs::remove_dir_all(&self.segments.dir) {
             // A mount point is only emptied.

@@ -1,6 +1,7 @@
 //! One table: reads of its memtable over its segments, and writes to the memtable.
 
 use std::fs::{DirBuilder, File};
+use std::hash::Hash;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::DirBuilderExt;
@@ -10,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, Rw
 use std::time::Instant;
 
 use bytes::Bytes;
+use hearth_base::memory::{CacheSize, Charge, Part};
 use hearth_state::tables::{KeyRanges, intersection, locate};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
@@ -20,9 +22,6 @@ use super::memtable::Memtable;
 use super::segment::{BlockInfo, Records, Segment};
 use crate::engine::{Keyspace, Op, Order, damaged};
 
-/// The memory for the indexes of segments, and for decompressed blocks, in bytes.
-const INDEX_CACHE_BYTES: u64 = 24 << 20;
-const BLOCK_CACHE_BYTES: u64 = 8 << 20;
 /// About how many items each cache holds.
 const CACHED_ITEMS: usize = 1024;
 
@@ -30,6 +29,31 @@ const CACHED_ITEMS: usize = 1024;
 pub(super) struct Caches {
     indexes: Cache<(Keyspace, u64), Arc<Vec<BlockInfo>>, Size>,
     blocks: Cache<(Keyspace, u64, usize), Arc<Records>, Size>,
+    charge: Charge,
+}
+
+impl Caches {
+    /// Looks in one of the caches, and on a miss adds what `read` returns.
+    fn get<K: Clone + Eq + Hash, V>(
+        &self,
+        cache: &Cache<K, Arc<V>, Size>,
+        key: &K,
+        read: impl FnOnce() -> io::Result<V>,
+    ) -> io::Result<Arc<V>>
+    where
+        Size: Weighter<K, Arc<V>>,
+    {
+        let mut is_miss = false;
+        let found = cache.get_or_insert_with(key, || {
+            is_miss = true;
+            read().map(Arc::new)
+        });
+        if is_miss {
+            self.charge
+                .set(self.indexes.weight() + self.blocks.weight());
+        }
+        found
+    }
 }
 
 #[derive(Clone)]
@@ -50,9 +74,11 @@ impl<K> Weighter<K, Arc<Records>> for Size {
 
 impl Default for Caches {
     fn default() -> Self {
+        let bytes = |size: CacheSize| size.bytes() as u64;
         Self {
-            indexes: Cache::with_weighter(CACHED_ITEMS, INDEX_CACHE_BYTES, Size),
-            blocks: Cache::with_weighter(CACHED_ITEMS, BLOCK_CACHE_BYTES, Size),
+            indexes: Cache::with_weighter(CACHED_ITEMS, bytes(CacheSize::SEGMENT_INDEXES), Size),
+            blocks: Cache::with_weighter(CACHED_ITEMS, bytes(CacheSize::SEGMENT_BLOCKS), Size),
+            charge: Part::Segments.charge(),
         }
     }
 }
@@ -62,6 +88,8 @@ pub(super) struct Table {
     pub dir: PathBuf,
     caches: Arc<Caches>,
     state: RwLock<State>,
+    /// The size of the current memtable, whose values the next one shares.
+    pub memtable_charge: Charge,
     next_id: AtomicU64,
     /// Whether an earlier process or a failed flush may have left files behind.
     pub has_leftovers: AtomicBool,
@@ -104,6 +132,7 @@ impl Table {
             space,
             dir,
             caches,
+            memtable_charge: Part::Memtables.charge(),
             next_id: AtomicU64::new(last_id.unwrap_or(0) + 1),
             has_leftovers,
             has_damaged_manifest: AtomicBool::new(is_rebuilt),
@@ -173,6 +202,7 @@ impl Table {
                 memtable.hides_since.get_or_insert_with(Instant::now);
             }
         }
+        self.memtable_charge.set(current.memtable.bytes);
     }
 
     pub(super) fn get(&self, key: u64) -> io::Result<Option<Bytes>> {
@@ -264,10 +294,9 @@ impl Table {
     }
 
     fn index(&self, segment: &Segment) -> io::Result<Arc<Vec<BlockInfo>>> {
-        let read = || segment.read_index(&segment.open()?).map(Arc::new);
-        self.caches
-            .indexes
-            .get_or_insert_with(&(self.space, segment.info.id), read)
+        let read = || segment.read_index(&segment.open()?);
+        let key = (self.space, segment.info.id);
+        self.caches.get(&self.caches.indexes, &key, read)
     }
 
     fn block(
@@ -276,10 +305,9 @@ impl Table {
         number: usize,
         block: &BlockInfo,
     ) -> io::Result<Arc<Records>> {
-        let read = || block.decode(&block.read(&segment.open()?)?).map(Arc::new);
-        self.caches
-            .blocks
-            .get_or_insert_with(&(self.space, segment.info.id, number), read)
+        let read = || block.decode(&block.read(&segment.open()?)?);
+        let key = (self.space, segment.info.id, number);
+        self.caches.get(&self.caches.blocks, &key, read)
     }
 
     /// Has the keys checked for damage, and names them in the error.

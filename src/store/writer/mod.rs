@@ -19,6 +19,7 @@ use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use hearth_base::memory::Part;
 use hearth_base::telemetry::metrics::{Bound, FLUSH_JOBS, FLUSH_TIME};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 
@@ -118,7 +119,9 @@ impl Writer {
     }
 
     async fn enqueue(&self, job: Job, is_urgent: bool) -> io::Result<()> {
-        let bytes = job.ops.iter().map(Op::size).sum();
+        let bytes: usize = job.ops.iter().map(Op::size).sum();
+        let charge = Part::LogQueue.charge();
+        charge.set(bytes);
         // Charging a minimum per job bounds the number of jobs.
         let permits = u32::try_from(bytes)
             .unwrap_or(QUEUE_BYTES)
@@ -136,6 +139,7 @@ impl Writer {
             bytes,
             is_urgent,
             _permits: permits,
+            _charge: charge,
         }) {
             Ok(())
         } else {

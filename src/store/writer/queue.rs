@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use hearth_base::memory::Charge;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Job;
@@ -28,6 +29,7 @@ pub(crate) struct QueuedJob {
     /// Whether it ends the lingering.
     pub is_urgent: bool,
     pub _permits: OwnedSemaphorePermit,
+    pub _charge: Charge,
 }
 
 /// What the writer's thread is doing.
@@ -194,6 +196,7 @@ mod tests {
             bytes,
             is_urgent: durable,
             _permits,
+            _charge: hearth_base::memory::Part::LogQueue.charge(),
         }
     }
 

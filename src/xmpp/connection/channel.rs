@@ -17,13 +17,14 @@ use tokio::time::{sleep, timeout, timeout_at};
 
 use super::channel_binding::ChannelBinding;
 use super::intake::{Intake, RETRY_INTERVAL};
+use super::output;
 use super::rate_limit::ClientRateLimiter;
 use super::tls::Acceptor;
 use super::transport::ClientSocket;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Timeout of one flush. A client that takes longer is gone or has stopped reading.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout of each step in closing a stream.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most whitespace to skip before a TLS handshake, in bytes.
@@ -276,6 +277,7 @@ impl Channel {
         if self.pending.is_empty() {
             return Ok(());
         }
+        let _memory = output::hold(self.pending.iter().map(String::len).sum());
         let written = timeout(WRITE_TIMEOUT, self.write()).await;
         written
             .map_err(|_| StreamEnd::ConnectionLost)?

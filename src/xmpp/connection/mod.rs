@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! admission, rate_limit   connection limits; per-client limits on stanzas and bytes
-//! intake                  the memory of unfinished input
+//! intake, output          the memory of unfinished input, and of unwritten output
 //! proxy_protocol          the PROXY protocol, versions 1 and 2
 //! tls, tls_stream         the TLS handshake; a TLS connection without idle buffers
 //! channel_binding         TLS channel binding data for SASL
@@ -15,6 +15,7 @@ pub(crate) mod bosh;
 pub(crate) mod channel;
 pub mod channel_binding;
 pub(crate) mod intake;
+pub(crate) mod output;
 pub mod proxy_protocol;
 pub(crate) mod rate_limit;
 pub(crate) mod tls;

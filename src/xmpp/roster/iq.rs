@@ -8,6 +8,7 @@ use hearth_service::rosters::version;
 use hearth_xml::Element;
 use hearth_xml::ns;
 
+use crate::connection::output;
 use crate::iq::{IqRequest, IqResult, IqTarget};
 use crate::roster;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -19,7 +20,7 @@ impl IqRequest<'_> {
         }
         match self.is_set {
             true => self.set_roster_item().await,
-            false => Ok(self.get_roster()),
+            false => output::build_when_room(|| self.get_roster()).await,
         }
     }
 

@@ -70,6 +70,9 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: admin-password, optional: true}}
             - name: HEARTH_API_SECRET
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: api-secret, optional: true}}
+            # Caches and buffers follow the memory request. Without one, this is 0 and they follow the machine.
+            - name: HEARTH_AVAILABLE_MEMORY_BYTES
+              valueFrom: {resourceFieldRef: {resource: requests.memory, divisor: "1"}}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

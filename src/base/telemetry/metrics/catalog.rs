@@ -164,6 +164,9 @@ metrics! {
     SESSIONS: Gauge = "hearth_sessions";
     /// Client sessions on this node.
     NODE_SESSIONS: Gauge = "hearth_node_sessions";
+    /// Memory by the part of the node that holds it. The part `unexplained` is the resident memory
+    /// minus all other parts, and includes the replicated state.
+    MEMORY_BYTES: Gauge = "hearth_memory_bytes" [part];
     /// CPU time used, user and system.
     PROCESS_CPU_SECONDS_TOTAL: Counter = "process_cpu_seconds_total";
     /// Resident memory.

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use super::instruments::to_f64;
 use super::{Page, catalog};
+use crate::memory::Breakdown;
 
 /// Clock ticks per second in `/proc`. It is 100 on every architecture.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -15,11 +16,15 @@ pub fn write(page: &mut Page) {
     let [stat, status, limits, machine] =
         ["self/stat", "self/status", "self/limits", "stat"].map(read);
     let of_status = |key: &str| number_after(&status, key);
+    let memory = Breakdown::now();
+    for (part, bytes) in memory.parts {
+        page.count(catalog::MEMORY_BYTES, [part], bytes);
+    }
     let values = [
         (catalog::PROCESS_CPU_SECONDS_TOTAL, cpu_seconds(&stat)),
         (
             catalog::PROCESS_RESIDENT_MEMORY_BYTES,
-            of_status("VmRSS:").map(|kib| kib * 1024.0),
+            memory.resident.map(to_f64),
         ),
         (
             catalog::PROCESS_OPEN_FDS,
@@ -46,8 +51,14 @@ pub fn write(page: &mut Page) {
 
 /// The resident memory, in bytes.
 pub fn memory() -> Option<u64> {
-    let kib = number_after(&read("self/status"), "VmRSS:")?;
-    Some(kib as u64 * 1024)
+    resident().map(|[all, _]| all)
+}
+
+/// The resident memory, and how much of it is mapped files, in bytes.
+pub(crate) fn resident() -> Option<[u64; 2]> {
+    let status = read("self/status");
+    let bytes = |key| number_after(&status, key).map(|kib| kib as u64 * 1024);
+    Some([bytes("VmRSS:")?, bytes("RssFile:").unwrap_or(0)])
 }
 
 /// The CPU time used so far, in seconds.

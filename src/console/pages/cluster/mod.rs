@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! nodes, node             the cluster page, and one node
+//! memory                  what the memory of a node consists of
 //! health                  the result of the health checks, and the next node to restart
 //! history                 charts of the last 30 days
 //! incidents, logs         current and past findings; recent warnings and errors
@@ -20,5 +21,6 @@ pub(crate) mod import_report;
 pub(crate) mod incidents;
 pub(crate) mod jobs;
 pub(crate) mod logs;
+mod memory;
 pub(crate) mod node;
 pub(crate) mod nodes;

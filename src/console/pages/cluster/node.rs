@@ -1,4 +1,4 @@
-//! The page of one node: status, charts, background tasks, recent warnings and operator actions.
+//! The page of one node: status, charts, memory, background tasks, recent warnings and operator actions.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use tokio::time::timeout;
 
 use super::nodes::{selected_node, state};
-use super::{certificates, history, logs};
+use super::{certificates, history, logs, memory};
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
@@ -36,6 +36,8 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     )
     .await;
     let charts = charts?;
+    let report = member.report.as_ref();
+    let memory_parts = report.map_or(&[][..], |own| &own.memory_parts);
     let main = html! {
         h1 { (display_name(member)) " " small { (call.value("state", state(&overview, member))) } }
         (call.block("figures", details(call, member)))
@@ -43,6 +45,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (actions(call, &overview, member))
         h2 { "Last hour" a href={ "history?node=" (member.id) } { "Full history" } }
         (charts)
+        (call.block("memory-parts", memory::parts(memory_parts)))
         h2 { "Background tasks" }
         (call.block("workers", workers(member)))
         h2 { "Recent warnings" a href={ "logs?node=" (member.id) } { "All recent lines" } }

@@ -3,8 +3,7 @@
 use actix_web::http::StatusCode;
 use hearth_base::telemetry::trace;
 use hearth_service::pagination::{
-    Cursor, CursorVersion, RowOrder, Sort, SortCache, SortKey, SortedListId, SortedWindow,
-    WindowBuilder,
+    Cursor, CursorVersion, RowOrder, Sort, SortKey, SortedListId, SortedWindow, WindowBuilder,
 };
 
 use super::scanner::Scanner;
@@ -88,8 +87,8 @@ async fn build_window(
 ) -> Result<SortedWindow> {
     let (_permit, max_bytes) = match list.is_pinned {
         true => {
-            let permit = list.call.service.pagination.sort_cache.build_permit().await;
-            (permit, SortCache::WINDOW_BYTES_MAX)
+            let cache = &list.call.service.pagination.sort_cache;
+            (cache.build_permit().await, cache.max_window_bytes())
         }
         false => (None, UNCACHED_WINDOW_BYTES),
     };

@@ -12,6 +12,7 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_base::jid::{Jid, Localpart};
+use hearth_base::memory::{CacheSize, Charge, Part};
 use hearth_state::Refusal;
 use hearth_state::messages::room_index_key;
 use quick_cache::sync::{Cache, DefaultLifecycle};
@@ -26,8 +27,6 @@ use super::viewer::room_of;
 use super::{ArchiveError, ArchiveManager, ChatMessage, Owner, PAGE_READS_MAX, Presenter, Stored};
 use crate::{AuditText, Caller, ServiceError};
 
-/// The memory for the inboxes of all users, in bytes.
-const CACHE_BYTES: u64 = 32 << 20;
 /// How many inboxes the cache expects.
 const CACHED_USERS: usize = 5_000;
 
@@ -68,15 +67,19 @@ impl Weighter<Localpart, Cached> for BySize {
 
 /// The inboxes that this node has listed recently.
 #[derive(Clone)]
-pub(super) struct Inboxes(Arc<Cache<Localpart, Cached, BySize>>);
+pub(super) struct Inboxes {
+    cache: Arc<Cache<Localpart, Cached, BySize>>,
+    charge: Arc<Charge>,
+}
 
 impl Default for Inboxes {
     /// With one shard, a single inbox can use all of the memory.
     fn default() -> Self {
+        let capacity = CacheSize::CONVERSATIONS.bytes() as u64;
         let options = OptionsBuilder::new()
             .shards(1)
             .estimated_items_capacity(CACHED_USERS)
-            .weight_capacity(CACHE_BYTES)
+            .weight_capacity(capacity)
             .build();
         let new = |options| {
             Cache::with_options(
@@ -86,10 +89,12 @@ impl Default for Inboxes {
                 DefaultLifecycle::default(),
             )
         };
-        Self(Arc::new(options.map_or_else(
-            |_| Cache::with_weighter(CACHED_USERS, CACHE_BYTES, BySize),
+        let cache = Arc::new(options.map_or_else(
+            |_| Cache::with_weighter(CACHED_USERS, capacity, BySize),
             new,
-        )))
+        ));
+        let charge = Arc::new(Part::Conversations.charge());
+        Self { cache, charge }
     }
 }
 
@@ -97,7 +102,7 @@ impl Inboxes {
     /// Requests for the same user wait here, where they occupy no thread.
     async fn lock(&self, user: &Localpart) -> Result<OwnedMutexGuard<Inbox>, ServiceError> {
         let empty = || Ok::<_, ServiceError>((Arc::default(), 1));
-        let (shared, _) = self.0.get_or_insert_with(user, empty)?;
+        let (shared, _) = self.cache.get_or_insert_with(user, empty)?;
         Ok(shared.lock_owned().await)
     }
 
@@ -111,8 +116,9 @@ impl Inboxes {
             inbox.update(summariser)?;
         }
         let shared = Arc::clone(OwnedMutexGuard::mutex(inbox));
-        self.0
+        self.cache
             .insert(summariser.user.clone(), (shared, inbox.bytes() as u64));
+        self.charge.set(self.cache.weight());
         Ok(())
     }
 }

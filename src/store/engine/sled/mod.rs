@@ -27,6 +27,7 @@ mod defragmenter;
 mod file_format;
 mod integrity;
 mod opening;
+mod page_cache;
 mod panics;
 mod reader;
 mod record;
@@ -50,6 +51,7 @@ pub(super) use self::defragmenter::{DefragmentationRequests, Request};
 use self::integrity::Expected;
 pub use self::integrity::LogIntegrity;
 use self::opening::StoreCopy;
+use self::page_cache::PageCacheCharge;
 pub use self::panics::{catch_sled_panic, report_sled_panic};
 use self::reader::SledReader;
 use self::replacement::Replacement;
@@ -74,6 +76,7 @@ pub struct SledEngine {
     /// The commit record of the newest batch.
     commit: CommitRecord,
     defragmenter: Defragmenter,
+    page_cache: PageCacheCharge,
     /// Readers hold it shared. The writer holds it exclusively while a batch moves values between
     /// records.
     layout: Arc<RwLock<()>>,
@@ -140,6 +143,7 @@ impl SledEngine {
             watermark,
             commit,
             defragmenter: Defragmenter::new(dir, cache_bytes),
+            page_cache: PageCacheCharge::new(cache_bytes),
             layout: Arc::default(),
             copy,
             is_active: false,
@@ -225,7 +229,9 @@ impl SledEngine {
     /// Starts a defragmentation copy if one is due, and switches to one that is ready. Called
     /// before each write.
     pub fn defragment(&mut self) -> io::Result<()> {
-        let ready = self.defragmenter.poll(&self.db.db()?, self.db.length()?);
+        let length = self.db.length()?;
+        self.page_cache.set_file_length(length);
+        let ready = self.defragmenter.poll(&self.db.db()?, length);
         match ready {
             // Otherwise the copy may be deleted too, and the next sync makes another.
             Some(replacement) if self.has_files()? => self.switch_to(replacement),

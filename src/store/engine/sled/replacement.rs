@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 
 use sled::{Db, IVec};
 
+use super::page_cache::PageCacheCharge;
 use super::{open_sled, to_io_error};
 
 const COPY_DIR: &str = "copy";
@@ -32,6 +33,7 @@ pub(super) struct Replacement {
     dir: PathBuf,
     db: Db,
     file: File,
+    page_cache: PageCacheCharge,
 }
 
 impl Replacement {
@@ -43,6 +45,7 @@ impl Replacement {
             dir: dir.to_owned(),
             db: open_sled(&copy, cache_bytes)?,
             file: File::open(copy.join("db"))?,
+            page_cache: PageCacheCharge::new(cache_bytes),
         })
     }
 
@@ -57,6 +60,7 @@ impl Replacement {
         for (key, record) in records {
             self.set(key, Some(record.clone()))?;
         }
+        self.page_cache.set_file_length(self.length()?);
         Ok(())
     }
 
