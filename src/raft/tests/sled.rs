@@ -297,6 +297,7 @@ fn a_damaged_record_is_an_error_and_not_a_value() {
     let records = with_sled(dir.path(), |db| db.len());
     for nth in 0..records {
         let flip_bit = |db: &::sled::Db| {
+            #[allow(clippy::disallowed_methods)]
             let (key, value) = db.iter().nth(nth).unwrap().unwrap();
             let mut value = value.to_vec();
             value[2] ^= 1;

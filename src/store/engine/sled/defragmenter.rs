@@ -26,7 +26,7 @@ use super::reader::record_before;
 use super::record::record_key;
 use super::replacement::{self, Replacement};
 use super::synced_db::stored_size;
-use super::{commit_record, to_io_error};
+use super::{bounded_reads, commit_record};
 use crate::engine::Keyspace;
 
 /// A smaller file is never defragmented.
@@ -309,12 +309,8 @@ impl CopyTask {
     /// The total size of all records. Stops counting once it exceeds `limit`.
     fn measure(&self, limit: u64) -> io::Result<u64> {
         let mut used = 0;
-        for record in self
-            .db
-            .range((self.start.clone(), self.end.clone()))
-            .values()
-        {
-            used += stored_size(&record.map_err(to_io_error)?);
+        for found in bounded_reads::scan(&self.db, (self.start.clone(), self.end.clone())) {
+            used += stored_size(&found?.1);
             if used > limit {
                 break;
             }
@@ -327,8 +323,8 @@ impl CopyTask {
     /// Copies the next records and returns the last key. Each step uses a new iterator, because an
     /// iterator keeps the version of a page that it first saw.
     fn copy_step(&self, copy: &Replacement, from: Bound<IVec>) -> io::Result<Option<IVec>> {
-        let next = self.db.range((from, self.end.clone())).take(COPY_BATCH);
-        let records: Vec<_> = next.collect::<Result<_, _>>().map_err(to_io_error)?;
+        let next = bounded_reads::scan(&self.db, (from, self.end.clone())).take(COPY_BATCH);
+        let records: Vec<_> = next.collect::<io::Result<_>>()?;
         copy.append(&records)?;
         Ok(records.last().map(|(key, _)| key.clone()))
     }
@@ -344,7 +340,7 @@ impl CopyTask {
         copy: &Replacement,
         mut keys: impl Iterator<Item = Vec<u8>>,
     ) -> io::Result<()> {
-        keys.try_for_each(|key| copy.set(&key, self.db.get(&key).map_err(to_io_error)?))
+        keys.try_for_each(|key| copy.set(&key, bounded_reads::get(&self.db, &key)?))
     }
 
     fn require_free_space(&self, bytes: u64) -> io::Result<()> {

@@ -13,6 +13,7 @@
 //! - *Safe startup.* sled's recovery can destroy what it cannot read. [`mod@opening`] gives it a copy,
 //!   and [`panics`] reports its panics as damage.
 //! - *Checks while it is open.* A sync first writes deleted files again, and [`LogIntegrity`] finds damaged ones.
+//! - *Bounded memory.* sled's iterators overrun its cache limit. All scans go through [`bounded_reads`].
 //! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
 //!   it.
 //!
@@ -22,6 +23,7 @@
 //!
 //! [`record`] describes the bytes of a record.
 
+mod bounded_reads;
 mod commit_record;
 mod defragmenter;
 mod file_format;
@@ -432,8 +434,8 @@ fn delete_uncommitted(db: &mut SyncedDb, commit: &CommitRecord) -> io::Result<()
     let stored = db.db()?;
     for space in Keyspace::ALL {
         let uncommitted = record::key_range(space, commit.end_of(space)..u64::MAX);
-        for key in stored.range(uncommitted).keys() {
-            db.remove(&key.map_err(to_io_error)?)?;
+        for found in bounded_reads::scan(&stored, uncommitted) {
+            db.remove(&found?.0)?;
         }
     }
     Ok(())

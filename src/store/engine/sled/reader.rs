@@ -9,7 +9,7 @@ use sled::{Db, IVec};
 
 use super::commit_record::CommitRecord;
 use super::record::{self, Chunks, Record};
-use super::{SharedDb, to_io_error};
+use super::{SharedDb, bounded_reads};
 use crate::engine::{Keyspace, Order, TableReader, closed, damaged, first_in_order, up_to_bytes};
 
 /// Maximum value size, in bytes. A larger length means corruption.
@@ -40,10 +40,7 @@ impl TableReader for SledReader {
             return Ok(CommitRecord::read(&db)?.meta.remove(&key));
         }
         let mut scan = Scan::new(&db, space, key..key.saturating_add(1), Order::Ascending);
-        match db
-            .get(record::record_key(space, key))
-            .map_err(to_io_error)?
-        {
+        match bounded_reads::get(&db, &record::record_key(space, key))? {
             Some(stored) => scan.read_record(key, stored)?,
             None => scan.read_block_before()?,
         }
@@ -112,9 +109,8 @@ impl<'a> Scan<'a> {
     /// The records that begin within the range, and the block that begins before it and may reach
     /// into it.
     fn run(mut self, limit: usize, max_bytes: usize) -> io::Result<Vec<(u64, Bytes)>> {
-        let mut records = self
-            .db
-            .range(record::key_range(self.space, self.keys.clone()));
+        let mut records =
+            bounded_reads::scan(self.db, record::key_range(self.space, self.keys.clone()));
         if self.order == Order::Ascending {
             self.read_block_before()?;
         }
@@ -124,7 +120,7 @@ impl<'a> Scan<'a> {
                 Order::Descending => records.next_back(),
             };
             let Some(next) = next else { break };
-            let (key, stored) = next.map_err(to_io_error)?;
+            let (key, stored) = next?;
             if let Some(first) = record::first_key(&key)? {
                 self.read_record(first, stored)?;
             }
@@ -169,10 +165,10 @@ impl<'a> Scan<'a> {
 
 /// The last record of a keyspace that begins before `key`. `None` if that is a chunk.
 pub(super) fn record_before(db: &Db, space: Keyspace, key: u64) -> io::Result<Option<(u64, IVec)>> {
-    let Some(last) = db.range(record::key_range(space, 0..key)).next_back() else {
+    let Some(last) = bounded_reads::scan(db, record::key_range(space, 0..key)).next_back() else {
         return Ok(None);
     };
-    let (record_key, stored) = last.map_err(to_io_error)?;
+    let (record_key, stored) = last?;
     Ok(record::first_key(&record_key)?.map(|first| (first, stored)))
 }
 
@@ -195,7 +191,7 @@ fn read_values(
                 Err(error) => error,
             },
         };
-        match db.get(&record_key).map_err(to_io_error)? {
+        match bounded_reads::get(db, &record_key)? {
             None => return Ok(Vec::new()),
             Some(newest) if newest == stored => return Err(error),
             Some(newest) => stored = newest,
@@ -213,9 +209,7 @@ fn join_chunks(db: &Db, space: Keyspace, key: u64, chunks: &Chunks) -> io::Resul
     let mut value = BytesMut::new();
     for chunk in 0..chunks.count {
         let chunk_key = record::chunk_key(space, key, chunk);
-        let stored = db
-            .get(&chunk_key)
-            .map_err(to_io_error)?
+        let stored = bounded_reads::get(db, &chunk_key)?
             .ok_or_else(|| damaged(format_args!("chunk {chunk} of key {key} is missing")))?;
         match record::decode(&chunk_key, &stored)? {
             Record::Value(bytes) => value.extend_from_slice(&bytes),

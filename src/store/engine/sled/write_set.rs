@@ -9,11 +9,11 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
+use super::bounded_reads;
 use super::commit_record::KeyspaceEnds;
 use super::reader::record_before;
 use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
 use super::synced_db::stored_size;
-use super::to_io_error;
 use crate::append_map::AppendMap;
 use crate::engine::Keyspace;
 
@@ -50,7 +50,7 @@ impl RecordChanges {
             Self::Append(records) => added = records.iter().map(|(_, new)| stored_size(new)).sum(),
             Self::Update(records) => {
                 for (key, new) in records {
-                    let old = db.get(key).map_err(to_io_error)?;
+                    let old = bounded_reads::get(db, key)?;
                     added += new.as_deref().map_or(0, stored_size);
                     removed += old.as_deref().map_or(0, stored_size);
                 }
@@ -114,9 +114,8 @@ impl<'a> WriteSet<'a> {
             self.record_containing(space, keys.start)?,
             self.record_containing(space, keys.end - 1)?,
         ];
-        for key in self.db.range(record::key_range(space, keys.clone())).keys() {
-            self.old_records
-                .insert(key.map_err(to_io_error)?.to_vec(), None);
+        for found in bounded_reads::scan(self.db, record::key_range(space, keys.clone())) {
+            self.old_records.insert(found?.0.to_vec(), None);
         }
         for record in outermost {
             if let Some((first, Record::Block(values))) = record {
