@@ -3,9 +3,11 @@
 //! It is asked about the original sender and the final recipient, both where a stanza enters and wherever a
 //! room passes one on. Blocklists, a room's own rules and the rules for domains apply in addition.
 
+use std::sync::Arc;
+
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
-use hearth_state::communication_rules::{Action, Target};
+use hearth_state::communication_rules::{Action, Rule, Target};
 
 use crate::domains::{DomainOwner, owner};
 
@@ -32,6 +34,33 @@ impl Reach {
 
 /// Whether `from` may contact `to`, on the server for `own`.
 pub fn reach(state: &State, own: &Domain, from: &BareJid, to: &BareJid) -> Reach {
+    decide(state, own, from, to, |target| {
+        state
+            .communication_rules
+            .first_match(&state.groups, own, from, target)
+    })
+}
+
+/// [`reach`] for one sender and many recipients. It selects the sender's rules once.
+pub fn reach_from<'s>(
+    state: &'s State,
+    own: &Domain,
+    from: &'s BareJid,
+) -> impl Fn(&BareJid) -> Reach + use<'s> {
+    let rules = state
+        .communication_rules
+        .of_sender(&state.groups, own, from);
+    let own = own.clone();
+    move |to| decide(state, &own, from, to, |target| rules.first_match(target))
+}
+
+fn decide<'s>(
+    state: &State,
+    own: &Domain,
+    from: &BareJid,
+    to: &BareJid,
+    first_match: impl FnOnce(Target) -> Option<&'s (u64, Arc<Rule>)>,
+) -> Reach {
     use DomainOwner::{Accounts, Component, PubSub, Remote, Rooms, Search, Upload};
     let [sender, recipient] = [from, to].map(|jid| owner(state, own, jid.domain()));
     let is_supported = match sender {
@@ -54,10 +83,7 @@ pub fn reach(state: &State, own: &Domain, from: &BareJid, to: &BareJid) -> Reach
         (_, Rooms) => Target::Room(to),
         _ => Target::Peer(to),
     };
-    let rule = state
-        .communication_rules
-        .first_match(&state.groups, own, from, target);
-    rule.map_or(Reach::Allowed, |(id, rule)| Reach::ByRule(*id, rule.action))
+    first_match(target).map_or(Reach::Allowed, |(id, rule)| Reach::ByRule(*id, rule.action))
 }
 
 impl crate::Service {

@@ -20,7 +20,7 @@ use super::RoomManager;
 use super::permissions;
 use crate::ServiceError;
 use crate::backend::Request;
-use crate::reach::reach;
+use crate::reach::reach_from;
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
 const ABANDONED_ROOM_TIMEOUT_MS: i64 = 10 * 60 * 1000;
@@ -178,10 +178,10 @@ impl RoomManager {
         // A members-only room sends an invitation to each new member.
         let (state, own) = (self.backend.local(), self.backend.domain());
         let room = state.rooms.get(&address.service, &address.room);
+        let reach = reach_from(&state, own, &by.bare);
         let is_unreachable = |change: &Change| match &change.action {
             ModerationAction::Affiliation(user, Some(affiliation)) => {
-                *affiliation != Affiliation::Outcast
-                    && !reach(&state, own, &by.bare, user).is_allowed()
+                *affiliation != Affiliation::Outcast && !reach(user).is_allowed()
             }
             _ => false,
         };
@@ -189,6 +189,7 @@ impl RoomManager {
         {
             return Err(Refusal::NotAllowed.into());
         }
+        drop(reach);
         drop(state);
         self.change_room(Chat::Moderate {
             address,

@@ -11,7 +11,7 @@ use hearth_state::users::User;
 
 use crate::properties::search_field::Field;
 use crate::properties::{SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN};
-use crate::reach::reach;
+use crate::reach::reach_from;
 use crate::users::lookup::SearchTerms;
 
 /// The JID of the user search service, or `None` if it is not offered.
@@ -58,12 +58,13 @@ impl UserSearch {
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> {
         let (allowed, domain) = (fields(state), self.by.to_domain());
         let groups = SEARCH_GROUP_ONLY.get(state).then(|| self.groups(state));
+        let reach = reach_from(state, &domain, &self.by);
         let is_visible = move |name: &Localpart| {
             let jid = BareJid::new(Some(name), &domain);
             let shares_group = groups
                 .as_ref()
                 .is_none_or(|groups| groups.iter().any(|group| group.role(&jid).is_some()));
-            shares_group && reach(state, &domain, &self.by, &jid).is_allowed()
+            shares_group && reach(&jid).is_allowed()
         };
         let matches = move |name: &Localpart, user: &User| {
             let mut conditions = self.conditions.iter();

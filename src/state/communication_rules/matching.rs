@@ -1,7 +1,7 @@
 //! Finds the rule that decides whether one address may contact another.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
@@ -19,8 +19,27 @@ pub enum Target<'a> {
     Room(&'a BareJid),
 }
 
+impl<'a> Target<'a> {
+    fn jid(self) -> &'a BareJid {
+        let (Self::Peer(jid) | Self::Room(jid)) = self;
+        jid
+    }
+
+    /// No rule applies to the server itself, or among a user's own clients.
+    fn is_exempt(self, own: &Domain, from: &BareJid) -> bool {
+        let to = self.jid();
+        from == to || from.as_str() == own.as_str() || to.as_str() == own.as_str()
+    }
+
+    /// Tests whether a rule's recipients include this target.
+    fn matcher(self, groups: &'a Groups, own: &'a Domain) -> impl Fn(&Party) -> bool {
+        let includes = matcher(groups, own, self.jid());
+        move |party| includes(party) && !matches!((self, party), (Self::Room(_), Party::Anyone))
+    }
+}
+
 impl CommunicationRules {
-    /// The first enabled rule that matches, with its id. None applies to the server itself, or among a user's own clients.
+    /// The first enabled rule that matches, with its id. It scans the list, so use [`Self::of_sender`] for many targets.
     pub fn first_match(
         &self,
         groups: &Groups,
@@ -28,18 +47,106 @@ impl CommunicationRules {
         from: &BareJid,
         target: Target,
     ) -> Option<&(u64, Arc<Rule>)> {
-        let (Target::Peer(to) | Target::Room(to)) = target;
-        if from == to || from.as_str() == own.as_str() || to.as_str() == own.as_str() {
+        if target.is_exempt(own, from) {
             return None;
         }
-        let (is_sender, is_recipient) = (matcher(groups, own, from), matcher(groups, own, to));
-        let is_exempt = |party: &Party| matches!((target, party), (Target::Room(_), Party::Anyone));
-        self.list.iter().find(|(_, rule)| {
-            rule.is_enabled
+        let (is_sender, is_recipient) = (matcher(groups, own, from), target.matcher(groups, own));
+        self.list
+            .iter()
+            .find(|(_, rule)| rule.is_enabled && is_sender(&rule.from) && is_recipient(&rule.to))
+    }
+
+    /// Selects the rules that apply to one sender.
+    pub fn of_sender<'a>(
+        &'a self,
+        groups: &'a Groups,
+        own: &Domain,
+        from: &'a BareJid,
+    ) -> SenderRules<'a> {
+        let is_sender = matcher(groups, own, from);
+        let mut by_recipient = BTreeMap::new();
+        for (index, entry @ (_, rule)) in self.list.iter().enumerate() {
+            if rule.is_enabled
                 && is_sender(&rule.from)
-                && is_recipient(&rule.to)
-                && !is_exempt(&rule.to)
-        })
+                && let Some(key) = PartyKey::of(&rule.to)
+            {
+                by_recipient.entry(key).or_insert((index, entry));
+            }
+        }
+        SenderRules {
+            groups,
+            own: own.clone(),
+            from,
+            by_recipient,
+        }
+    }
+}
+
+/// A borrowed [`Party`] that can match somebody.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum PartyKey<'a> {
+    Anyone,
+    Guests,
+    User(&'a str),
+    Group(&'a str),
+    Domain(&'a str),
+}
+
+impl<'a> PartyKey<'a> {
+    fn of(party: &'a Party) -> Option<Self> {
+        match party {
+            Party::Anyone => Some(Self::Anyone),
+            Party::Guests => Some(Self::Guests),
+            Party::User(jid) => Some(Self::User(jid.as_str())),
+            Party::Group(name) => Some(Self::Group(name)),
+            Party::MissingGroup(_) => None,
+            Party::Domain(domain) => Some(Self::Domain(domain.as_str())),
+        }
+    }
+}
+
+/// A rule's index in the list, and the rule with its id.
+type Ranked<'a> = (usize, &'a (u64, Arc<Rule>));
+
+/// The enabled rules of one sender, indexed so that a check visits only those that name the target.
+#[derive(Debug)]
+pub struct SenderRules<'a> {
+    groups: &'a Groups,
+    own: Domain,
+    from: &'a BareJid,
+    /// Of several rules with the same recipients, only the first can decide.
+    by_recipient: BTreeMap<PartyKey<'a>, Ranked<'a>>,
+}
+
+impl<'a> SenderRules<'a> {
+    /// The same as [`CommunicationRules::first_match`].
+    pub fn first_match(&self, target: Target) -> Option<&'a (u64, Arc<Rule>)> {
+        if self.by_recipient.is_empty() || target.is_exempt(&self.own, self.from) {
+            return None;
+        }
+        let is_recipient = target.matcher(self.groups, &self.own);
+        let matching = self
+            .candidates(target.jid())
+            .filter(|(_, (_, rule))| is_recipient(&rule.to));
+        matching
+            .min_by_key(|(index, _)| *index)
+            .map(|(_, entry)| entry)
+    }
+
+    /// The rules whose recipients may include `to`.
+    pub(super) fn candidates<'s>(&'s self, to: &'s BareJid) -> impl Iterator<Item = Ranked<'a>> {
+        let index: &'s BTreeMap<PartyKey<'s>, Ranked<'a>> = &self.by_recipient;
+        let domains =
+            std::iter::successors(Some(to.domain()), |domain| Some(domain.split_once('.')?.1));
+        [
+            PartyKey::Anyone,
+            PartyKey::Guests,
+            PartyKey::User(to.as_str()),
+        ]
+        .into_iter()
+        .chain(self.groups.of(to).map(|name| PartyKey::Group(name)))
+        .chain(domains.map(PartyKey::Domain))
+        .filter_map(move |key| index.get(&key).copied())
     }
 }
 
@@ -66,6 +173,13 @@ fn is_within(domain: &str, parent: &str) -> bool {
         .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
+fn refuse_if_denied(found: Option<&(u64, Arc<Rule>)>) -> Result<(), Refusal> {
+    match found {
+        Some((_, rule)) if rule.action == Action::Deny => Err(Refusal::DeniedByRule),
+        _ => Ok(()),
+    }
+}
+
 impl ReadSet {
     /// A node proposes messages without first catching up with the log, so they are checked again when they are applied.
     /// Needs [`Lookup::CommunicationRules`].
@@ -75,13 +189,36 @@ impl ReadSet {
         from: &BareJid,
         to: Target,
     ) -> Result<(), Refusal> {
+        let rules = self.rules_and_groups();
+        refuse_if_denied(
+            rules.and_then(|(rules, groups)| rules.first_match(groups, &cx.domain, from, to)),
+        )
+    }
+
+    /// [`Self::check_communication`] for one sender and many targets.
+    pub(crate) fn communication_checker<'a>(
+        &'a self,
+        cx: &'a Context,
+        from: &'a BareJid,
+    ) -> impl FnMut(Target) -> Result<(), Refusal> {
+        let selected = LazyCell::new(move || {
+            let (rules, groups) = self.rules_and_groups()?;
+            Some(rules.of_sender(groups, &cx.domain, from))
+        });
+        let mut is_first = true;
+        // Most commands have one recipient, for whom a scan is cheaper than building the index.
+        move |to| match std::mem::take(&mut is_first) {
+            true => self.check_communication(cx, from, to),
+            false => refuse_if_denied(selected.as_ref().and_then(|rules| rules.first_match(to))),
+        }
+    }
+
+    fn rules_and_groups(&self) -> Option<(&CommunicationRules, &Groups)> {
         if let LookupResult::CommunicationRules(Some(rules)) = self.get(&Lookup::CommunicationRules)
             && let LookupResult::AllGroups(groups) = self.get(&Lookup::AllGroups)
-            && let Some((_, rule)) = rules.first_match(groups, &cx.domain, from, to)
-            && rule.action == Action::Deny
         {
-            return Err(Refusal::DeniedByRule);
+            return Some((rules, &**groups));
         }
-        Ok(())
+        None
     }
 }

@@ -15,7 +15,7 @@ use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain};
 use serde::{Deserialize, Serialize};
 
-pub use self::matching::Target;
+pub use self::matching::{SenderRules, Target};
 use crate::encoding::{self, DecodeError};
 use crate::{
     Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,

@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
+use proptest::prelude::*;
+
 use super::*;
 use crate::testing::{World, domain, name};
 use crate::{groups, users};
@@ -140,4 +142,68 @@ fn a_refused_or_repeated_list_changes_nothing() {
         );
         assert_eq!(world.state.communication_rules.list(), [(1, one.clone())]);
     }
+}
+
+const ADDRESSES: [&str; 9] = [
+    "ann@example.org",
+    "bob@example.org",
+    "tom@example.org",
+    "example.org",
+    "a@irc.example.org",
+    "staff@conference.example.org",
+    "a@other.org",
+    "a@rooms.other.org",
+    "a@another.org",
+];
+
+fn any_rule() -> impl Strategy<Value = Arc<Rule>> {
+    let domains = ["org", "example.org", "conference.example.org", "other.org"];
+    let mut parties = vec![
+        Party::Anyone,
+        Party::Guests,
+        pupils(),
+        Party::MissingGroup("Pupils".into()),
+    ];
+    parties.extend(domains.map(|name| Party::Domain(Domain::parse(name).unwrap())));
+    parties.extend(ADDRESSES.map(|text| Party::User(BareJid::parse(text).unwrap())));
+    let party = prop::sample::select(parties);
+    (party.clone(), party, any::<bool>()).prop_map(|(from, to, is_enabled)| {
+        Arc::new(Rule {
+            is_enabled,
+            ..Rule::clone(&rule(from, to))
+        })
+    })
+}
+
+proptest! {
+    #[test]
+    fn the_rules_of_a_sender_decide_like_the_whole_list(rules in prop::collection::vec(any_rule(), 0..60)) {
+        let (state, own) = (school(rules).state, domain());
+        let guest = jid("00000175-0000-8000-8000-000000000000");
+        prop_assert!(guest.is_guest());
+        let mut jids = vec![guest];
+        jids.extend(ADDRESSES.map(|text| BareJid::parse(text).unwrap()));
+        for from in &jids {
+            let selected = state.communication_rules.of_sender(&state.groups, &own, from);
+            for target in jids.iter().flat_map(|to| [Target::Peer(to), Target::Room(to)]) {
+                let expected = state.communication_rules.first_match(&state.groups, &own, from, target);
+                prop_assert_eq!(selected.first_match(target), expected);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_check_visits_only_the_first_rule_for_each_party_of_the_recipient() {
+    let to = |n| match n % 2 {
+        0 => pupils(),
+        _ => Party::User(jid(&format!("u{n}@other.net"))),
+    };
+    let state = school((0..MAX_RULES).map(|n| rule(pupils(), to(n))).collect()).state;
+    let ann = jid("ann");
+    let selected = state
+        .communication_rules
+        .of_sender(&state.groups, &domain(), &ann);
+    let visited = ["bob", "tom", "u999@other.net"].map(|to| selected.candidates(&jid(to)).count());
+    assert_eq!(visited, [1, 0, 1]);
 }

@@ -233,6 +233,7 @@ impl Messages {
         let mut last = sender.last_message;
         let sent_before = self.daily_usage(sender.username()).bytes_at(cx.at);
         let mut sent_today = sent_before;
+        let mut check_rules = reads.communication_checker(cx, &from.bare);
         for new in messages {
             if new.number <= last {
                 continue;
@@ -248,7 +249,8 @@ impl Messages {
             let allowed = reads.quotas.check(Quota::MessageBytes, sent_today, total);
             let sent = allowed.and_then(|()| match new.room {
                 Some(_) => self.send_to_room(cx, reads, serial, &new, history),
-                None => self.route(cx, &message, None, reads),
+                None => check_rules(Target::Peer(&message.to.bare))
+                    .and_then(|()| self.route(cx, &message, None, reads)),
             });
             match sent {
                 Ok(mut delivered) => {
@@ -275,7 +277,7 @@ impl Messages {
         Ok(output)
     }
 
-    /// Sends a message to whoever has its recipient's domain.
+    /// Sends a message to whoever has its recipient's domain. The caller has applied the communication rules.
     fn route(
         &mut self,
         cx: &Context,
@@ -283,7 +285,6 @@ impl Messages {
         caller: Option<&Arc<str>>,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        check_communication(cx, message, reads)?;
         let Some(domain) = other_domain(cx, &message.to) else {
             return Ok(self.deliver(cx, message, caller, reads)?.0);
         };

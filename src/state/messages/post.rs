@@ -275,6 +275,7 @@ impl Messages {
                 post.check_own_blocks(to, reads)?;
                 let message = post.message_to(to.clone());
                 return self.post_one(cx, post, &message, reads, |messages| {
+                    check_communication(cx, &message, reads)?;
                     messages.route(cx, &message, Some(&post.caller), reads)
                 });
             }
@@ -312,11 +313,12 @@ impl Messages {
             id: self.last + 1,
             ..Posted::default()
         };
+        let mut check_rules = reads.communication_checker(cx, &post.from);
         for user in users {
             let message = post.message_to(BareJid::new(Some(&user), &cx.domain));
             let delivered = self.metered(cx, post, &message, reads, |messages| {
                 post.check_own_blocks(&message.to, reads)?;
-                check_communication(cx, &message, reads)?;
+                check_rules(Target::Peer(&message.to.bare))?;
                 messages.deliver(cx, &message, Some(&post.caller), reads)
             });
             match delivered {
