@@ -2,13 +2,11 @@
 
 use std::sync::Arc;
 
-use data_encoding::BASE64URL_NOPAD;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
 use hearth_state::groups::{Group, MergedJids, Viewer};
 use hearth_state::rosters::{Contact, Subscription};
 use hearth_state::users::User;
-use sha2::{Digest, Sha256};
 
 /// An effective roster item: the stored contact merged with shared groups.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -214,75 +212,4 @@ fn default_nickname(
     };
     let chosen = account?.name.clone();
     Some(chosen.unwrap_or_else(|| name.into()))
-}
-
-/// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
-/// `max_items` contacts, because hashing them would hold up other work.
-pub fn version(
-    state: &State,
-    domain: &Domain,
-    owner: &BareJid,
-    max_items: usize,
-) -> Option<String> {
-    let groups = state.groups.seen_by(Viewer::user(owner));
-    if groups.iter().any(|(_, group)| group.len() > max_items) {
-        return None;
-    }
-    let mut digest = Sha256::new();
-    for (
-        count,
-        (
-            jid,
-            EffectiveContact {
-                contact,
-                shared_groups,
-            },
-        ),
-    ) in contacts(state, domain, owner).enumerate()
-    {
-        if count == max_items {
-            return None;
-        }
-        let Contact {
-            nickname,
-            groups,
-            subscription,
-            pending_out,
-            pre_approved: approved,
-        } = contact;
-        let subscription = version_label(subscription);
-        let flags = format!("{subscription} {pending_out} {approved} {}", groups.len());
-        let own = groups.iter().map(|group| &**group);
-        let groups = own.chain(shared_groups.iter().map(|title| &**title));
-        let nickname = nickname.as_deref().unwrap_or_default();
-        for part in [&*jid, &flags, nickname].into_iter().chain(groups) {
-            digest.update((part.len() as u64).to_be_bytes());
-            digest.update(part);
-        }
-    }
-    Some(BASE64URL_NOPAD.encode(&digest.finalize()[..15]))
-}
-
-/// Part of the hash input of a roster version. Changing a label makes clients download their
-/// rosters again.
-fn version_label(subscription: Subscription) -> &'static str {
-    match subscription {
-        Subscription::None => "None",
-        Subscription::To => "To",
-        Subscription::From => "From",
-        Subscription::Both => "Both",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_labels_in_roster_versions_are_stable() {
-        assert_eq!(version_label(Subscription::None), "None");
-        assert_eq!(version_label(Subscription::To), "To");
-        assert_eq!(version_label(Subscription::From), "From");
-        assert_eq!(version_label(Subscription::Both), "Both");
-    }
 }

@@ -2,22 +2,23 @@
 //!
 //! ```text
 //! effective    the stored contacts merged with the members of shared groups
+//! version      the hash that tells a client whether its copy is current
 //! visibility   who may see whose presence, by rosters, shared groups and privacy lists
 //! ```
 
 mod effective;
+mod version;
 pub mod visibility;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use effective::{
-    EffectiveContact, candidates, colleagues, contact, contacts, contacts_besides, version,
-};
+pub use effective::{EffectiveContact, candidates, colleagues, contact, contacts, contacts_besides};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::groups::Viewer;
 use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};
 use hearth_state::{Command, Refusal, State};
+pub use version::version;
 
 use super::users::exists;
 use super::{AuditText, Caller, Invalid, ServiceError};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 
+use super::digest::DigestCache;
 use super::index::MembershipDiff;
 use super::undeletion::memberships_ending;
 use super::{Definition, Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
@@ -199,7 +200,8 @@ impl Groups {
     }
 
     /// Stores a group and updates the index.
-    pub(super) fn set(&mut self, name: &Arc<str>, group: Group) -> MembershipDiff {
+    pub(super) fn set(&mut self, name: &Arc<str>, mut group: Group) -> MembershipDiff {
+        group.digests = DigestCache::default();
         let empty = Arc::new(Group::default());
         let old = self.by_name.get(name).unwrap_or(&empty);
         let moved = self.index.update(name, old, &group);
@@ -231,6 +233,7 @@ fn apply_definition(name: &str, old: &Group, definition: Definition) -> Result<G
         sharing: sharing.unwrap_or_else(|| old.sharing.clone()),
         entry: old.entry.clone(),
         members: membership,
+        digests: DigestCache::default(),
     })
 }
 

@@ -6,6 +6,7 @@
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod change;
+mod digest;
 mod directory;
 mod feed;
 mod index;
@@ -19,6 +20,7 @@ mod undeletion;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use digest::DigestCache;
 pub use directory::{Entry, GroupRename, SyncedGroup};
 use hearth_base::formats::Since;
 use hearth_base::jid::BareJid;
@@ -61,6 +63,7 @@ pub struct Group {
     pub entry: Option<Entry>,
     /// Any JIDs; they need not be users of this server.
     members: OrdMap<BareJid, Role>,
+    digests: DigestCache,
 }
 
 impl Group {
@@ -340,6 +343,7 @@ impl Collection for Groups {
             sharing,
             entry,
             members: members.into_iter().collect(),
+            digests: DigestCache::default(),
         };
         self.set(&name, group);
         Ok(())

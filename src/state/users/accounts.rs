@@ -16,9 +16,18 @@ pub(crate) struct Accounts {
     /// The accounts that have delegated permissions.
     delegated_admins: OrdSet<Localpart>,
     directory_count: usize,
+    names_revision: Arc<NamesRevision>,
 }
 
+/// A cache key, compared by address. Two states that share one have the same usernames and display names.
+#[derive(Debug, Default)]
+pub(crate) struct NamesRevision;
+
 impl Accounts {
+    pub(crate) fn names_revision(&self) -> &Arc<NamesRevision> {
+        &self.names_revision
+    }
+
     /// See [`TrackedMap::track`].
     pub(crate) fn track(&mut self) {
         self.by_name.track();
@@ -52,13 +61,19 @@ impl Accounts {
             Some(_) => drop(self.delegated_admins.insert(name.clone())),
             None => drop(self.delegated_admins.remove(&name)),
         }
-        let old = self.by_name.insert(name, user);
+        let old = self.by_name.insert(name, Arc::clone(&user));
+        if old.as_ref().is_none_or(|old| old.name != user.name) {
+            self.names_revision = Arc::default();
+        }
         self.decrement_counts(old.as_deref());
     }
 
     pub(crate) fn remove(&mut self, name: &Localpart) -> Option<Arc<User>> {
         self.delegated_admins.remove(name);
         let old = self.by_name.remove(name);
+        if old.is_some() {
+            self.names_revision = Arc::default();
+        }
         self.decrement_counts(old.as_deref());
         old
     }

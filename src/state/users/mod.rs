@@ -12,6 +12,7 @@ use std::ops::{Bound, Range};
 use std::sync::Arc;
 
 use accounts::Accounts;
+pub(crate) use accounts::NamesRevision;
 pub use delegated_admins::Delegation;
 pub use directory::{
     DirectoryUser, Entry, EntryId, EntryRename, OwnPhoto, SyncBatch, VerifiedPassword,
@@ -192,6 +193,10 @@ impl Users {
     /// Whether no account has changed since `earlier` was cloned. It can be false for equal accounts.
     pub fn is_unchanged_since(&self, earlier: &Self) -> bool {
         self.by_name.ptr_eq(&earlier.by_name)
+    }
+
+    pub(crate) fn names_revision(&self) -> &Arc<NamesRevision> {
+        self.by_name.names_revision()
     }
 
     /// Whether there is an account of this name.
