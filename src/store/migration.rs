@@ -98,7 +98,7 @@ impl Tables {
                     self.flush(writer, FlushScope::Due).await?;
                 }
                 if next < keys.end {
-                    tokio::time::sleep(started.elapsed()).await;
+                    hearth_base::worker::pause_after(started).await;
                 }
             }
             done += keys.end - keys.start;

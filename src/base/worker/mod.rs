@@ -35,6 +35,13 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 const FAILURE_GRACE: Duration = Duration::from_secs(10);
 /// The longest error message that is kept, in characters.
 const MAX_ERROR_LENGTH: usize = 500;
+/// Work seems to take much longer than this only if the process was suspended.
+const MAX_PAUSE: Duration = Duration::from_secs(5);
+
+/// Pauses for as long as some work took, which leaves half of the time to others.
+pub async fn pause_after(started: impl Into<Instant>) {
+    sleep(started.into().elapsed().min(MAX_PAUSE)).await;
+}
 
 /// When a task wants to run next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -339,7 +346,7 @@ impl Runner {
         match result {
             Ok(Next::Idle | Next::Skipped) => self.wait(scheduled, task.woken()).await,
             Ok(Next::After(delay)) => self.wait(Some(Instant::now() + delay), task.woken()).await,
-            Ok(Next::Continue) => sleep(started.elapsed()).await,
+            Ok(Next::Continue) => pause_after(started).await,
             Ok(Next::Done) => return false,
             Err(_) => {
                 let retry = Instant::now() + self.worker.at_most_interval(self.backoff);

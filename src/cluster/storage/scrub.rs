@@ -12,7 +12,7 @@ use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_raft::{NodeId, ScrubPace};
 use hearth_state::files::File;
 use hearth_transport::cluster::{ScrubRequest, ScrubResponse};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::member_error;
 use crate::Cluster;
@@ -180,7 +180,7 @@ impl Cluster {
             let started = Instant::now();
             on_progress(file.size);
             match node.files().scrub(hash).await {
-                Ok(()) => sleep(started.elapsed()).await,
+                Ok(()) => hearth_base::worker::pause_after(started).await,
                 Err(error)
                     if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData) =>
                 {
