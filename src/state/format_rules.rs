@@ -298,6 +298,8 @@ since! {
     stores_archive_limits,
     /// Accounts, groups and rooms can be undeleted. The audit entry of a deletion names the account's archive.
     has_undeletion,
+    /// A handover sends what the client has not seen as a position, instead of as stanzas.
+    hands_over_positions,
 }
 
 #[cfg(test)]

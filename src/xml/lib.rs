@@ -12,6 +12,7 @@
 //! document_writer          writes such documents
 //! spans                    locates elements in stored XML, for edits that keep all other bytes
 //! element, text            the element tree and its serialiser
+//! class                    which stanzas a later one can replace
 //! header, features         stream headers and stream features
 //! errors, reply            stream errors, stanza errors and replies to stanzas
 //! forms                    data forms (XEP-0004)
@@ -19,6 +20,7 @@
 //! ```
 
 pub mod bosh;
+mod class;
 mod document;
 mod document_writer;
 mod element;
@@ -40,6 +42,7 @@ pub mod websocket;
 #[cfg(test)]
 mod tests;
 
+pub use class::StanzaClass;
 pub use document_writer::XmlWriter;
 pub use element::{Attribute, Element, Node};
 pub use errors::{LANGUAGE, StreamCondition, StreamError};

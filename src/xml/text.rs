@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 use std::fmt;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use hearth_base::xml::{EscapeContext, escape};
 
 use super::element::{Attribute, Element, Node};
-use crate::ns;
+use crate::{StanzaClass, ns};
 
 /// The transport of a stream, which determines the namespaces that its XML must declare.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,8 +69,7 @@ pub struct StanzaText {
     text: Box<str>,
     /// The offset at which attributes can be inserted: just after the stanza's name.
     insert_at: usize,
-    /// See [`StanzaText::subject`].
-    subject: OnceLock<Option<Arc<str>>>,
+    class: OnceLock<StanzaClass>,
 }
 
 impl StanzaText {
@@ -91,7 +90,7 @@ impl StanzaText {
         Self {
             text: text.into(),
             insert_at: 1 + name,
-            subject: OnceLock::new(),
+            class: OnceLock::new(),
         }
     }
 
@@ -127,9 +126,18 @@ impl StanzaText {
         Self::written(text, NAME.len())
     }
 
-    /// What the stanza is about, as determined by `find`. The result is cached across recipients.
-    pub fn subject(&self, find: fn(&Self) -> Option<Arc<str>>) -> Option<&Arc<str>> {
-        self.subject.get_or_init(|| find(self)).as_ref()
+    /// The name of the element: `message`, `presence` or `iq`.
+    pub fn name(&self) -> &str {
+        self.text.get(1..self.insert_at).unwrap_or_default()
+    }
+
+    /// Parses a message or a presence, once for all recipients.
+    pub fn class(&self) -> &StanzaClass {
+        self.class.get_or_init(|| match self.name() {
+            "iq" => StanzaClass::Other,
+            _ => Element::stored(&self.to_document())
+                .map_or(StanzaClass::Other, |stanza| StanzaClass::of(&stanza)),
+        })
     }
 
     /// The stanza as a document of its own.

@@ -11,6 +11,8 @@ use hearth_state::sessions::{EndReason, Session};
 use hearth_state::{Event, State};
 use hearth_xml::{StanzaText, StreamCondition, StreamError};
 
+use crate::catch_up::Change;
+use crate::catch_up::groups::record_group_changes;
 use crate::delivery::PushId;
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::stanzas;
@@ -68,6 +70,11 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
 async fn dispatch_events(server: &Server, before: &State, state: &State, events: &[(u64, Event)]) {
     server.federation.follow_link_owner(state);
     server.federation.follow_domain_rules(before, state, events);
+    record_group_changes(&server.router, [before, state], events);
+    let states = Transition {
+        before,
+        after: state,
+    };
     let changes_contacts = events
         .iter()
         .any(|(_, event)| matches!(event, Event::Regrouped(_) | Event::RosterChanged { .. }));
@@ -76,7 +83,7 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
             tokio::task::yield_now().await;
         }
         let id = PushId { index: *index, at };
-        dispatch_event(server, state, event, id, &events[at + 1..]);
+        dispatch_event(server, states, event, id, &events[at + 1..]);
         if let Event::SessionEnded { session, .. } = event
             && changes_contacts
             && session.presence.available
@@ -92,23 +99,18 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
         server
             .federation
             .notify_servers(before, state, (*index, event));
-        server.presence.apply_privacy_lists(
-            Transition {
-                before,
-                after: state,
-            },
-            event,
-        );
+        server.presence.apply_privacy_lists(states, event);
     }
 }
 
 fn dispatch_event(
     server: &Server,
-    state: &State,
+    states: Transition<'_>,
     event: &Event,
     id: PushId,
     later: &[(u64, Event)],
 ) {
+    let state = states.after;
     match event {
         Event::SessionReplaced(session) => {
             if let Some(client) = server.router.local_client(session) {
@@ -127,7 +129,7 @@ fn dispatch_event(
             if session.presence.available {
                 server
                     .presence
-                    .broadcast_presence(state, session, unavailable);
+                    .broadcast_presence(state, session, unavailable, Change::Removed);
             }
         }
         Event::PresenceChanged { before, session }
@@ -139,21 +141,37 @@ fn dispatch_event(
                     .presence
                     .end_directed_presence(&session.jid, &presence);
             }
-            match (before.presence.available, session.presence.available) {
-                (false, true) => server.pubsub.register_interest(state, session),
-                (true, false) => server.pubsub.unregister_interest(session),
-                _ => {}
-            }
-            server
-                .presence
-                .broadcast_presence(state, final_form(state, session, later), presence);
+            let change = match (before.presence.available, session.presence.available) {
+                (false, _) => {
+                    server.pubsub.register_interest(state, session);
+                    Change::Added
+                }
+                (true, false) => {
+                    server.pubsub.unregister_interest(session);
+                    Change::Removed
+                }
+                (true, true) => Change::Modified,
+            };
+            server.presence.broadcast_presence(
+                state,
+                final_form(state, session, later),
+                presence,
+                change,
+            );
         }
         Event::RosterChanged {
             owner,
             contact,
             previous: had,
         } => {
-            roster::push_roster_item(&server.router, state, owner, contact, id, later);
+            roster::push_roster_item(
+                &server.router,
+                [states.before, state],
+                owner,
+                contact,
+                id,
+                later,
+            );
             server
                 .presence
                 .notify_subscription_change(state, owner, contact, *had);
@@ -166,7 +184,6 @@ fn dispatch_event(
         } => server
             .presence
             .deliver_subscription(state, (from, to), *stanza, children.as_deref()),
-        Event::Regrouped(regrouping) => server.presence.notify_group_change(state, regrouping, id),
         Event::BlocksChanged {
             owner,
             blocked,
@@ -193,6 +210,7 @@ fn dispatch_event(
             cause,
         } => {
             let at = RoomEventContext {
+                before: states.before,
                 state,
                 address,
                 room,

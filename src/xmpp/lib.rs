@@ -46,6 +46,7 @@
 //! sm, csi             stream management (XEP-0198); client state indication (XEP-0352)
 //! routing             takes stanzas to sessions, components and other servers, without the log
 //! delivery            the queues into the Raft log and out to clients
+//! catch_up            brings slow, inactive and detached clients up to date from the state
 //! local_node          whether the node stops or has a quorum, and how far events are dispatched
 //! iq                  the IQ request that handlers receive
 //! connection          transports, TLS, limits and the XML stream
@@ -75,6 +76,7 @@ mod bosh;
 mod c2s;
 mod caps;
 mod carbons;
+mod catch_up;
 mod components;
 pub mod connection;
 mod csi;

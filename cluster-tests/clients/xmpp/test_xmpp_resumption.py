@@ -4,16 +4,19 @@ Others see nobody leave, nothing is lost, and nothing comes twice."""
 
 import asyncio
 import contextlib
+import signal
 
 import pytest
 
-from harness.cluster import start_cluster
+from harness.cluster import leader_and_follower, start_cluster
+from harness.metrics import metric
 from harness.node import DOMAIN
 from harness.rest import create_user
 from harness.servers.haproxy import TRUSTING, balanced
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Client, Raw
 from harness.xmpp.conversation import CLIENT, SM
+from harness.xmpp.sleeper import Sleeper
 from xmpp.resumption import ROOM, Phone
 
 PHONE = f"ann@{DOMAIN}/phone"
@@ -113,6 +116,36 @@ def test_a_phone_that_changes_nodes_all_the_time_hears_everything_once(nodes):
             one.stream.send("</stream:stream>")
 
     asyncio.run(run())
+
+
+def test_a_sleeping_phone_catches_up_at_a_node_that_has_restarted(nodes):
+    async def run():
+        phone = Sleeper(nodes[2])
+        await phone.log_in(nodes[0])
+        phone.change(partners=2100)
+        nodes[0].halt()
+        nodes[0].resume()
+        assert await phone.resume(nodes[0])
+        await phone.catch_up_and_sleep()
+
+    asyncio.run(run())
+
+
+def test_a_failed_handover_is_counted_and_logged():
+    nodes = start_cluster()
+    leader, old = leader_and_follower(nodes)
+
+    async def run():
+        phone = Sleeper(leader)
+        await phone.log_in(old)
+        old.process.send_signal(signal.SIGSTOP)
+        assert not await phone.resume(leader)
+
+    asyncio.run(run())
+    assert metric(leader, "hearth_xmpp_handovers_lost_total") == 1
+    eventually(lambda: any("WARN" in line and "lost in a handover" in line for line in leader.log), "the warning")
+    for node in nodes:
+        node.kill()
 
 
 def test_slixmpp_finds_its_session_at_another_node(nodes):

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
-use hearth_state::groups::{Group, MergedJids, Viewer};
+use hearth_state::groups::{Group, Viewer};
 use hearth_state::rosters::{Contact, Subscription};
 use hearth_state::users::User;
 
@@ -166,17 +166,6 @@ impl<'s> Sources<'s> {
             shared_groups,
         })
     }
-}
-
-/// All JIDs that may be in a user's roster.
-pub fn candidates(state: &State, domain: &Domain, owner: &BareJid) -> MergedJids {
-    let stored = state.rosters.of_jid(domain, owner);
-    let stored = stored.map(|(jid, _)| jid.clone()).collect();
-    let groups = state.groups.seen_by(Viewer::user(owner)).into_iter();
-    groups.fold(
-        MergedJids::default().with_jids(stored),
-        |candidates, (_, group)| candidates.with_group(group),
-    )
 }
 
 /// One item of a user's roster, if it exists. Someone who only sees the user through a shared group

@@ -13,7 +13,7 @@ pub mod visibility;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use effective::{EffectiveContact, candidates, colleagues, contact, contacts, contacts_besides};
+pub use effective::{EffectiveContact, colleagues, contact, contacts, contacts_besides};
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::groups::Viewer;
 use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};

@@ -43,13 +43,6 @@ impl MergedJids {
         self.with(JidList::Sorted(list))
     }
 
-    /// Adds all lists of another iterator, each from its start.
-    #[must_use]
-    pub fn merge(self, other: Self) -> Self {
-        let list = other.0.into_iter().map(|cursor| cursor.list);
-        list.fold(self, Self::with)
-    }
-
     fn with(mut self, list: JidList) -> Self {
         if !self.0.iter().any(|cursor| cursor.list.is_same(&list)) {
             let next = list.after(None);
@@ -137,9 +130,8 @@ mod tests {
             })
         };
         let own = ["ann", "dan"].iter().map(jid).collect();
-        let others = merged(&[&["eve"], &[]]);
-        let all = merged(&[&["bob", "cyd"], &["ann", "cyd", "eve"]]);
-        let all = all.with_jids(own).merge(others);
+        let all = merged(&[&["bob", "cyd"], &["ann", "cyd", "eve"], &["eve"], &[]]);
+        let all = all.with_jids(own);
         let expected: Vec<_> = ["ann", "bob", "cyd", "dan", "eve"]
             .iter()
             .map(jid)

@@ -27,7 +27,7 @@ use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 use index::Index;
 pub use member_union::MergedJids;
-pub use regrouping::{AffectedContacts, ContactDiff, SharedGroupChange};
+pub use regrouping::{AffectedContacts, SharedGroupChange};
 use serde::{Deserialize, Serialize};
 pub(crate) use sharing::SharedGroupLinks;
 pub use sharing::{Sharing, Viewer};

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 
-use super::{Group, Groups, MergedJids, Viewer};
+use super::{Group, Groups, Viewer};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedGroupChange {
@@ -26,19 +26,8 @@ pub struct SharedGroupChange {
 pub enum AffectedContacts {
     /// Only these users.
     Only(Arc<[BareJid]>),
-    /// Every contact in the roster, plus these users, who were in it before.
-    WholeRoster(MergedJids),
-}
-
-/// How the relation between a roster's owner and a contact changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ContactDiff {
-    /// The roster item changed.
-    pub item_changed: bool,
-    /// A shared group put the contact in the roster before the change.
-    pub was_listed: bool,
-    /// The contact became visible or invisible to the owner.
-    pub visibility_changed: bool,
+    /// Everybody who is or was in the roster.
+    WholeRoster,
 }
 
 impl SharedGroupChange {
@@ -74,11 +63,12 @@ impl SharedGroupChange {
         if !membership_changed && !self.sharing_changed {
             return Some(AffectedContacts::Only(Arc::clone(&self.joined_or_left)));
         }
-        let before = self.before.seen_by(Viewer::user(user)).into_iter();
-        let before = before.fold(MergedJids::default(), |jids, (_, group)| {
-            jids.with_group(group)
-        });
-        Some(AffectedContacts::WholeRoster(before))
+        Some(AffectedContacts::WholeRoster)
+    }
+
+    /// The users who joined or left the group.
+    pub fn joined_or_left(&self) -> &[BareJid] {
+        &self.joined_or_left
     }
 
     /// Whether `user` sees the group's members, or they see `user`.
@@ -92,19 +82,6 @@ impl SharedGroupChange {
             groups.any(|(_, group)| group.role(user).is_some())
         };
         sees(&self.before) || sees(&self.after) || is_seen()
-    }
-
-    /// How the relation between a roster's owner and `other` changed.
-    pub fn contact_diff(&self, owner: &BareJid, other: Viewer<'_>) -> ContactDiff {
-        let [(old, was_seen), (new, is_seen)] = [&self.before, &self.after].map(|groups| {
-            let through = groups.roster_group_names(Viewer::user(owner), other.jid);
-            (through, groups.sees(other, owner))
-        });
-        ContactDiff {
-            item_changed: old != new || was_seen != is_seen,
-            was_listed: !old.is_empty(),
-            visibility_changed: old.is_empty() != new.is_empty(),
-        }
     }
 }
 
@@ -120,18 +97,11 @@ mod tests {
 
     /// Whether `user` is notified about `other`, who may also be in the roster for other reasons.
     fn is_notified(group_change: &SharedGroupChange, user: &BareJid, other: &BareJid) -> bool {
-        let is_new = group_change.contact_diff(user, viewer(other)).item_changed;
-        is_new
-            && match group_change.affected_contacts(user) {
-                None => false,
-                Some(AffectedContacts::Only(contacts)) => contacts.contains(other),
-                // The roster already covers the currently visible contacts and those that the user
-                // added.
-                Some(AffectedContacts::WholeRoster(mut before)) => {
-                    let has_seen = group_change.before.sees(Viewer::user(user), other);
-                    !has_seen || before.any(|jid| jid == *other)
-                }
-            }
+        match group_change.affected_contacts(user) {
+            None => false,
+            Some(AffectedContacts::Only(contacts)) => contacts.contains(other),
+            Some(AffectedContacts::WholeRoster) => true,
+        }
     }
 
     proptest! {
@@ -184,7 +154,7 @@ mod tests {
         );
         assert!(matches!(
             group_change.affected_contacts(&everybody[2]),
-            Some(AffectedContacts::WholeRoster(_))
+            Some(AffectedContacts::WholeRoster)
         ));
         assert!(group_change.affected_contacts(&everybody[3]).is_none());
     }

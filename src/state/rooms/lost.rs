@@ -40,12 +40,15 @@ impl Rooms {
         in_room.insert(nick, Arc::new(lost));
     }
 
+    /// The lost occupant whom the others still see under this nickname.
+    pub fn lost_occupant(&self, address: &Address, nick: &Resource) -> Option<&Arc<Occupant>> {
+        Some(&self.lost.get(address)?.get(nick)?.occupant)
+    }
+
     /// Checks that the nickname is not reserved for another user's lost occupant.
     pub(super) fn check_lost(&self, address: &Address, occupant: &Occupant) -> Result<(), Refusal> {
-        let lost = self.lost.get(address);
-        let lost = lost.and_then(|lost| lost.get(&occupant.nick));
-        match lost {
-            Some(lost) if lost.occupant.session.bare != occupant.session.bare => {
+        match self.lost_occupant(address, &occupant.nick) {
+            Some(lost) if lost.session.bare != occupant.session.bare => {
                 Err(Refusal::NicknameTaken(occupant.nick.to_string()))
             }
             _ => Ok(()),

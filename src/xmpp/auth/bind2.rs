@@ -16,7 +16,7 @@ use super::bind::{SessionOptions, open};
 use super::negotiation::{Negotiation, PostAuth, SessionStart, features};
 use super::{BindRequest, InlineRequest, SaslFailure};
 use crate::connection::channel::StreamEnd;
-use crate::csi::CsiQueue;
+use crate::csi;
 use crate::mam::metadata;
 use crate::session::clients::BoundClient;
 use crate::session::progress::InFlight;
@@ -139,7 +139,7 @@ impl Negotiation<'_> {
         let enabled = enable
             .map(|enable| progress.enable(enable, bound_element.serial, detach_timeout(&state)));
         if bind.is_inactive {
-            progress.deferred = Some(CsiQueue::new(&state).into());
+            bound_element.client.outbox.set_state(csi::inactive(&state));
         }
         let archive = metadata(service, Owner::User(user.clone())).await;
         Element::new("bound", ns::BIND2)

@@ -22,12 +22,12 @@ use hearth_service::ServiceError;
 use hearth_state::Refusal;
 use hearth_state::sessions::Activity;
 use hearth_xml::{Element, Received, StanzaText, StreamCondition, StreamError, ns};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::{Connection, Resumption};
-use crate::csi::{self, CsiQueue};
-use crate::delivery::outbox::Outgoing;
+use crate::csi;
+use crate::delivery::outbox::{Amount, ClientState, Outgoing};
 use crate::delivery::submission::MessageOutcome;
 use crate::push::Missed;
 use crate::session::Session;
@@ -126,7 +126,7 @@ impl Session {
                 let comes_soon = old.is_some();
                 old.into_iter()
                     .for_each(|old| close_in_background(old, StreamEnd::ShuttingDown));
-                Err(self.find_successor(comes_soon).await)
+                Err(self.find_successor(progress, comes_soon).await)
             }
             StreamEnd::ShuttingDown => Err(StreamCondition::SystemShutdown.into()),
             stop => Err(stop),
@@ -176,11 +176,8 @@ impl Session {
                 let client = std::sync::Arc::clone(&self.client);
                 channel.when_received(move || client.confirm(written));
             }
-            let due = progress
-                .deferred
-                .as_ref()
-                .and_then(|held| held.due())
-                .filter(|_| progress.has_room());
+            let is_window_full = progress.is_window_full();
+            outbox.set_window_full(is_window_full);
             let ack_deadline = progress.ack_deadline();
             let sleeps_at = self.sleeps_at(progress);
             let has_room = progress.messages.has_room();
@@ -189,9 +186,11 @@ impl Session {
                 biased;
                 stop = outbox.disconnected() => return Err(stop),
                 resumption = outbox.resumed() => return Ok(resumption),
-                items = outbox.due_items(), if is_idle => progress.backlog.push_back(items),
-                part = outbox.next_chunk(&self.server.turns), if is_idle && progress.has_room() => {
-                    progress.backlog.push_back(part);
+                () = outbox.items_due(), if is_idle => self.fill_backlog(progress, progress.preceding()),
+                () = outbox.next_turn(&self.server.turns), if is_idle && !is_window_full => {
+                    let started = Instant::now();
+                    self.fill_backlog(progress, Amount::Chunk);
+                    self.server.turns.record(started.elapsed());
                 }
                 done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
                     if let Err(error) = done {
@@ -199,20 +198,17 @@ impl Session {
                     }
                     self.acknowledge(channel, progress);
                 }
-                () = csi::wait_for_flush(due), if due.is_some() => {
-                    self.flush_deferred(channel, progress)?;
-                }
                 received = channel.receive(), if has_room => {
                     self.client.touch();
                     // Boxed for the same reason.
                     Box::pin(self.handle_input(channel, progress, received?)).await?;
                 }
-                () = csi::wait_for_flush(ack_deadline), if ack_deadline.is_some() => {
+                () = wait_until(ack_deadline), if ack_deadline.is_some() => {
                     if let Some(management) = &mut progress.management {
                         return Err(management.time_out().into());
                     }
                 }
-                () = csi::wait_for_flush(sleeps_at), if sleeps_at.is_some() => {
+                () = wait_until(sleeps_at), if sleeps_at.is_some() => {
                     Box::pin(self.wake_if_missed(progress, Missed::WhileConnected)).await;
                 }
             }
@@ -252,7 +248,7 @@ impl Session {
     ) -> Result<(), StreamEnd> {
         match stanza.namespace() {
             ns::SM => return Ok(self.handle_stream_management(channel, progress, &stanza)?),
-            ns::CLIENT_STATE => return Ok(self.set_client_state(progress, &stanza)?),
+            ns::CLIENT_STATE => return Ok(self.set_client_state(&stanza)?),
             _ => {}
         }
         self.preserve_order(channel, progress, &stanza).await?;
@@ -273,16 +269,12 @@ impl Session {
                 let outbox = &self.client.outbox;
                 let is_here = !matches!(end, Some(StreamEnd::Moved));
                 // Queued stanzas precede the response.
-                if is_here
-                    && progress.backlog.is_empty()
-                    && let Some(items) = outbox.items().now_or_never()
-                {
-                    progress.backlog.push_back(items);
+                if is_here && progress.backlog.is_empty() {
+                    self.fill_backlog(progress, progress.preceding());
                     self.write_backlog(Some(&mut *channel), progress).await?;
                 }
                 let response = Outgoing::new(StanzaText::addressed(&response).into());
                 if is_here && progress.backlog.is_empty() && progress.can_send(&response) {
-                    self.flush_deferred(channel, progress)?;
                     channel.put_stanza(&response.stanza, None);
                     progress.sent(response)?;
                 } else {
@@ -331,21 +323,12 @@ impl Session {
     }
 
     /// Handles `<active/>` and `<inactive/>` (XEP-0352 §4.2).
-    fn set_client_state(
-        &self,
-        progress: &mut InFlight,
-        request: &Element,
-    ) -> Result<(), StreamError> {
-        match request.name() {
-            "active" => progress.set_active(),
-            "inactive" => {
-                let state = self.service().local();
-                progress
-                    .deferred
-                    .get_or_insert_with(|| CsiQueue::new(&state).into());
-            }
+    fn set_client_state(&self, request: &Element) -> Result<(), StreamError> {
+        self.client.outbox.set_state(match request.name() {
+            "active" => ClientState::Active,
+            "inactive" => csi::inactive(&self.service().local()),
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
-        }
+        });
         Ok(())
     }
 
@@ -388,6 +371,13 @@ impl Session {
                     .await;
             }
         }
+    }
+}
+
+async fn wait_until(deadline: Option<Instant>) {
+    match deadline {
+        Some(deadline) => Box::pin(sleep_until(deadline)).await, // boxed, because idle sessions must be small
+        None => std::future::pending().await,
     }
 }
 

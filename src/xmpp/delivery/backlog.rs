@@ -37,13 +37,6 @@ impl Backlog {
         }
     }
 
-    /// Prepends stanzas to the queue.
-    pub(crate) fn push_front(&mut self, stanzas: Vec<Outgoing>) {
-        if !stanzas.is_empty() {
-            self.0.push_front(Item::List(Box::new(stanzas.into_iter())));
-        }
-    }
-
     /// Returns the unread rest of a page of archived messages.
     pub(crate) fn put_back(&mut self, rest: Item) {
         self.0.push_front(rest);

@@ -1,4 +1,4 @@
-//! What the queues of clients and links share: the cost of a queued stanza, and the coalescing of presence.
+//! The cost of a queued stanza, and the coalescing of presence in the queues of links.
 //!
 //! Availability is state, so a recipient that has fallen behind needs only the newest of each sender.
 
@@ -6,9 +6,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::Hash;
 use std::sync::Arc;
 
-use hearth_xml::StanzaText;
-
-use crate::csi;
+use hearth_xml::{StanzaClass, StanzaText};
 
 /// What an entry of a queue takes besides its text.
 pub(crate) const ENTRY_BYTES: usize = 64;
@@ -21,14 +19,19 @@ pub(crate) fn cost(stanza: &Arc<StanzaText>) -> usize {
 }
 
 fn is_presence(stanza: &StanzaText) -> bool {
-    stanza.as_str().starts_with("<presence")
+    stanza.name() == "presence"
 }
 
 /// Identifies the sender of a presence that states nothing but availability. Subscriptions, errors and the
 /// status codes of rooms are events.
-pub(crate) fn availability(stanza: &StanzaText) -> Option<&Arc<str>> {
-    let is_plain = is_presence(stanza) && !stanza.as_str().contains(" code='");
-    is_plain.then(|| csi::subject(stanza))?
+pub(crate) fn availability(stanza: &StanzaText) -> Option<&str> {
+    match is_presence(stanza).then(|| stanza.class())? {
+        StanzaClass::Availability {
+            from,
+            has_status_code: false,
+        } => Some(from),
+        _ => None,
+    }
 }
 
 /// Drops each availability that a later one from the same sender to the same recipient replaces, unless a
@@ -37,11 +40,11 @@ pub(crate) fn coalesce<T, R: Hash + Eq>(
     queue: &mut VecDeque<T>,
     stanza: impl Fn(&T) -> Option<(R, &StanzaText)>,
 ) {
-    let mut later: HashMap<R, HashSet<Arc<str>>> = HashMap::new();
-    let mut is_current = |entry: &T| match stanza(entry).filter(|(_, stanza)| is_presence(stanza)) {
+    let mut later: HashMap<R, HashSet<&str>> = HashMap::new();
+    let mut is_current = |entry| match stanza(entry).filter(|(_, stanza)| is_presence(stanza)) {
         None => true,
         Some((to, stanza)) => match availability(stanza) {
-            Some(sender) => later.entry(to).or_default().insert(Arc::clone(sender)),
+            Some(sender) => later.entry(to).or_default().insert(sender),
             None => {
                 later.remove(&to);
                 true

@@ -12,12 +12,14 @@
 //! archive      reads the messages that queues refer to by number
 //! outbox       the bounded outgoing queue of one client
 //! backlog      the ordered items that are waiting to be written to a client
-//! coalescing   replaces outdated presence in the queues of clients and links
+//! deferred     the newest stanzas that a client has missed, where the state cannot reproduce them
+//! coalescing   the cost of a queued stanza; replaces outdated presence in the queues of links
 //! ```
 
 pub(crate) mod archive;
 pub(crate) mod backlog;
 pub(crate) mod coalescing;
+mod deferred;
 pub(crate) mod handling;
 pub(crate) mod outbox;
 pub(crate) mod stanzas;

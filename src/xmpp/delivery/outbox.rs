@@ -1,8 +1,10 @@
 //! The bounded outgoing queue of one client.
 //!
-//! Pushing never blocks. A queue can absorb a burst within its share of the memory budget, and outdated
-//! presence is dropped from it. A client loses its session only if it stops reading or acknowledging while
+//! Pushing never blocks. A queue can absorb a burst within its share of the memory budget. Presence and
+//! roster changes do not pile up in it; see `updates`. A client loses its session only if it stops reading or acknowledging while
 //! its queue is long, or if it needs more than its share.
+
+mod updates;
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,13 +16,16 @@ use hearth_base::jid::Jid;
 use hearth_base::memory::{self, Reservation};
 use hearth_base::telemetry::metrics;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
+use self::updates::Pacing;
+pub(crate) use self::updates::{Amount, ClientState};
 use super::coalescing;
+use super::deferred::Deferred;
+use crate::catch_up::position::Position;
 use crate::connection::Resumption;
 use crate::connection::channel::StreamEnd;
 use crate::pubsub::notifications::Notification;
-use crate::session::fairness::ListScheduler;
 
 /// A queue is long beyond these sizes. Availability does not count.
 const LONG_QUEUE_ITEMS: usize = 1000;
@@ -36,8 +41,6 @@ const LIST_BYTES: usize = 4 << 10;
 const CHUNK_SIZE: usize = 100;
 /// After PubSub events are sent, further ones are coalesced for this long.
 const EVENT_COALESCE_WINDOW: Duration = Duration::from_millis(20);
-/// The same for the presence of contacts, which thousands of clients receive in a wave of logins.
-const PRESENCE_COALESCE_WINDOW: Duration = Duration::from_millis(250);
 /// Coalescing ends early once the events fill a TLS record.
 const EVENT_COALESCE_BYTES: usize = 16 << 10;
 
@@ -106,6 +109,12 @@ pub(crate) enum Item {
     Notification(Notification),
 }
 
+impl From<Outgoing> for Item {
+    fn from(one: Outgoing) -> Self {
+        Self::Stanza(one)
+    }
+}
+
 impl Item {
     pub(crate) fn stanza(&self) -> Option<&Arc<StanzaText>> {
         match self {
@@ -127,8 +136,8 @@ impl Item {
     }
 }
 
-/// Like [`List`], but of any kind of item.
-type Items = Box<dyn Iterator<Item = Item> + Send>;
+/// Like [`List`].
+type Notifications = Box<dyn Iterator<Item = Notification> + Send>;
 
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
@@ -141,10 +150,9 @@ pub(crate) struct Outbox {
 struct OutboxQueue {
     items: VecDeque<Item>,
     bytes: usize,
-    /// The cost of the items, that of the most expensive one, and their cost after the last coalescing.
+    /// The cost of the items, and that of the most expensive one.
     cost: usize,
     largest: usize,
-    coalesced: usize,
     /// The cost of the items that were taken last, until the session asks for more.
     taken: usize,
     memory: Option<Box<Reservation>>,
@@ -155,9 +163,10 @@ struct OutboxQueue {
     window: Duration,
     /// The end of the coalescing window that the last events opened.
     next_events: Option<Instant>,
-    lists: VecDeque<Items>,
-    /// When the next chunk of a list may be written.
-    turn: Option<Instant>,
+    lists: VecDeque<Notifications>,
+    position: Position,
+    deferred: Deferred,
+    pacing: Pacing,
     end: Option<End>,
     /// Whether the node is shutting down and the session has not noticed yet.
     is_stopping: bool,
@@ -184,61 +193,27 @@ impl Outbox {
     /// Like [`Outbox::push`], but returns false if the session has been handed over to another
     /// node.
     pub(crate) fn try_push(&self, outgoing: Outgoing) -> bool {
-        let mut queue = self.lock();
-        if queue.is_closed() {
-            return !queue.is_drained;
-        }
-        queue.add(Item::Stanza(outgoing));
-        drop(queue);
-        self.waker.wake();
-        true
+        self.change(|queue| queue.offer(outgoing.into(), None))
     }
 
     /// Queues a PubSub event. Events in quick succession are coalesced, because the socket write is
     /// most of their cost.
     pub(crate) fn push_event(&self, outgoing: Outgoing) {
-        self.push_coalesced(outgoing, EVENT_COALESCE_WINDOW);
+        self.change(|queue| queue.offer(outgoing.into(), Some(EVENT_COALESCE_WINDOW)));
     }
 
-    /// Like [`Outbox::push_event`], for the presence of a contact.
-    pub(crate) fn push_presence(&self, outgoing: Outgoing) {
-        self.push_coalesced(outgoing, PRESENCE_COALESCE_WINDOW);
+    /// Queues a stanza about the client or its account, for which even an inactive client is woken.
+    pub(crate) fn push_own(&self, outgoing: Outgoing) {
+        self.change(|queue| queue.add(outgoing.into(), None));
     }
 
-    fn push_coalesced(&self, outgoing: Outgoing, window: Duration) {
-        let mut queue = self.lock();
-        if queue.is_closed() {
-            return;
-        }
-        (queue.events, queue.window) = (queue.events + 1, window);
-        queue.add(Item::Stanza(outgoing));
-        // The first event has already woken the task.
-        let is_awake = queue.events > 1 && queue.can_coalesce();
-        drop(queue);
-        if !is_awake {
-            self.waker.wake();
-        }
-    }
-
-    /// Sends many stanzas, as fast as the client reads them. Other stanzas may be interleaved.
-    pub(crate) fn push_all(&self, list: List) {
-        self.push_items(Box::new(list.map(Item::Stanza)));
-    }
-
-    /// Like [`Outbox::push_all`], for notifications.
-    pub(crate) fn push_notifications(&self, list: Box<dyn Iterator<Item = Notification> + Send>) {
-        self.push_items(Box::new(list.map(Item::Notification)));
-    }
-
-    fn push_items(&self, list: Items) {
-        let mut queue = self.lock();
-        if queue.is_closed() {
-            return;
-        }
-        queue.lists.push_back(list);
-        queue.reserve();
-        drop(queue);
-        self.waker.wake();
+    /// Sends many notifications, as fast as the client reads them. Other stanzas may be interleaved.
+    pub(crate) fn push_notifications(&self, list: Notifications) {
+        self.change(|queue| {
+            queue.lists.push_back(list);
+            queue.reserve();
+            true
+        });
     }
 
     /// Queues offline messages. They are read from the archive when they reach the front.
@@ -252,12 +227,29 @@ impl Outbox {
     }
 
     pub(crate) fn push_item(&self, item: Item) {
+        self.change(|queue| queue.offer(item, None));
+    }
+
+    /// Changes the queue unless it is closed, and wakes the session if `change` says so. Returns false if the queue has
+    /// been drained.
+    fn change(&self, change: impl FnOnce(&mut OutboxQueue) -> bool) -> bool {
         let mut queue = self.lock();
-        if !queue.is_closed() {
-            queue.add(item);
+        if queue.is_closed() {
+            return !queue.is_drained;
         }
+        let must_wake = change(&mut queue) || queue.is_closed();
         drop(queue);
-        self.waker.wake();
+        if must_wake {
+            self.waker.wake();
+        }
+        true
+    }
+
+    /// The memory that the queue holds outside its share of the budget.
+    pub(crate) fn unreserved_bytes(&self) -> usize {
+        let queue = self.lock();
+        let held = queue.cost + queue.taken + queue.deferred.cost() + queue.position.bytes();
+        held.saturating_sub(queue.excess())
     }
 
     pub(crate) fn queued_bytes(&self) -> usize {
@@ -334,19 +326,18 @@ impl Outbox {
     pub(crate) fn drain(&self) -> impl Iterator<Item = Item> + Send + use<> {
         let mut queue = self.lock();
         queue.is_drained = true;
-        let (items, lists) = queue.take_all();
-        items.into_iter().chain(lists.into_iter().flatten())
+        queue.take_all()
     }
 
     /// Waits for something to send.
     pub(crate) async fn items(&self) -> VecDeque<Item> {
+        self.lock().release_taken();
         let take = || Some(self.lock().take_items()).filter(|items| !items.is_empty());
         std::future::poll_fn(|cx| self.poll(cx, take)).await
     }
 
-    /// Like [`Outbox::items`], but if only events are queued, waits for the coalescing window to
-    /// end.
-    pub(crate) async fn due_items(&self) -> VecDeque<Item> {
+    /// Waits until there are items to take. If they are only events, waits for the coalescing window to end.
+    pub(crate) async fn items_due(&self) {
         self.lock().release_taken();
         self.until(|queue| !queue.items.is_empty()).await;
         let pause = self.lock().coalesce_until();
@@ -354,30 +345,22 @@ impl Outbox {
             let others = self.until(|queue| !queue.can_coalesce());
             let _ = Box::pin(timeout_at(end, others)).await; // both outcomes end the window
         }
-        self.items().await
     }
 
-    async fn until(&self, holds: fn(&OutboxQueue) -> bool) {
+    async fn until(&self, holds: impl Fn(&OutboxQueue) -> bool) {
         std::future::poll_fn(|cx| self.poll(cx, || holds(&self.lock()).then_some(()))).await;
     }
 
-    /// Waits for the next chunk of a list, and for the client's time slot.
-    pub(crate) async fn next_chunk(&self, turns: &ListScheduler) -> VecDeque<Item> {
-        let turn = || self.lock().take_turn(turns);
-        let turn = std::future::poll_fn(|cx| self.poll(cx, turn)).await;
-        if turn > Instant::now() {
-            Box::pin(sleep_until(turn)).await; // boxed, because idle sessions must be small
-        }
-        let (started, next) = (Instant::now(), self.lock().next_list());
-        let Some(mut list) = next else {
-            return VecDeque::new(); // the session has ended
+    /// The next chunk of the first list.
+    fn next_chunk(&self) -> VecDeque<Item> {
+        let Some(mut list) = self.lock().next_list() else {
+            return VecDeque::new();
         };
-        let next_chunk: VecDeque<_> = list.by_ref().take(CHUNK_SIZE).collect();
-        if next_chunk.len() == CHUNK_SIZE {
+        let chunk = VecDeque::from_iter(list.by_ref().take(CHUNK_SIZE).map(Item::Notification));
+        if chunk.len() == CHUNK_SIZE {
             self.lock().lists.push_front(list);
         }
-        turns.record(started.elapsed());
-        next_chunk
+        chunk
     }
 
     /// Waits until the session ends on this node, and returns the reason.
@@ -410,24 +393,27 @@ impl std::fmt::Debug for OutboxQueue {
 }
 
 impl OutboxQueue {
-    fn add(&mut self, item: Item) {
+    /// Returns whether to wake the session. An item with a coalescing window is an event.
+    fn add(&mut self, item: Item, window: Option<Duration>) -> bool {
         let cost = item.cost();
         self.bytes += item.stanza().map_or(0, |stanza| stanza.size());
         (self.cost, self.largest) = (self.cost + cost, self.largest.max(cost));
         self.items.push_back(item);
-        if self.cost >= coalescing::FIRST_COALESCING_BYTES.max(2 * self.coalesced) {
-            coalescing::coalesce(&mut self.items, |item| Some(((), &**item.stanza()?)));
-            self.cost = self.items.iter().map(Item::cost).sum();
-            self.coalesced = self.cost;
+        if let Some(window) = window {
+            (self.events, self.window) = (self.events + 1, window);
         }
         self.reserve();
+        // The first event has already woken the session.
+        self.events < 2 || !self.can_coalesce()
     }
 
     /// The cost that needs a share of the memory budget. The largest stanza is not counted, so that a single
     /// response can have any size.
     fn excess(&self) -> usize {
-        let cost =
-            self.cost.saturating_sub(self.largest) + self.taken + LIST_BYTES * self.lists.len();
+        let cost = self.cost.saturating_sub(self.largest)
+            + self.taken
+            + self.deferred.cost()
+            + LIST_BYTES * self.lists.len();
         cost.saturating_sub(UNCOUNTED_BYTES)
     }
 
@@ -471,6 +457,7 @@ impl OutboxQueue {
     /// Whether the queue holds only a few events.
     fn can_coalesce(&self) -> bool {
         self.events == self.items.len()
+            && self.events < updates::SLOW_QUEUE_ITEMS / 2
             && self.bytes < EVENT_COALESCE_BYTES
             && self.lists.is_empty()
     }
@@ -486,13 +473,8 @@ impl OutboxQueue {
             self.next_events = Some(Instant::now() + self.window);
         }
         self.taken = self.cost.saturating_sub(self.largest);
-        (
-            self.bytes,
-            self.cost,
-            self.largest,
-            self.coalesced,
-            self.events,
-        ) = (0, 0, 0, 0, 0);
+        (self.bytes, self.cost, self.largest, self.events) = (0, 0, 0, 0);
+        self.pacing.is_queue_older = false;
         self.stalled_since = self.stalled_since.filter(|_| self.items.is_empty());
         if self.memory.is_some() {
             self.reserve();
@@ -500,17 +482,7 @@ impl OutboxQueue {
         std::mem::take(&mut self.items)
     }
 
-    /// The time slot is kept until it is used, because the future that waits for it may be
-    /// cancelled.
-    fn take_turn(&mut self, turns: &ListScheduler) -> Option<Instant> {
-        if self.lists.is_empty() {
-            return None;
-        }
-        Some(*self.turn.get_or_insert_with(|| turns.reserve_slot()))
-    }
-
-    fn next_list(&mut self) -> Option<Items> {
-        self.turn = None;
+    fn next_list(&mut self) -> Option<Notifications> {
         let list = self.lists.pop_front();
         if self.lists.is_empty() {
             self.lists = VecDeque::new(); // frees the buffer of an idle client
@@ -538,11 +510,13 @@ impl OutboxQueue {
         })
     }
 
-    fn take_all(&mut self) -> (VecDeque<Item>, VecDeque<Items>) {
+    fn take_all(&mut self) -> impl Iterator<Item = Item> + Send + use<> {
         self.memory = None;
-        let all = (self.take_items(), std::mem::take(&mut self.lists));
+        let (items, lists) = (self.take_items(), std::mem::take(&mut self.lists));
         self.taken = 0;
-        all
+        let deferred = self.deferred.take(usize::MAX).into_iter().map(Item::Stanza);
+        let listed = lists.into_iter().flatten().map(Item::Notification);
+        items.into_iter().chain(deferred).chain(listed)
     }
 
     fn drop_client(&mut self) {
@@ -554,7 +528,7 @@ impl OutboxQueue {
 
     fn end_with(&mut self, error: StreamError) {
         if self.end.is_none() {
-            self.take_all();
+            drop(self.take_all());
             self.end = Some(End::Error(error));
         }
     }

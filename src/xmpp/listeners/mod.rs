@@ -44,6 +44,8 @@ use crate::{dispatcher, relay};
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// How much longer shutdown waits for other nodes to take over resumable sessions.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
+/// While sessions keep leaving, the shutdown waits up to this many times as long.
+const MAX_SHUTDOWN_ROUNDS: usize = 3;
 
 /// How many connections beyond `web.connections` are accepted, only to be refused with 503.
 const REFUSED_CONNECTIONS: usize = 256;
@@ -241,8 +243,18 @@ impl Xmpp {
                 self.server.federation.wait_until_closed()
             )
         };
-        let (gone, ()) = tokio::join!(timeout(time, gone), meanwhile);
-        if gone.is_err() {
+        let is_gone = async {
+            let mut gone = std::pin::pin!(gone);
+            for _ in 0..MAX_SHUTDOWN_ROUNDS {
+                let before = clients.len();
+                let is_gone = timeout(time, &mut gone).await.is_ok();
+                if is_gone || clients.len() >= before || !self.server.handovers.is_offering() {
+                    return is_gone;
+                }
+            }
+            false
+        };
+        if let (false, ()) = tokio::join!(is_gone, meanwhile) {
             // The remaining clients are not reading, or no node has taken them over.
             let left = clients.len();
             tracing::warn!(

@@ -14,13 +14,18 @@ use hearth_state::{Event, State};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
-use super::occupant::{Presence, actor_and_reason, id_element, sees_jids, shows_jids, status};
+use super::occupant::{
+    Presence, actor_and_reason, id_element, is_broadcast, sees_jids, shows_jids, status,
+};
+use crate::catch_up::{Change, Topic, Update};
 use crate::delivery::outbox::{Item, List, Outgoing};
 use crate::delivery::stanzas::room_message;
 use crate::routing::router::Router;
 
 /// The context of a room event.
 pub(crate) struct RoomEventContext<'e> {
+    /// The states before and after the event's batch.
+    pub before: &'e State,
     pub state: &'e State,
     pub address: &'e Address,
     /// The room after the event.
@@ -59,12 +64,6 @@ struct PresenceDetails<'a> {
     codes: &'a [u16],
     /// The new nickname, in a nickname change.
     new_nick: Option<&'a Resource>,
-}
-
-/// Whether the room broadcasts presence for this occupant's role. An empty list means all roles.
-fn is_broadcast(room: &Room, occupant: &Occupant) -> bool {
-    let roles = &room.settings.broadcast;
-    roles.is_empty() || roles.contains(&occupant.role)
 }
 
 /// Sends what happens in rooms to the occupants that this node serves.
@@ -246,6 +245,7 @@ impl Rooms {
             return;
         }
         let mut written: [Option<Outgoing>; 3] = [None, None, None];
+        let update = std::cell::LazyCell::new(|| self.update(at, occupant, appearance));
         let others = at.room.iter().filter(|one| self.serves(one));
         // A leaving client was notified above. A joining one gets its own presence at the end of
         // the occupant list.
@@ -259,8 +259,39 @@ impl Rooms {
             let kind = if is_own { 2 } else { usize::from(sees_jid) };
             let outgoing =
                 written[kind].get_or_insert_with(|| presence.write(sees_jid, is_own).into());
-            self.push(at, one, outgoing.clone());
+            if is_own || one.is_remote() {
+                self.push(at, one, outgoing.clone());
+            } else if let Some(client) = self.router.clients.get(one.stream) {
+                client.outbox.push_update(&update, outgoing.clone());
+            }
         }
+    }
+
+    /// A client that is behind sees a change of nickname as a departure and an arrival.
+    fn update(
+        &self,
+        at: &RoomEventContext,
+        occupant: &Occupant,
+        appearance: &PresenceDetails,
+    ) -> Update {
+        let (rooms, nick) = (&at.before.rooms, &occupant.nick);
+        let was_taken = || {
+            let room = rooms.get(&at.address.service, &at.address.room);
+            room.is_some_and(|room| room.with_nick(nick).next().is_some())
+                || rooms.lost_occupant(at.address, nick).is_some()
+        };
+        let change = match appearance.is_gone {
+            true => Change::Removed,
+            false if was_taken() => Change::Modified,
+            false => Change::Added,
+        };
+        let topic = Topic::Occupant {
+            room: at.address.clone(),
+            nick: nick.clone(),
+            user: occupant.session.bare.clone(),
+        };
+        let update = self.router.journal.update(at.state, topic, change);
+        update.with_details(!appearance.codes.is_empty() && appearance.new_nick.is_none())
     }
 
     fn broadcast_groupchat(
@@ -323,6 +354,9 @@ impl Rooms {
     ) {
         if !self.serves(own) {
             return;
+        }
+        if let Some(client) = self.router.clients.get(own.stream) {
+            client.outbox.enter_room(&at.address.jid(), at.state.index);
         }
         self.push_item(at, own, Item::List(self.presences(at, own, is_renamed)));
         let message_ids = at

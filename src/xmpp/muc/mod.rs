@@ -6,6 +6,7 @@
 mod appointments;
 mod approvals;
 mod configuration;
+pub(crate) mod current;
 mod disco;
 pub(crate) mod events;
 pub(crate) mod history;

@@ -58,6 +58,12 @@ impl Presence<'_> {
     }
 }
 
+/// Whether the room broadcasts presence for this occupant's role. An empty list means all roles.
+pub(crate) fn is_broadcast(room: &Room, occupant: &Occupant) -> bool {
+    let roles = &room.settings.broadcast;
+    roles.is_empty() || roles.contains(&occupant.role)
+}
+
 /// Whether the room is non-anonymous (status 100).
 pub(crate) fn shows_jids(room: &Room) -> bool {
     room.settings.can_anyone_discover_jid

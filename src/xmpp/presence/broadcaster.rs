@@ -16,13 +16,15 @@ use hearth_state::blocks::StanzaKind;
 use hearth_state::groups::Viewer;
 use hearth_state::rosters::{Subscription, SubscriptionStanza};
 use hearth_state::sessions::Session;
-use hearth_xml::Element;
+use hearth_xml::{Element, ns};
 
 use super::cache::PresenceCache;
 use super::stanza::{add_avatar, write};
 use super::subscriptions;
-use crate::delivery::outbox::Outgoing;
+use crate::catch_up::{Change, Topic, Update};
+use crate::delivery::outbox::{Item, Outgoing};
 use crate::delivery::stanzas::unavailable;
+use crate::pubsub::notifications::ContactIter;
 use crate::pubsub::notifier::Notifier;
 use crate::routing::router::Router;
 use crate::session::clients::Client;
@@ -46,18 +48,55 @@ impl Broadcaster {
 
     /// Broadcasts a session's presence to the local clients that may see it, including itself and
     /// its user's other sessions (§4.4.2, §4.5.2).
-    pub(crate) fn broadcast_presence(&self, state: &State, about: &Session, presence: Element) {
+    pub(crate) fn broadcast_presence(
+        &self,
+        state: &State,
+        about: &Session,
+        presence: Element,
+        change: Change,
+    ) {
+        let has_farewell =
+            change == Change::Removed && presence.child("status", ns::CLIENT).is_some();
+        let update = self
+            .update(state, &about.jid, change)
+            .with_details(has_farewell);
+        self.broadcast(state, about, presence, &update);
+    }
+
+    fn update(&self, state: &State, jid: &Jid, change: Change) -> Update {
+        self.router
+            .journal
+            .update(state, Topic::Presence(jid.clone()), change)
+    }
+
+    /// Sends one client the presence of a session that it has come to see.
+    pub(super) fn show(&self, state: &State, client: &Client, session: &Session) {
+        let update = self.update(state, &session.jid, Change::Modified);
+        client
+            .outbox
+            .push_update(&update, self.cache.get(state, session));
+    }
+
+    /// Sends one client unavailable presence.
+    pub(super) fn hide(&self, state: &State, client: &Client, jid: &Jid) {
+        let update = self.update(state, jid, Change::Removed);
+        client
+            .outbox
+            .push_update(&update, Outgoing::from(unavailable(jid)));
+    }
+
+    fn broadcast(&self, state: &State, about: &Session, presence: Element, update: &Update) {
         let (outgoing, colleagues) = (
             Outgoing::from(presence),
             Colleagues::of(state, &about.jid.bare),
         );
         for (session, client) in self.audience(state, &about.jid.bare) {
             if session.serial == about.serial {
-                client.outbox.push(outgoing.clone());
+                client.outbox.push_own(outgoing.clone());
             } else if session.presence.available
                 && colleagues.may_see(state, &session.jid.bare, session, about)
             {
-                client.outbox.push_presence(outgoing.clone());
+                client.outbox.push_update(update, outgoing.clone());
             }
         }
     }
@@ -67,13 +106,14 @@ impl Broadcaster {
     pub(crate) fn notify_former_watchers(&self, before: &State, after: &State, ended: &Session) {
         let [then, now] = [before, after].map(|state| Colleagues::of(state, &ended.jid.bare));
         let outgoing = Outgoing::from(unavailable(&ended.jid));
+        let update = self.update(after, &ended.jid, Change::Removed);
         for (session, client) in self.audience(before, &ended.jid.bare) {
             let watcher = &session.jid.bare;
             if session.presence.available
                 && then.may_see(before, watcher, session, ended)
                 && !now.may_see(after, watcher, session, ended)
             {
-                client.outbox.push_presence(outgoing.clone());
+                client.outbox.push_update(&update, outgoing.clone());
             }
         }
     }
@@ -83,10 +123,12 @@ impl Broadcaster {
         let sessions = state.sessions.of(user);
         for session in sessions.filter(|session| session.presence.available) {
             let mut presence = write(state, session);
-            if state.vcards.photo(user).is_none() {
+            let is_removed = state.vcards.photo(user).is_none();
+            if is_removed {
                 add_avatar(&mut presence, "");
             }
-            self.broadcast_presence(state, session, presence);
+            let update = self.update(state, &session.jid, Change::Modified);
+            self.broadcast(state, session, presence, &update.with_details(is_removed));
         }
     }
 
@@ -143,18 +185,26 @@ impl Broadcaster {
     pub(crate) fn resend_presence(&self, state: &State, watcher: &BareJid, user: &BareJid) {
         let clients = self.router.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
-            let mut seen = visible_presence(state, &session.jid, user);
-            if seen.is_empty() && !is_blocked(state, self.service.domain(), watcher, user) {
+            let available = state
+                .sessions
+                .of_jid(user)
+                .filter(|one| one.presence.available);
+            let mut allowed = available
+                .filter(|one| lists_allow_presence(state, session, one))
+                .peekable();
+            if allowed.peek().is_none() && !is_blocked(state, self.service.domain(), watcher, user)
+            {
                 // The user's last session may just have ended, and this client would not be
                 // notified otherwise.
-                seen.push(unavailable(&user.clone().into()));
+                self.hide(state, &client, &user.clone().into());
             }
-            for presence in seen {
-                client.outbox.push(presence.into());
+            for one in allowed {
+                match may_see(state, session, one) {
+                    true => self.show(state, &client, one),
+                    false => self.hide(state, &client, &one.jid),
+                }
             }
-            let user = std::iter::once(user.clone());
-            self.pubsub
-                .send_last_items(&client, watcher, Box::new(user));
+            self.pubsub.send_last_items(state, &client, user);
         }
     }
 
@@ -179,76 +229,36 @@ impl Broadcaster {
             }
         }
     }
-}
 
-/// The presence of a user's sessions as a client should see it. Sessions that it is not subscribed
-/// to are unavailable, and those that a privacy list hides are omitted.
-pub(crate) fn visible_presence(state: &State, watcher: &Jid, user: &BareJid) -> Vec<Element> {
-    let Some(watcher) = state.sessions.get(watcher) else {
-        return Vec::new();
-    };
-    let available = state
-        .sessions
-        .of_jid(user)
-        .filter(|session| session.presence.available);
-    let allowed = available.filter(|session| lists_allow_presence(state, watcher, session));
-    let seen = allowed.map(|session| match may_see(state, watcher, session) {
-        true => write(state, session),
-        false => unavailable(&session.jid),
-    });
-    seen.collect()
-}
-
-/// What a client receives after its initial presence: pending subscription requests, and the
-/// presence of its contacts (§3.1.3, §4.2.2).
-pub(crate) fn initial_presence_stanzas(
-    broadcaster: &Arc<Broadcaster>,
-    client: &Jid,
-) -> impl Iterator<Item = Outgoing> + use<> {
-    let service = &broadcaster.service;
-    let state = service.local();
-    let name = client.bare.local_user(service.domain());
-    let is_allowed = |from: &BareJid| {
-        state.privacy_allows(
-            service.domain(),
-            client,
-            &from.clone().into(),
-            StanzaKind::Other,
-        )
-    };
-    let requests = name
-        .iter()
-        .flat_map(|name| state.rosters.requests(name))
-        .filter(|(from, _)| is_allowed(from));
-    let subscribe = SubscriptionStanza::Subscribe;
-    let requests = requests.map(|(from, children)| {
-        subscriptions::write(from, &client.bare, subscribe, Some(children))
-    });
-    let requests: Vec<_> = requests.collect();
-    let own: Arc<[BareJid]> = Arc::new([client.bare.clone()]);
-    let contacts = watched(&state, service.domain(), &client.bare).with_jids(own);
-    let (broadcaster, client) = (Arc::clone(broadcaster), client.clone());
-    // The client's session and its user's groups, as of a log index.
-    let mut known: Option<(u64, Option<Arc<Session>>, Colleagues)> = None;
-    let presences = contacts.flat_map(move |contact| {
-        let state = broadcaster.service.local();
-        known.take_if(|(index, ..)| *index != state.index);
-        let (_, watcher, colleagues) = known.get_or_insert_with(|| {
-            (
-                state.index,
-                state.sessions.get(&client).cloned(),
-                Colleagues::of(&state, &client.bare),
+    /// Sends what a client receives after its initial presence: pending subscription requests, and the
+    /// presence of its contacts (§3.1.3, §4.2.2).
+    pub(super) fn answer_initial_presence(&self, client: &Client, own: &Jid) {
+        let (state, domain) = (self.service.local(), self.service.domain());
+        let name = own.bare.local_user(domain);
+        let requests = name.iter().flat_map(|name| state.rosters.requests(name));
+        let requests = requests.filter(|(from, _)| {
+            state.privacy_allows(domain, own, &(*from).clone().into(), StanzaKind::Other)
+        });
+        let requests = Vec::from_iter(requests.map(|(from, children)| {
+            subscriptions::write(
+                from,
+                &own.bare,
+                SubscriptionStanza::Subscribe,
+                Some(children),
             )
-        });
-        let sessions = state.sessions.of_jid(&contact);
-        let others = sessions.filter(|session| session.presence.available && session.jid != client);
-        let seen = others.filter(|session| {
-            watcher
-                .as_ref()
-                .is_some_and(|watcher| colleagues.may_see(&state, &contact, watcher, session))
-        });
-        seen.map(|session| broadcaster.cache.get(&state, session))
-            .collect::<Vec<_>>()
-    });
-    requests.into_iter().chain(presences)
+        }));
+        if !requests.is_empty() {
+            client
+                .outbox
+                .push_item(Item::List(Box::new(requests.into_iter())));
+        }
+        client
+            .outbox
+            .send_presence_of(self.contacts(&state, &own.bare));
+    }
+
+    /// The users whose presence a client may see, by JID.
+    pub(crate) fn contacts(&self, state: &State, own: &BareJid) -> ContactIter {
+        Box::new(watched(state, self.service.domain(), own).with_jids(Arc::new([own.clone()])))
+    }
 }

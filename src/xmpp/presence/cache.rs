@@ -21,7 +21,7 @@ pub(crate) struct PresenceCache(Mutex<HashMap<u64, Entry>>);
 
 impl PresenceCache {
     /// The same as [`write()`].
-    pub(super) fn get(&self, state: &State, session: &Session) -> Outgoing {
+    pub(crate) fn get(&self, state: &State, session: &Session) -> Outgoing {
         let avatar = state.vcards.photo(session.username());
         if let Some(entry) = self.lock().get(&session.serial)
             && entry.presence == session.presence

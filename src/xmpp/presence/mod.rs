@@ -6,7 +6,6 @@
 mod avatar;
 pub(crate) mod broadcaster;
 mod cache;
-mod groups;
 mod privacy;
 mod stanza;
 pub(crate) mod subscriptions;
@@ -64,8 +63,10 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
         session.end_directed_to_other_domains().await;
     }
     if is_initial {
-        let greeting = broadcaster::initial_presence_stanzas(&session.server.presence, jid);
-        session.client.outbox.push_all(Box::new(greeting));
+        session
+            .server
+            .presence
+            .answer_initial_presence(&session.client, jid);
         let state = service.local();
         if let Some(text) = Greeting::Motd.text(&state) {
             let title = greetings::motd_subject(&state);
@@ -160,7 +161,7 @@ pub(crate) fn recipients<'s>(
 /// exists.
 fn probe(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let (service, own) = (session.service(), &session.jid);
-    let state = service.local();
+    let state = session.client.outbox.read_state(|| service.local());
     if session.owner_of(to) != DomainOwner::Accounts {
         blocking::check_recipient(session, to)?;
         return session.server.router.route(

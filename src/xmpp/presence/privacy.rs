@@ -15,7 +15,6 @@ use hearth_state::sessions::Session;
 use hearth_state::{Event, State};
 
 use super::broadcaster::Broadcaster;
-use super::stanza::write;
 use crate::delivery::stanzas::unavailable;
 use crate::session::clients::Client;
 
@@ -74,7 +73,7 @@ impl Broadcaster {
                     let owner = self.service.jid(name);
                     match regrouping.affected_contacts(&owner) {
                         None => {}
-                        Some(AffectedContacts::WholeRoster(_)) => self.refresh_user(states, name),
+                        Some(AffectedContacts::WholeRoster) => self.refresh_user(states, name),
                         Some(AffectedContacts::Only(others)) => {
                             for other in others.iter() {
                                 self.refresh_between(states, &owner, other);
@@ -143,18 +142,17 @@ impl Broadcaster {
             let was_allowed = lists_allow_presence(before, watcher, old);
             let is_allowed = lists_allow_presence(after, watcher, old);
             if was_allowed && !is_allowed {
-                client.outbox.push(unavailable(&old.jid).into());
+                self.hide(after, client, &old.jid);
             } else if is_allowed
                 && !was_allowed
                 && is_granted(after, domain, own, user)
                 && let Some(current) = current.filter(|one| one.presence.available)
             {
-                client.outbox.push(write(after, current).into());
+                self.show(after, client, current);
             }
         }
         if is_blocked(before, domain, own, user) && !is_blocked(after, domain, own, user) {
-            self.pubsub
-                .send_last_items(client, own, Box::new(std::iter::once(user.clone())));
+            self.pubsub.send_last_items(after, client, user);
         }
     }
 

@@ -17,9 +17,10 @@ use hearth_xml::ns;
 
 use super::forms::form;
 use super::interests::{InterestTable, InterestedClient};
-use super::notifications::{ContactIter, ItemNotification, Notification, due, message};
+use super::notifications::{ItemNotification, Notification, message, publishes};
 use super::notifier::Notifier;
 use super::subscribers::subscription;
+use crate::catch_up::{Change, Topic, Update};
 use crate::delivery::PushId;
 use crate::delivery::outbox::{self, Outgoing};
 use crate::session::clients::Client;
@@ -84,7 +85,7 @@ impl Notifier {
             let outgoing = Outgoing::from(message.with_attr("id", id.to_string()));
             self.notify_remote(state, notice, id, || outbox::Item::Stanza(outgoing.clone()));
             for (client, _) in self.audience_of(state, notice).into_values() {
-                client.outbox.push(outgoing.clone());
+                deliver(&client, &from, None, outgoing.clone().into());
             }
         }
         if *address.node == *BOOKMARKS {
@@ -127,6 +128,14 @@ impl Notifier {
         let publisher = publisher.map(|session| session.jid.clone());
         let (with_presence, without_presence): (Vec<_>, Vec<_>) =
             audience.into_values().partition(|(_, sees)| *sees);
+        let is_kept = matches!(address.host, Host::Account(_)) && node.config.persists;
+        let update = is_kept.then(|| {
+            self.router.journal.update(
+                state,
+                Topic::Items(address.clone()),
+                Change::Published(item.number),
+            )
+        });
         for (clients, publisher) in [(with_presence, publisher), (without_presence, None)] {
             if clients.is_empty() {
                 continue;
@@ -135,13 +144,18 @@ impl Notifier {
             if is_loaded_later {
                 let notification = Notification::Item(notification.into());
                 for (client, _) in clients {
-                    client.outbox.push_notification(notification.clone());
+                    deliver(
+                        &client,
+                        &from,
+                        update.as_ref(),
+                        outbox::Item::Notification(notification.clone()),
+                    );
                 }
                 continue;
             }
             let outgoing = Outgoing::to_client(notification.write(&from, payload).into());
             for (client, _) in clients {
-                client.outbox.push_event(outgoing.clone());
+                deliver(&client, &from, update.as_ref(), outgoing.clone().into());
             }
         }
     }
@@ -328,13 +342,33 @@ impl Notifier {
         }
     }
 
-    /// Sends a client the last items of contacts that have become visible to it.
-    pub(crate) fn send_last_items(&self, client: &Client, own: &BareJid, contacts: ContactIter) {
-        let gained = self.interests.lock().full_interest(own, client.stream);
-        if let Some(gained) = gained {
-            let all = due(&self.service, own, gained, contacts);
-            client.outbox.push_notifications(Box::new(all));
+    /// Sends a client the last items of a contact who has become visible to it.
+    pub(crate) fn send_last_items(&self, state: &State, client: &Client, contact: &BareJid) {
+        if publishes(state, self.service.domain(), contact) {
+            let topic = Topic::LastItems(contact.clone());
+            client
+                .outbox
+                .miss(&self.router.journal.update(state, topic, Change::Modified));
         }
+    }
+}
+
+/// Queues an event from `host`. It has an update if the state can reproduce it.
+pub(super) fn deliver(
+    client: &Client,
+    host: &BareJid,
+    update: Option<&Update>,
+    event: outbox::Item,
+) {
+    let is_own = client
+        .session
+        .get()
+        .is_some_and(|(jid, _)| jid.bare == *host);
+    match (event, update.filter(|_| !is_own)) {
+        (event, Some(update)) => client.outbox.push_update(update, event),
+        (outbox::Item::Stanza(one), None) if is_own => client.outbox.push_own(one),
+        (outbox::Item::Stanza(one), None) => client.outbox.push_event(one),
+        (event, None) => client.outbox.push_item(event),
     }
 }
 

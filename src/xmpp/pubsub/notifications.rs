@@ -167,6 +167,44 @@ pub(crate) fn due(
     })
 }
 
+/// The notifications for the items of a node from this payload number on. A vCard4 node has one current item.
+pub(crate) fn items_since(
+    state: &State,
+    domain: &Domain,
+    address: &Address,
+    client: &BareJid,
+    first: u64,
+) -> Vec<Notification> {
+    let Some(node) = notifying_node(state, domain, address, client) else {
+        return Vec::new();
+    };
+    let is_profile = vcard4::owner(state, address).is_some();
+    let items = node
+        .items()
+        .iter()
+        .filter(|item| is_profile || item.number >= first);
+    items
+        .map(|item| Notification::Item(ItemNotification::delayed(address, &node, item)))
+        .collect()
+}
+
+/// The node, if it sends notifications to this user.
+fn notifying_node(
+    state: &State,
+    domain: &Domain,
+    address: &Address,
+    user: &BareJid,
+) -> Option<Arc<Node>> {
+    let node = vcard4::shown_node(state, address)?;
+    (node.config.notifies && admit(state, domain, (address, &node), user).is_ok()).then_some(node)
+}
+
+/// Whether this is a local user with PEP nodes.
+pub(crate) fn publishes(state: &State, domain: &Domain, user: &BareJid) -> bool {
+    user.local_user(domain)
+        .is_some_and(|name| has_nodes(state, &name))
+}
+
 fn has_nodes(state: &State, owner: &Localpart) -> bool {
     state.pubsub.usage(&Host::Account(owner.clone())).nodes > 0 || state.vcards.get(owner).is_some()
 }
@@ -188,11 +226,7 @@ fn of_account(
             host: host.clone(),
             node: Arc::clone(name),
         };
-        let node = vcard4::shown_node(state, &address);
-        let node = node.as_ref();
-        let is_readable =
-            |node: &&Arc<Node>| admit(state, domain, (&address, node), client).is_ok();
-        let Some(node) = node.filter(|node| node.config.notifies).filter(is_readable) else {
+        let Some(node) = &notifying_node(state, domain, &address, client) else {
             continue;
         };
         let sends_last = node.config.send_last == SendLast::OnPresence;

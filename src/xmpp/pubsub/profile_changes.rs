@@ -8,9 +8,11 @@ use hearth_state::pubsub::{NodeChange, NodeEvent};
 use hearth_state::{Event, State};
 use hearth_xml::{Element, ns};
 
+use super::dispatch::deliver;
 use super::interests::InterestedClient;
 use super::notifications::{ItemNotification, Notification, message};
 use super::notifier::Notifier;
+use crate::catch_up::{Change, Topic};
 use crate::delivery::PushId;
 use crate::delivery::outbox::{Item, Outgoing};
 
@@ -48,7 +50,12 @@ impl Notifier {
         let audience = self.audience_with(state, &notice, InterestedClient::wants);
         let clients = audience.into_values().map(|(client, _)| client);
         let NodeEvent { address, node, .. } = notice.clone();
+        let from = self.service.jid(user);
         if let Some(item) = node.items().last().cloned() {
+            let update =
+                self.router
+                    .journal
+                    .update(state, Topic::Items(address.clone()), Change::Modified);
             let notification = Notification::Item(Arc::new(ItemNotification {
                 address,
                 node,
@@ -60,15 +67,20 @@ impl Notifier {
             self.notify_remote(state, &notice, id, || {
                 Item::Notification(notification.clone())
             });
-            return clients
-                .for_each(|client| client.outbox.push_notification(notification.clone()));
+            return clients.for_each(|client| {
+                deliver(
+                    &client,
+                    &from,
+                    Some(&update),
+                    Item::Notification(notification.clone()),
+                )
+            });
         }
         let retract = Element::new("retract", ns::PUBSUB_EVENT).with_attr("id", ITEM_ID);
         let items = Element::new("items", ns::PUBSUB_EVENT).with_attr("node", NODE);
-        let from = self.service.jid(user);
         let event = message(&from, node.config.is_headline, items.with_child(retract));
         let outgoing = Outgoing::from(event.with_attr("id", id.to_string()));
         self.notify_remote(state, &notice, id, || Item::Stanza(outgoing.clone()));
-        clients.for_each(|client| client.outbox.push(outgoing.clone()));
+        clients.for_each(|client| deliver(&client, &from, None, outgoing.clone().into()));
     }
 }

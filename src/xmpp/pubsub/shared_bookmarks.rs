@@ -10,8 +10,9 @@ use hearth_state::shared_bookmarks::{Bookmark, BookmarkChange};
 use hearth_xml::{Element, StreamError, ns};
 
 use super::interests::InterestedClient;
-use super::notifications::{Notification, message, read_failed};
+use super::notifications::{message, read_failed};
 use super::notifier::Notifier;
+use crate::catch_up::{Change, Topic};
 use crate::delivery::outbox::Outgoing;
 use crate::session::Session;
 
@@ -25,14 +26,13 @@ impl Notifier {
     ) {
         let (table, domain) = (self.interests.lock(), self.service.domain());
         match change {
-            BookmarkChange::Regrouped { rooms, users } => {
-                users.iter().for_each(|user| notify(table.of(user), rooms))
-            }
+            BookmarkChange::Regrouped { rooms, users } => users
+                .iter()
+                .for_each(|user| self.notify_bookmarks(after, table.of(user), rooms)),
             BookmarkChange::Edited {
                 room,
                 versions: [old, new],
             } => {
-                let rooms = Arc::from([room.clone()]);
                 let content = |one: &Option<Arc<Bookmark>>| {
                     one.as_ref().map(|one| (one.name.clone(), one.autojoin))
                 };
@@ -46,26 +46,22 @@ impl Notifier {
                         had != has || has && !is_same
                     };
                     if is_affected(before) || is_affected(after) {
-                        notify(table.of(user), &rooms);
+                        self.notify_bookmarks(after, table.of(user), std::slice::from_ref(room));
                     }
                 }
             }
         }
     }
-}
 
-fn notify(clients: &[InterestedClient], rooms: &Arc<[BareJid]>) {
-    for one in clients {
-        if one.wants_own(BOOKMARKS) {
-            let rooms = Arc::clone(rooms);
-            let each =
-                (0..rooms.len()).map(move |at| Notification::SharedBookmark(rooms[at].clone()));
-            one.client.outbox.push_notifications(Box::new(each));
-        }
-        if one.wants(ns::BOOKMARK_LIST) {
-            one.client
-                .outbox
-                .push_notification(Notification::BookmarkList);
+    fn notify_bookmarks(&self, state: &State, clients: &[InterestedClient], rooms: &[BareJid]) {
+        for one in clients {
+            let each = rooms.iter().filter(|_| one.wants_own(BOOKMARKS)).cloned();
+            let list = one.wants(ns::BOOKMARK_LIST).then_some(Topic::BookmarkList);
+            for topic in each.map(Topic::SharedBookmark).chain(list) {
+                one.client
+                    .outbox
+                    .miss(&self.router.journal.update(state, topic, Change::Modified));
+            }
         }
     }
 }

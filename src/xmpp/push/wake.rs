@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use hearth_base::stanza::is_urgent;
+use hearth_xml::StanzaClass;
 use tokio::time::Instant;
 
 use crate::delivery::outbox::Outgoing;
@@ -25,17 +26,15 @@ pub(crate) enum Missed {
 
 impl Missed {
     fn includes(self, outgoing: &Outgoing) -> bool {
-        let text = outgoing.stanza.as_str();
-        let is_groupchat = text
-            .split('>')
-            .next()
-            .is_some_and(|tag| tag.contains(" type='groupchat'"));
+        let is_groupchat = !outgoing.is_archived
+            && outgoing.stanza.name() == "message"
+            && *outgoing.stanza.class() == StanzaClass::Groupchat;
         let is_logged = outgoing.is_archived || is_groupchat && outgoing.is_addressed;
         let counts = match is_logged {
             true => self == Self::WhileConnected,
             false => is_groupchat,
         };
-        counts && is_urgent(text)
+        counts && is_urgent(outgoing.stanza.as_str())
     }
 }
 

@@ -29,7 +29,10 @@ impl IqRequest<'_> {
         let session = self.session;
         // Enable pushes before reading the roster, so that no change is missed.
         session.client.has_roster.store(true, Ordering::SeqCst);
-        let state = session.service().local();
+        let state = session
+            .client
+            .outbox
+            .read_state(|| session.service().local());
         let (domain, owner) = (session.service().domain(), &session.jid.bare);
         let list = || roster::list(&session.server.rosters, &state, domain, owner);
         let Some(known) = self.payload.attr("ver") else {

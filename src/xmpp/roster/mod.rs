@@ -16,12 +16,12 @@ use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::xml::{EscapeContext, escape};
 use hearth_service::rosters::{self, EffectiveContact};
 use hearth_state::{Event, State};
-use hearth_xml::Element;
-use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText, ns};
 
 use self::cache::RosterCache;
 use super::delivery::PushId;
 use super::delivery::outbox::Outgoing;
+use crate::catch_up::{Change, Topic};
 use crate::routing::router::Router;
 
 /// The largest roster whose version is included in a push. Computing the version blocks the
@@ -44,23 +44,21 @@ pub(crate) fn list(
     }
 }
 
-/// A roster push with the item's current state. The id must be unique. It also serves as the
+/// A roster push with an item, or its removal. The id must be unique. It also serves as the
 /// version if none is given, so a client that stores it receives the whole roster at its next
 /// login.
 pub(crate) fn push(
-    state: &State,
-    domain: &Domain,
-    owner: &BareJid,
     contact: &BareJid,
+    item: Option<&EffectiveContact>,
     id: String,
     version: Option<String>,
 ) -> Element {
     let query =
         Element::new("query", ns::ROSTER).with_attr("ver", version.unwrap_or_else(|| id.clone()));
-    let query = match rosters::contact(state, domain, owner, contact) {
+    let query = match item {
         Some(seen) => {
             let mut item = String::new();
-            write_item(&mut item, contact, &seen);
+            write_item(&mut item, contact, seen);
             query.with_serialized(item)
         }
         None => {
@@ -121,7 +119,7 @@ fn changed_contact<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> 
 /// roster. `later` holds the events between this one and `state`.
 pub(crate) fn push_roster_item(
     router: &Router,
-    state: &State,
+    [before, state]: [&State; 2],
     name: &Localpart,
     contact: &BareJid,
     id: PushId,
@@ -143,15 +141,28 @@ pub(crate) fn push_roster_item(
     }
     let version = || rosters::version(state, router.service.domain(), &owner, VERSIONED_MAX);
     let version = later.next().is_none().then(version).flatten();
-    let outgoing = Outgoing::from(push(
-        state,
-        router.service.domain(),
-        &owner,
-        contact,
-        id.to_string(),
-        version,
-    ));
+    let [old, item] = [before, state]
+        .map(|state| rosters::contact(state, router.service.domain(), &owner, contact));
+    let change = match (old, &item) {
+        (_, None) => Change::Removed,
+        (None, _) => Change::Added,
+        _ => Change::Modified,
+    };
+    let update = router
+        .journal
+        .update(state, Topic::RosterItem(contact.clone()), change);
+    let outgoing = Outgoing::from(push(contact, item.as_ref(), id.to_string(), version));
     for (_, client) in clients {
-        client.outbox.push(outgoing.clone());
+        client.outbox.push_update(&update, outgoing.clone());
     }
+}
+
+/// The contact of a roster push from the server.
+pub(crate) fn pushed_contact(stanza: &StanzaText) -> Option<BareJid> {
+    let iq = (stanza.name() == "iq").then(|| Element::stored(&stanza.to_document()))?;
+    let iq = iq
+        .ok()
+        .filter(|iq| iq.attr("type") == Some("set") && iq.attr("from").is_none())?;
+    let item = iq.child("query", ns::ROSTER)?.child("item", ns::ROSTER)?;
+    BareJid::parse(item.attr("jid")?).ok()
 }

@@ -42,7 +42,7 @@ impl Recent {
 impl RelayedIqs {
     /// Ignores other stanzas than IQs.
     pub(super) fn record(&self, to: Option<Uuid>, stanza: &Arc<StanzaText>) {
-        if stanza.as_str().starts_with("<iq") {
+        if stanza.name() == "iq" {
             let mut recent = self.lock();
             recent.bytes += stanza.size() + OVERHEAD_BYTES;
             recent

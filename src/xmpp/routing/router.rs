@@ -14,6 +14,7 @@ use super::directed::DirectedPresence;
 use super::links::Links;
 use super::relayed::RelayedIqs;
 use super::requests::Requests;
+use crate::catch_up::journal::Journal;
 use crate::local_node::LocalNode;
 use crate::session::clients::{Client, Clients};
 
@@ -21,6 +22,7 @@ pub(crate) struct Router {
     pub service: Arc<Service>,
     pub node: Arc<LocalNode>,
     pub clients: Arc<Clients>,
+    pub journal: Journal,
     pub components: ComponentLinks,
     pub links: Links,
     pub directed: DirectedPresence,
@@ -37,6 +39,7 @@ impl Router {
             service: Arc::clone(service),
             node: Arc::clone(node),
             clients: Arc::default(),
+            journal: Journal::default(),
             components: ComponentLinks::default(),
             links: Links::default(),
             directed: DirectedPresence::default(),

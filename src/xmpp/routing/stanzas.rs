@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::router::Router;
+use crate::catch_up::Topic;
 use crate::delivery::handling::is_chat_state;
 use crate::delivery::outbox::Outgoing;
 use crate::stanza_error::{StanzaCondition, StanzaError};
@@ -87,6 +88,11 @@ impl Router {
             }
             let may_get_it =
                 directed.is_none_or(|directed| self.track_directed_presence(directed, stream));
+            if let Some(directed) = directed.filter(|_| may_get_it) {
+                client
+                    .outbox
+                    .supersede(&self.journal.entry(Topic::Presence(directed.sender.clone())));
+            }
             if !may_get_it || client.outbox.try_push(outgoing.clone()) {
                 return true;
             }
@@ -175,7 +181,7 @@ impl Router {
 
     /// Returns `service-unavailable` to the sender of an undeliverable IQ request.
     pub(crate) fn bounce(&self, stanza: &StanzaText) {
-        if !stanza.as_str().starts_with("<iq") {
+        if stanza.name() != "iq" {
             return;
         }
         if let Ok(stanza) = Element::stored(&stanza.to_document()) {

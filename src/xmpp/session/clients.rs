@@ -8,18 +8,23 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::jid::Jid;
+use hearth_base::memory::{Charge, Part};
 use hearth_state::sessions::{Activity, Session};
 use hearth_xml::StreamError;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::forwarding::ForwardingTable;
-use crate::delivery::outbox::Outbox;
+use crate::catch_up::position::Position;
+use crate::delivery::outbox::{ClientState, Outbox};
 use crate::pubsub::interest::Interest;
 
 /// After this many, acknowledgements are reported at once. The state refuses messages for a session that seems
 /// to have acknowledged none of thousands.
 const MAX_UNREPORTED_MESSAGES: u64 = 500;
+
+/// About what a session takes with its task and an idle TLS connection.
+const SESSION_BYTES: usize = 16 << 10;
 
 /// The additional state of a client that the old node captures when the session moves.
 #[derive(Debug)]
@@ -64,6 +69,7 @@ pub(crate) struct Client {
     reported_confirmed: AtomicU64,
     /// See [`Clients::report_due`].
     report_due: Arc<Notify>,
+    memory: Charge,
 }
 
 impl Client {
@@ -85,7 +91,14 @@ impl Client {
             reported_confirmed: AtomicU64::new(0),
             last_active: now,
             report_due: Arc::clone(&clients.report_due),
+            memory: Part::Sessions.charge(),
         }
+    }
+
+    /// Reports the session's memory, except that of its unacknowledged stanzas.
+    pub(crate) fn account(&self) {
+        self.memory
+            .set(SESSION_BYTES + self.outbox.unreserved_bytes());
     }
 
     /// Whether the client has this session, or is about to take it over from another node.
@@ -207,12 +220,17 @@ impl Clients {
         let client = Client {
             session: OnceLock::from((session.jid.clone(), session.serial)),
             is_local: AtomicBool::new(false),
+            // Until the old node says otherwise, so that no change is missed.
+            has_roster: AtomicBool::new(true),
             ..Client::new(session.stream, self)
         };
+        client.outbox.set_state(ClientState::Detached);
+        client.outbox.edit_position(Position::expect_record);
         Some(self.register(&mut registry, client))
     }
 
     fn register(self: &Arc<Self>, registry: &mut Registry, client: Client) -> RegisteredClient {
+        client.account();
         let client = Arc::new(client);
         registry.count += 1;
         registry
@@ -328,7 +346,7 @@ mod tests {
         let client = Arc::new(Clients::default()).add();
         let (own, weak) = (Arc::clone(&client), Arc::downgrade(&client));
         let list = std::iter::once(own).filter_map(|_| None);
-        client.outbox.push_all(Box::new(list));
+        client.outbox.push_notifications(Box::new(list));
         drop(client);
         assert!(weak.upgrade().is_none());
     }

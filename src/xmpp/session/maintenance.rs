@@ -120,9 +120,10 @@ async fn check_sessions(server: Arc<Server>) -> RunResult {
     let clients = server.router.clients.all();
     disconnect_idle(&server.service, &clients);
     let now = Instant::now();
-    clients
-        .iter()
-        .for_each(|client| client.outbox.check_progress(now));
+    for client in &clients {
+        client.outbox.check_progress(now);
+        client.account();
+    }
     server.presence.cache.clear();
     server.rosters.clear();
     let activity: Vec<_> = clients

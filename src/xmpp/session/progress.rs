@@ -2,18 +2,17 @@
 
 use std::time::Duration;
 
-use hearth_base::jid::Jid;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_xml::{Element, StreamError};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
-use crate::csi::CsiQueue;
 use crate::delivery::backlog::{Backlog, BacklogPart};
 use crate::delivery::coalescing;
-use crate::delivery::outbox::Outgoing;
+use crate::delivery::outbox::{Amount, Outgoing};
 use crate::delivery::submission::Submission;
 use crate::pubsub::interest::Interest;
-use crate::sm::StreamManagement;
+use crate::sm::{BULK_MAX, StreamManagement};
 
 #[derive(Default)]
 pub(crate) struct InFlight {
@@ -24,13 +23,15 @@ pub(crate) struct InFlight {
     pub management: Option<Box<StreamManagement>>,
     /// Items that wait for the client to acknowledge earlier ones.
     pub backlog: Backlog,
-    /// Stanzas deferred by client state indication. `None` while the client is active.
-    pub deferred: Option<Box<CsiQueue>>,
+    /// How many roster pushes were built from the position, for their ids.
+    pub roster_pushes: u64,
     /// How many archived messages were sent without stream management, and so need no
     /// acknowledgement.
     pub written: u64,
     /// The client's PEP interest, if the session left this node before it was resolved.
     pub interest: Option<Interest>,
+    /// Held while this node, which is shutting down, hands the session over.
+    pub handover_permit: Option<OwnedSemaphorePermit>,
 }
 
 impl InFlight {
@@ -67,21 +68,33 @@ impl InFlight {
         management.is_none_or(|management| management.has_room())
     }
 
+    /// See [`StreamManagement::is_window_full`].
+    pub(crate) fn is_window_full(&self) -> bool {
+        self.management
+            .as_deref()
+            .is_some_and(StreamManagement::is_window_full)
+    }
+
+    /// The updates that there is room for in front of the next stanza.
+    pub(crate) fn preceding(&self) -> Amount {
+        Amount::Preceding(
+            self.management
+                .as_deref()
+                .map_or(BULK_MAX, StreamManagement::room),
+        )
+    }
+
     /// Whether a stanza can be written to the connection now.
     pub(crate) fn can_send(&self, one: &Outgoing) -> bool {
-        can_send(self.management.as_deref(), self.deferred.as_deref(), one)
+        can_send(self.management.as_deref(), one)
     }
 
     /// The next unit to write. A detached session acknowledges nothing, so its stanzas wait for nothing.
     pub(crate) fn next(&mut self, is_detached: bool) -> Option<BacklogPart> {
-        let (has_room, management, deferred) = (
-            self.has_room(),
-            self.management.as_deref(),
-            self.deferred.as_deref(),
-        );
+        let (has_room, management) = (self.has_room(), self.management.as_deref());
         let has_room_for_archived = management.is_none_or(StreamManagement::has_room_for_archived);
         self.backlog.next(has_room, has_room_for_archived, |one| {
-            is_detached || can_send(management, deferred, one)
+            is_detached || can_send(management, one)
         })
     }
 
@@ -92,35 +105,6 @@ impl InFlight {
             .as_mut()
             .filter(|_| self.backlog.starts_with_stanza());
         management.map(|management| management.ack_deadline())
-    }
-
-    /// The stanzas to send when this one arrives: none if it can be deferred, otherwise the deferred stanzas
-    /// that must precede it, followed by this one.
-    pub(crate) fn due_with(
-        &mut self,
-        own: &Jid,
-        one: Outgoing,
-        is_detached: bool,
-    ) -> impl Iterator<Item = Outgoing> + use<> {
-        let (before, one) = match &mut self.deferred {
-            None => (Vec::new(), Some(one)),
-            Some(deferred) if is_detached => match deferred.hold_detached(own, one) {
-                Ok(()) => (Vec::new(), None),
-                Err(one) => (deferred.take_before(&one.stanza), Some(one)),
-            },
-            Some(deferred) => match deferred.hold(own, one) {
-                Ok(()) => (Vec::new(), None),
-                Err(one) => (deferred.take(), Some(one)),
-            },
-        };
-        before.into_iter().chain(one)
-    }
-
-    /// Marks the client as active. The deferred stanzas are sent first.
-    pub(crate) fn set_active(&mut self) {
-        if let Some(mut deferred) = self.deferred.take() {
-            self.backlog.push_front(deferred.take());
-        }
     }
 
     /// Records a sent stanza.
@@ -138,15 +122,9 @@ impl InFlight {
 
 /// Availability takes at most half of the unacknowledged queue, so that messages fit behind it when the
 /// connection is lost.
-fn can_send(
-    management: Option<&StreamManagement>,
-    deferred: Option<&CsiQueue>,
-    one: &Outgoing,
-) -> bool {
+fn can_send(management: Option<&StreamManagement>, one: &Outgoing) -> bool {
     let Some(management) = management.filter(|management| !management.has_room()) else {
         return true;
     };
-    let (count, bytes) = deferred.map_or((0, 0), CsiQueue::size);
-    coalescing::availability(&one.stanza).is_none()
-        && management.fits(count + 1, bytes + one.stanza.size())
+    coalescing::availability(&one.stanza).is_none() && management.fits(one.stanza.size())
 }

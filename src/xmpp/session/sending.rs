@@ -41,13 +41,11 @@ impl Session {
                 BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
             };
             for one in one.into_iter().chain(more) {
-                for one in progress.due_with(&self.jid, one, is_detached) {
-                    if let Some(channel) = &mut channel {
-                        channel.put_stanza(&one.stanza, one.is_addressed.then_some(&own));
-                    }
-                    (written, bytes) = (written + 1, bytes + one.stanza.size());
-                    progress.sent(one)?;
+                if let Some(channel) = &mut channel {
+                    channel.put_stanza(&one.stanza, one.is_addressed.then_some(&own));
                 }
+                (written, bytes) = (written + 1, bytes + one.stanza.size());
+                progress.sent(one)?;
             }
             if (written >= STANZAS_PER_FLUSH || bytes >= BYTES_PER_FLUSH)
                 && let Some(channel) = &mut channel
@@ -61,6 +59,9 @@ impl Session {
                 self.client.outbox.note_progress();
                 (written, bytes) = (0, 0);
             }
+        }
+        if let Some(management) = &mut progress.management {
+            management.account();
         }
         Ok(())
     }
@@ -78,22 +79,5 @@ impl Session {
             Outgoing::archived(message.into())
         };
         Ok(read_archived.into_iter().map(outgoing).collect())
-    }
-
-    /// Flushes the deferred stanzas. The client stays inactive.
-    pub(crate) fn flush_deferred(
-        &self,
-        channel: &mut Channel,
-        progress: &mut InFlight,
-    ) -> Result<(), StreamError> {
-        let Some(held) = &mut progress.deferred else {
-            return Ok(());
-        };
-        let own = self.jid.to_string();
-        for one in held.take() {
-            channel.put_stanza(&one.stanza, one.is_addressed.then_some(&own));
-            progress.sent(one)?;
-        }
-        Ok(())
     }
 }

@@ -12,15 +12,23 @@ pub(crate) mod resumption;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use hearth_base::memory::{Charge, Part};
 use hearth_xml::ns;
 use hearth_xml::{Element, StreamCondition, StreamError};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use super::delivery::coalescing;
 use super::delivery::outbox::Outgoing;
 
 /// The maximum number of unacknowledged stanzas.
 const UNACKED_MAX: usize = 2_000;
+/// Lists and updates take at most this many of them, so that messages fit behind them when the connection is lost.
+pub(crate) const BULK_MAX: usize = UNACKED_MAX / 2;
+/// With this many, a client counts as slow. A phone that has fallen asleep with an open connection holds no more updates.
+const UPDATE_WINDOW: usize = 256;
+/// The memory of the unacknowledged stanzas is measured again when their size has changed by this much.
+const ACCOUNTING_STEP_BYTES: usize = 8 << 10;
 /// The maximum size of the unacknowledged stanzas, in bytes.
 const UNACKED_BYTES_MAX: usize = 2 << 20;
 /// Messages are read from the archive only while less is unacknowledged, because each client gets a copy of its own.
@@ -47,6 +55,8 @@ pub(crate) struct StreamManagement {
     /// The unacknowledged stanzas, oldest first.
     unacked: VecDeque<Outgoing>,
     bytes: usize,
+    /// Their memory, and the value of `bytes` when it was measured.
+    memory: (Charge, usize),
     /// How many stanzas the client has acknowledged.
     acked: u32,
     /// Whether an `<r/>` is outstanding.
@@ -68,6 +78,7 @@ impl StreamManagement {
             is_resumable: matches!(resume, Some("true" | "1")),
             unacked: VecDeque::new(),
             bytes: 0,
+            memory: (Part::Sessions.charge(), 0),
             acked: 0,
             is_ack_requested: false,
             examined: 0,
@@ -102,6 +113,7 @@ impl StreamManagement {
             base: counts.base,
             is_resumable: true,
             bytes: unacked.iter().map(|one| one.stanza.size()).sum(),
+            memory: (Part::Sessions.charge(), 0),
             examined: unacked.len(),
             unacked,
             acked: counts.acked,
@@ -140,9 +152,9 @@ impl StreamManagement {
         Err(too_many_unacked())
     }
 
-    /// Whether [`Self::sent`] would accept this many more stanzas and bytes.
-    pub(crate) fn fits(&self, count: usize, bytes: usize) -> bool {
-        self.unacked.len() + count <= UNACKED_MAX && self.bytes + bytes <= UNACKED_BYTES_MAX
+    /// Whether [`Self::sent`] would accept a stanza of this size.
+    pub(crate) fn fits(&self, bytes: usize) -> bool {
+        self.unacked.len() < UNACKED_MAX && self.bytes + bytes <= UNACKED_BYTES_MAX
     }
 
     /// Records that a stanza waits for an acknowledgement, and returns until when it may.
@@ -153,7 +165,7 @@ impl StreamManagement {
     /// The error for a client that has missed that deadline. One that can resume may only be asleep.
     pub(crate) fn time_out(&mut self) -> StreamError {
         self.blocked_since = None;
-        match self.is_resumable && self.fits(1, 0) {
+        match self.is_resumable && self.fits(0) {
             true => StreamCondition::ConnectionTimeout.into(),
             false => too_many_unacked(),
         }
@@ -161,7 +173,34 @@ impl StreamManagement {
 
     /// Whether the unacknowledged queue is less than half full.
     pub(crate) fn has_room(&self) -> bool {
-        self.unacked.len() < UNACKED_MAX / 2 && self.bytes < UNACKED_BYTES_MAX / 2
+        self.room() > 0
+    }
+
+    /// How many more stanzas make it half full.
+    pub(crate) fn room(&self) -> usize {
+        match self.bytes < UNACKED_BYTES_MAX / 2 {
+            true => BULK_MAX.saturating_sub(self.unacked.len()),
+            false => 0,
+        }
+    }
+
+    /// Whether updates wait for an acknowledgement.
+    pub(crate) fn is_window_full(&self) -> bool {
+        self.unacked.len() >= UPDATE_WINDOW || !self.has_room()
+    }
+
+    /// Reports the memory of the unacknowledged stanzas, if it may have changed much.
+    pub(crate) fn account(&mut self) {
+        let (charge, measured) = &mut self.memory;
+        if self.bytes.abs_diff(*measured) >= ACCOUNTING_STEP_BYTES || self.bytes == 0 {
+            *measured = self.bytes;
+            charge.set(
+                self.unacked
+                    .iter()
+                    .map(|one| coalescing::cost(&one.stanza))
+                    .sum::<usize>(),
+            );
+        }
     }
 
     pub(crate) fn has_room_for_archived(&self) -> bool {
@@ -200,6 +239,8 @@ impl StreamManagement {
             bytes += one.stanza.size();
         }
         self.bytes -= bytes;
+        self.unacked.shrink_to(2 * self.unacked.len() + 4);
+        self.account();
         self.examined = self.examined.saturating_sub(newly_acked);
         self.unexamined_since = (self.examined < self.unacked.len()).then(Instant::now);
         Ok(archived)

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use super::failed;
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::{Connection, Resumption};
-use crate::csi::CsiQueue;
+use crate::delivery::outbox::ClientState;
 use crate::push::Missed;
 use crate::session::Session;
 use crate::session::clients::Client;
@@ -75,13 +75,12 @@ impl Session {
         if self.server.node.is_stopping() {
             return Err(StreamEnd::ShuttingDown);
         }
-        let (service, outbox) = (self.service(), &self.client.outbox);
+        let outbox = &self.client.outbox;
+        let unsent = outbox.detach(progress.backlog.take());
+        progress.backlog.push_back(unsent);
         let time = self.detach().await.ok_or(StreamEnd::ConnectionLost)?;
         let finished = self.commit_pending_messages(progress).await;
         finished.map_err(|_| StreamEnd::ConnectionLost)?;
-        // Defer presence, which may change many times before the client is back.
-        let held = || CsiQueue::new(&service.local()).into();
-        progress.deferred.get_or_insert_with(held);
         self.write_backlog(None, progress)
             .await
             .map_err(|_| StreamEnd::ConnectionLost)?;
@@ -179,7 +178,7 @@ impl Session {
             connection.channel.put_stanza(&one.stanza, to);
         }
         // A resumed client is active until it says otherwise (XEP-0352 §5.2).
-        progress.set_active();
+        self.client.outbox.set_state(ClientState::Active);
         let (address, is_secure) = (connection.address, connection.is_secure);
         let resume = self.service().sessions.resume_session(
             self.jid.clone(),

@@ -58,6 +58,8 @@ metrics! {
     XMPP_STANZAS_SENT_TOTAL: Counter = "hearth_xmpp_stanzas_sent_total";
     /// Sessions closed because the client did not read its stanzas.
     XMPP_OUTBOXES_DROPPED_TOTAL: Counter = "hearth_xmpp_outboxes_dropped_total";
+    /// Sessions that ended because their handover to or from this node failed.
+    XMPP_HANDOVERS_LOST_TOTAL: Counter = "hearth_xmpp_handovers_lost_total";
     /// Connections closed immediately because a limit in `[xmpp]` was reached.
     XMPP_CONNECTIONS_REFUSED_TOTAL: Counter = "hearth_xmpp_connections_refused_total";
     /// Expiry of the XMPP TLS certificate, as a Unix timestamp.

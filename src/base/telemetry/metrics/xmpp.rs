@@ -11,6 +11,8 @@ pub static STANZAS_IN: Counter = Counter::new();
 pub static STANZAS_OUT: Counter = Counter::new();
 /// Sessions that ended because the client did not read.
 pub static OUTBOXES_DROPPED: Counter = Counter::new();
+/// Sessions that ended because their handover failed.
+pub static HANDOVERS_LOST: Counter = Counter::new();
 /// Connections that were closed at once because of a limit.
 pub static REFUSED: Counter = Counter::new();
 /// BOSH requests that this node received for its own sessions, and for those of other nodes.
@@ -126,6 +128,7 @@ pub(super) fn write(page: &mut Page) {
         [],
         OUTBOXES_DROPPED.get(),
     );
+    page.count(catalog::XMPP_HANDOVERS_LOST_TOTAL, [], HANDOVERS_LOST.get());
     page.count(catalog::XMPP_CONNECTIONS_REFUSED_TOTAL, [], REFUSED.get());
     let stanzas = [
         ("received", &FEDERATION_RECEIVED),

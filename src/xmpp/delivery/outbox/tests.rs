@@ -4,6 +4,50 @@ use futures_util::FutureExt;
 use hearth_xml::ns;
 
 use super::*;
+use crate::catch_up::journal::{Journal, tests::presence};
+use crate::catch_up::{Change, Update};
+use crate::session::fairness::ListScheduler;
+
+fn text(text: &str) -> Outgoing {
+    Outgoing::new(Arc::new(StanzaText::from_serialized(text.to_owned())))
+}
+
+fn list(len: usize) -> Notifications {
+    Box::new((0..len).map(|_| Notification::BookmarkList))
+}
+
+/// What the client is sent next. An unseen topic appears as `unseen`.
+fn take(outbox: &Outbox, amount: Amount) -> Vec<String> {
+    let taken = outbox.take(amount, Arc::default);
+    let text = |item: &Item| item.stanza().map_or("", |one| one.as_str()).to_owned();
+    let unseen = taken
+        .unseen
+        .iter()
+        .flat_map(|(_, unseen, _)| &unseen.entries);
+    let all = taken
+        .before
+        .iter()
+        .map(text)
+        .chain(unseen.map(|_| "unseen".to_owned()));
+    all.chain(taken.after.iter().map(text)).collect()
+}
+
+fn change(outbox: &Outbox, journal: &Journal, contact: usize) {
+    let update = Update {
+        entry: journal.entry(presence(contact)),
+        change: Change::Modified,
+        index: 1,
+        has_details: false,
+    };
+    outbox.push_update(&update, text("<presence/>"));
+}
+
+fn is_due(outbox: &Outbox) -> bool {
+    outbox
+        .next_turn(&ListScheduler::new(1))
+        .now_or_never()
+        .is_some()
+}
 
 fn stanza(bytes: usize) -> Outgoing {
     let message = Element::new("message", ns::CLIENT).with_text("x".repeat(bytes));
@@ -38,22 +82,24 @@ async fn stanzas_come_out_in_order_and_once() {
 #[tokio::test]
 async fn events_are_coalesced_without_delaying_other_stanzas() {
     let outbox = Outbox::default();
-    let due = || outbox.due_items().now_or_never().map(|items| items.len());
+    let due = || {
+        outbox
+            .items_due()
+            .now_or_never()
+            .map(|()| take(&outbox, Amount::All).len())
+    };
     outbox.push_event(stanza(1));
     assert_eq!(due(), Some(1), "a single event is sent immediately");
     assert!(outbox.lock().next_events.is_some());
     outbox.push_event(stanza(1));
-    assert_eq!(
-        outbox.due_items().await.len(),
-        1,
-        "the coalescing window ends"
-    );
+    outbox.items_due().await;
+    assert_eq!(outbox.items().await.len(), 1, "the coalescing window ends");
 
     type Push = fn(&Outbox);
     let ends: [(Push, usize); 3] = [
         (|outbox| outbox.push(stanza(1)), 3),
         (|outbox| outbox.push_event(stanza(EVENT_COALESCE_BYTES)), 3),
-        (|outbox| outbox.push_all(Box::new(std::iter::empty())), 2),
+        (|outbox| outbox.push_notifications(list(0)), 2),
     ];
     for (end, items) in ends {
         outbox.lock().next_events = Some(Instant::now() + Duration::from_secs(3600));
@@ -66,10 +112,12 @@ async fn events_are_coalesced_without_delaying_other_stanzas() {
 
 #[tokio::test]
 async fn a_list_is_sent_in_chunks() {
-    let (outbox, turns) = (Outbox::default(), ListScheduler::new(1));
-    outbox.push_all(Box::new((0..CHUNK_SIZE + 1).map(|_| stanza(1))));
-    assert_eq!(outbox.next_chunk(&turns).await.len(), CHUNK_SIZE);
-    assert_eq!(outbox.next_chunk(&turns).await.len(), 1);
+    let outbox = Outbox::default();
+    outbox.push_notifications(list(CHUNK_SIZE + 1));
+    for len in [CHUNK_SIZE, 1] {
+        assert!(is_due(&outbox));
+        assert_eq!(take(&outbox, Amount::Chunk).len(), len);
+    }
     assert!(outbox.lock().lists.is_empty());
 }
 
@@ -108,9 +156,70 @@ async fn a_burst_of_presence_ends_no_session_and_leaves_the_newest_of_each_conta
         (0..3000).for_each(|contact| outbox.push(presence(contact, round)));
         outbox.check_progress(now + STALL_TIMEOUT * u32::try_from(round).unwrap());
     }
-    let items = outbox.items().await;
-    let is_newest = |item: &&Item| item.stanza().unwrap().as_str().contains("id='9'");
-    assert!(items.len() <= 2 * 3000 + 100 && items.iter().filter(is_newest).count() == 3000);
+    let items = take(&outbox, Amount::All);
+    assert_eq!(items.len(), updates::SLOW_QUEUE_ITEMS + 3000);
+    assert_eq!(
+        items.iter().filter(|one| one.contains("id='9'")).count(),
+        3000
+    );
+}
+
+#[tokio::test]
+async fn a_slow_client_gets_its_queue_and_then_each_topic_once() {
+    let (outbox, journal) = (Outbox::default(), Journal::default());
+    (0..10_000).for_each(|n| change(&outbox, &journal, n % 3));
+    let items = take(&outbox, Amount::Chunk);
+    assert_eq!(
+        items[updates::SLOW_QUEUE_ITEMS - 1..],
+        ["<presence/>", "unseen", "unseen", "unseen"]
+    );
+    change(&outbox, &journal, 0);
+    assert_eq!(take(&outbox, Amount::All), ["<presence/>"]);
+}
+
+#[tokio::test]
+async fn an_inactive_client_catches_up_before_a_message_at_its_capacity_and_after_the_delay() {
+    let (outbox, journal) = (Outbox::default(), Journal::default());
+    let inactive = |max_delay| {
+        outbox.set_state(ClientState::Inactive {
+            capacity: 2,
+            max_delay,
+        })
+    };
+    inactive(Duration::from_secs(3600));
+    (0..100).for_each(|n| change(&outbox, &journal, n % 2));
+    assert!(!is_due(&outbox));
+    outbox.push(text("<message/>"));
+    change(&outbox, &journal, 2);
+    assert_eq!(
+        take(&outbox, Amount::Preceding(9)),
+        ["unseen", "unseen", "<message/>", "<presence/>"]
+    );
+    (0..3).for_each(|n| change(&outbox, &journal, n));
+    assert!(is_due(&outbox));
+    assert_eq!(take(&outbox, Amount::Chunk).len(), 3);
+    inactive(Duration::from_millis(1));
+    change(&outbox, &journal, 0);
+    outbox.next_turn(&ListScheduler::new(1)).await;
+    assert_eq!(take(&outbox, Amount::Chunk), ["unseen"]);
+}
+
+#[tokio::test]
+async fn only_a_presence_event_from_the_same_sender_waits_for_deferred_presence() {
+    let all = [
+        "<presence from='a@x/pc'/>",
+        "<presence from='b@x/pc'/>",
+        "<message from='b@x/pc'/>",
+        "<presence from='b@x' type='unsubscribed'/>",
+    ];
+    let outbox = Outbox::default();
+    assert!(outbox.detach([text(all[0]).into()].into()).is_empty());
+    all.iter().for_each(|one| outbox.push(text(one)));
+    assert_eq!(
+        take(&outbox, Amount::Preceding(0)),
+        [all[2], all[1], all[3]]
+    );
+    assert_eq!(take(&outbox, Amount::All), [all[0]]);
 }
 
 #[tokio::test]
@@ -133,7 +242,7 @@ async fn the_first_end_reason_wins() {
 async fn a_handover_drains_everything_exactly_once() {
     let outbox = Outbox::default();
     outbox.push(stanza(1));
-    outbox.push_all(Box::new((0..CHUNK_SIZE + 1).map(|_| stanza(1))));
+    outbox.push_notifications(list(CHUNK_SIZE + 1));
     outbox.stop();
     assert!(matches!(outbox.ended().await, StreamEnd::ShuttingDown));
     outbox.move_away();

@@ -11,12 +11,15 @@ pub(crate) mod parts;
 mod record;
 mod source;
 mod target;
+mod texts;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::jid::Jid;
+use hearth_base::telemetry::metrics;
 use hearth_service::cluster::RelayError;
 use hearth_state::sessions::{Session, SessionRef};
 use serde::{Deserialize, Serialize};
@@ -65,6 +68,11 @@ async fn send_handover_message(server: &Server, node: Uuid, message: &HandoverMe
             Err(RelayError::Full) => sleep(QUEUE_FULL_RETRY_DELAY).await,
         }
     }
+}
+
+fn report_lost(jid: &Jid, reason: &str) {
+    metrics::xmpp::HANDOVERS_LOST.add(1);
+    tracing::warn!(%jid, "a session was lost in a handover: {reason}");
 }
 
 /// Applies a session move: releases the client on the old node, or starts dispatching to it on

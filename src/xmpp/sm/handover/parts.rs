@@ -1,10 +1,13 @@
 //! Session state in transit between nodes. It may include a long roster, so it is sent in chunks.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, oneshot};
+
+use super::texts::SharedTexts;
 
 /// The size of a chunk, in bytes.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -12,6 +15,8 @@ const CHUNK_BYTES: usize = 256 << 10;
 pub(crate) const BYTES_MAX: usize = 16 << 20;
 /// How many sessions are taken over concurrently from nodes that are shutting down.
 const MAX_CONCURRENT_TAKEOVERS: usize = 256;
+/// How many sessions a node that is shutting down offers at a time. The timeouts of the others do not run yet.
+const MAX_CONCURRENT_OFFERS: usize = 128;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct HandoverChunk {
@@ -41,6 +46,11 @@ pub(crate) struct Handovers {
     transfers: Mutex<Transfers>,
     /// Limits concurrent takeovers from nodes that are shutting down.
     pub takeover_permits: Semaphore,
+    /// Closed once no node takes sessions any more.
+    pub(super) offer_permits: Arc<Semaphore>,
+    /// How many offers have been accepted.
+    pub(super) accepted: AtomicU64,
+    pub(super) texts: SharedTexts,
 }
 
 #[derive(Debug, Default)]
@@ -56,11 +66,19 @@ impl Default for Handovers {
         Self {
             transfers: Mutex::default(),
             takeover_permits: Semaphore::new(MAX_CONCURRENT_TAKEOVERS),
+            offer_permits: Semaphore::new(MAX_CONCURRENT_OFFERS).into(),
+            accepted: AtomicU64::new(0),
+            texts: SharedTexts::default(),
         }
     }
 }
 
 impl Handovers {
+    /// Whether this node is handing sessions over because it is shutting down.
+    pub(crate) fn is_offering(&self) -> bool {
+        self.offer_permits.available_permits() < MAX_CONCURRENT_OFFERS
+    }
+
     /// Starts reassembling a session. The receiver yields its state once all chunks have arrived.
     pub(crate) fn expect_session(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
         let (done, expect_session) = oneshot::channel();

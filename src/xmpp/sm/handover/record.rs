@@ -1,16 +1,20 @@
 //! The session state that a handover transfers: everything that is not replicated through the log.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use hearth_base::formats;
+use hearth_base::formats::{self, Since};
 use hearth_base::jid::Jid;
-use hearth_xml::{StanzaText, StreamCondition, StreamError};
+use hearth_state::FormatRules;
+use hearth_xml::{StreamCondition, StreamError};
 use serde::{Deserialize, Serialize};
 
 use super::parts::BYTES_MAX;
-use crate::delivery::outbox::{Item, Outgoing};
+use super::texts::SharedTexts;
+use crate::catch_up::Topic;
+use crate::catch_up::position::PositionRecord;
+use crate::delivery::outbox::{Amount, Item, Outgoing};
 use crate::pubsub::interest::Interest;
+use crate::roster::pushed_contact;
 use crate::session::Session;
 use crate::session::clients::Client;
 use crate::session::progress::InFlight;
@@ -34,6 +38,8 @@ pub(crate) struct HandoverRecord {
     pub interest: Option<Interest>,
     /// The senders of directed presence to the client.
     pub directed_senders: Vec<Jid>,
+    #[serde(with = "Since::<5>")]
+    position: PositionRecord,
 }
 
 /// The serialized form of [`Outgoing`].
@@ -62,22 +68,12 @@ impl From<&Outgoing> for Stanza {
     }
 }
 
-impl From<Stanza> for Outgoing {
-    fn from(one: Stanza) -> Self {
-        Self {
-            stanza: Arc::new(StanzaText::from_serialized(one.text)),
-            is_addressed: one.is_addressed,
-            is_archived: one.is_archived,
-        }
-    }
-}
-
-impl From<QueuedItem> for Item {
-    fn from(queued: QueuedItem) -> Self {
-        match queued {
-            QueuedItem::Stanza(one) => Self::Stanza(one.into()),
-            QueuedItem::History(messages) => Self::History(messages),
-            QueuedItem::Offline(messages) => Self::Offline(messages),
+impl Stanza {
+    fn restore(self, texts: &SharedTexts) -> Outgoing {
+        Outgoing {
+            stanza: texts.share(self.text),
+            is_addressed: self.is_addressed,
+            is_archived: self.is_archived,
         }
     }
 }
@@ -87,9 +83,15 @@ impl HandoverRecord {
     pub(crate) async fn pack(
         session: &Session,
         progress: &mut InFlight,
+        format: u8,
     ) -> Result<Self, StreamError> {
-        progress.set_active();
-        let client = &session.client;
+        let (client, mut position) = (&session.client, PositionRecord::default());
+        match FormatRules::of(format).hands_over_positions() {
+            false => session.fill_backlog(progress, Amount::All),
+            true => client
+                .outbox
+                .edit_position(|own| position = own.take_record()),
+        }
         let mut queued = Vec::new();
         let items = progress.backlog.take().into_iter();
         for item in items.chain(client.outbox.drain()) {
@@ -124,6 +126,7 @@ impl HandoverRecord {
             seen_bookmarks: client.seen_bookmarks.load(Ordering::Relaxed),
             interest: None,
             directed_senders: Vec::new(),
+            position,
         })
     }
 
@@ -140,7 +143,11 @@ impl HandoverRecord {
     }
 
     /// Restores the session's state on the new node.
-    pub(crate) fn unpack(self, client: &Client) -> InFlight {
+    pub(crate) fn unpack(
+        mut self,
+        client: &Client,
+        texts: &SharedTexts,
+    ) -> (InFlight, PositionRecord) {
         client.confirm(self.confirmed);
         client.has_roster.store(self.has_roster, Ordering::SeqCst);
         client
@@ -148,22 +155,41 @@ impl HandoverRecord {
             .store(self.has_blocklist, Ordering::SeqCst);
         let seen = self.seen_bookmarks;
         client.seen_bookmarks.store(seen, Ordering::Relaxed);
-        let unacked = self.unacked.into_iter().map(Into::into);
+        let unacked = self.unacked.into_iter().map(|one| one.restore(texts));
         let management = StreamManagement::resumed(self.counts, unacked.collect());
         let mut progress = InFlight {
             received: self.handled,
             management: Some(Box::new(management)),
             ..InFlight::default()
         };
-        let queued = self.queued.into_iter().map(Into::into);
+        let queued = self.queued.into_iter().map(|item| match item {
+            QueuedItem::Stanza(one) => Item::Stanza(one.restore(texts)),
+            QueuedItem::History(messages) => Item::History(messages),
+            QueuedItem::Offline(messages) => Item::Offline(messages),
+        });
+        // A record without a position can have more roster pushes than a detached session holds.
+        let queued =
+            queued.filter(
+                |item| match item.stanza().and_then(|one| pushed_contact(one)) {
+                    Some(contact) => {
+                        self.position
+                            .topics
+                            .push((Topic::RosterItem(contact), true));
+                        false
+                    }
+                    None => true,
+                },
+            );
         progress.backlog.push_back(queued.collect());
-        progress
+        (progress, self.position)
     }
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
     use crate::session::clients::Clients;
 
@@ -188,11 +214,15 @@ mod tests {
             seen_bookmarks: 4,
             interest: None,
             directed_senders: vec![Jid::parse("bob@example.org/pc").unwrap()],
+            position: PositionRecord::default(),
         };
         let bytes = record.encode(formats::NEWEST).unwrap();
         let clients = Arc::new(Clients::default());
         let client = clients.add();
-        let mut progress = HandoverRecord::decode(&bytes).unwrap().unpack(&client);
+        let texts = SharedTexts::default();
+        let (mut progress, _) = HandoverRecord::decode(&bytes)
+            .unwrap()
+            .unpack(&client, &texts);
         assert_eq!((progress.handled(), client.confirmed()), (9, 3));
         assert!(client.has_roster.load(Ordering::SeqCst));
         assert_eq!(progress.backlog.take().len(), 2);
@@ -209,6 +239,7 @@ mod tests {
             .map(|one| one.stanza.as_str())
             .collect();
         assert_eq!(left, ["<iq/>"]);
+        assert_eq!(Arc::strong_count(&texts.share("<iq/>".into())), 2);
         assert!(HandoverRecord::decode(&[]).is_none());
     }
 }

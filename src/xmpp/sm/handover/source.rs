@@ -1,5 +1,7 @@
 //! The old node's side of a handover: finds a successor at shutdown, and sends the session state.
 
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hearth_service::Service;
@@ -10,7 +12,7 @@ use uuid::Uuid;
 
 use super::parts::HandoverChunk;
 use super::record::HandoverRecord;
-use super::{HandoverMessage, send_handover_message};
+use super::{HandoverMessage, report_lost, send_handover_message};
 use crate::connection::channel::StreamEnd;
 use crate::session::Session;
 use crate::session::clients::Departure;
@@ -41,28 +43,56 @@ impl Session {
     /// Asks another node to take over the session, because this one is shutting down.
     /// `may_reconnect` is true if the client has just lost its connection. Returns how the session
     /// ends here.
-    pub(crate) async fn find_successor(&self, may_reconnect: bool) -> StreamEnd {
+    pub(crate) async fn find_successor(
+        &self,
+        progress: &mut InFlight,
+        may_reconnect: bool,
+    ) -> StreamEnd {
         if may_reconnect && let Ok(stop) = timeout(CLIENT_RESUME_TIMEOUT, self.ended()).await {
             return stop;
         }
-        let others = handover_candidates(self.service());
+        let handovers = &self.server.handovers;
+        let offered = async {
+            progress.handover_permit = Some(
+                Arc::clone(&handovers.offer_permits)
+                    .acquire_owned()
+                    .await
+                    .ok()?,
+            );
+            let accepted = handovers.accepted.load(Ordering::Relaxed);
+            self.offer().await;
+            (accepted == handovers.accepted.load(Ordering::Relaxed))
+                .then(|| handovers.offer_permits.close())
+        };
+        tokio::select! {
+            biased;
+            stop = self.ended() => {
+                handovers.accepted.fetch_add(matches!(stop, StreamEnd::Moved).into(), Ordering::Relaxed);
+                stop
+            }
+            _ = offered => {
+                report_lost(&self.jid, "no other node took it over");
+                StreamCondition::SystemShutdown.into()
+            }
+        }
+    }
+
+    /// Offers the session to one node after another, and returns if none takes it in time.
+    async fn offer(&self) {
+        let mut others = handover_candidates(self.service());
+        let can_reach = |node: &Uuid| self.service().messages.can_reach(*node);
+        if others.iter().any(can_reach) {
+            others.retain(can_reach);
+        }
         let first = usize::try_from(self.serial).unwrap_or_default() % others.len().max(1);
         for node in others.iter().cycle().skip(first).take(MAX_OFFERS) {
             let take = HandoverMessage::Take(SessionRef {
                 jid: self.jid.clone(),
                 serial: self.serial,
             });
-            let offered = async {
-                send_handover_message(&self.server, *node, &take).await;
-                sleep(OFFER_TIMEOUT).await;
-            };
-            tokio::select! {
-                biased;
-                stop = self.ended() => return stop,
-                () = offered => {}
-            }
+            send_handover_message(&self.server, *node, &take).await;
+            sleep(OFFER_TIMEOUT).await;
         }
-        StreamCondition::SystemShutdown.into()
     }
 
     /// Waits until the session has ended or moved to another node.
@@ -88,13 +118,15 @@ impl Session {
             None => None,
         };
         if arrived.is_none() {
-            tracing::debug!(jid = %self.jid, "a session was lost during its handover to another node");
+            // The new node counts the session as lost, unless only its confirmation is missing.
+            tracing::warn!(jid = %self.jid, "the handover of a session was not confirmed");
             self.bounce_unacked(&mut progress);
         }
     }
 
     async fn send_to(&self, departure: &Departure, progress: &mut InFlight) -> Option<()> {
-        let mut record = HandoverRecord::pack(self, progress).await.ok()?;
+        let format = self.service().local().nodes.format();
+        let mut record = HandoverRecord::pack(self, progress, format).await.ok()?;
         let server = &self.server;
         let interest = progress.interest.take();
         record.interest = interest.or_else(|| departure.interest.clone());
@@ -102,7 +134,7 @@ impl Session {
         record
             .directed_senders
             .extend(departure.directed_senders.iter().cloned());
-        let encoded = record.encode(server.service.local().nodes.format())?;
+        let encoded = record.encode(format)?;
         let stream = self.client.stream;
         let arrival = server.handovers.arrival(stream);
         let arrived = timeout(TRANSFER_TIMEOUT, async {

@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::record::HandoverRecord;
-use super::{HandoverMessage, send_handover_message};
+use super::{HandoverMessage, report_lost, send_handover_message};
 use crate::connection::channel::StreamEnd;
 use crate::delivery::stanzas::unavailable;
 use crate::pubsub::notifications::due;
@@ -86,6 +86,7 @@ async fn move_session_here(
         // The session has already moved on, and the next node will end it.
         (None, Ok(())) if registered.departure.get().is_some() => None,
         (None, Ok(())) => {
+            report_lost(&jid, "its state did not arrive from its last node");
             // It is unknown what the client has received. Its messages remain in the replicated
             // state.
             server
@@ -113,8 +114,17 @@ async fn restore_session(
         record.interest.take(),
         std::mem::take(&mut record.directed_senders),
     );
-    let mut progress = record.unpack(&client);
-    let own = &session.jid.bare;
+    let (mut progress, mut position) = record.unpack(&client, &server.handovers.texts);
+    let (own, state) = (&session.jid.bare, server.service.local());
+    if let Some(next) = position.next_contact.take() {
+        let contacts = server.presence.contacts(&state, own);
+        client
+            .outbox
+            .send_presence_of(Box::new(contacts.skip_while(move |one| *one < next)));
+    }
+    client
+        .outbox
+        .edit_position(|here| here.restore(&server.router.journal, position, state.index));
     let restore = |interest| {
         server
             .pubsub
@@ -128,11 +138,7 @@ async fn restore_session(
         None
     });
     if let Some(gained) = gained.flatten() {
-        let publishers = Box::new(watched(
-            &server.service.local(),
-            server.service.domain(),
-            own,
-        ));
+        let publishers = Box::new(watched(&state, server.service.domain(), own));
         let missed = due(&server.service, own, gained, publishers);
         client.outbox.push_notifications(Box::new(missed));
     }
