@@ -60,8 +60,8 @@ impl Difference<'_> {
             match entry.topic() {
                 Some(Topic::RosterItem(jid)) => self.roster_item(jid, *may_know),
                 Some(Topic::Presence(jid)) => self.presence(jid, *may_know),
-                Some(Topic::Occupant { room, nick, user }) => {
-                    let presence = occupants.presence(room, nick, may_know.then_some(user));
+                Some(Topic::Occupant(key)) => {
+                    let presence = occupants.presence(key, *may_know);
                     presence.into_iter().for_each(|one| self.push(one));
                 }
                 Some(Topic::Items(node)) => {

@@ -56,6 +56,16 @@ impl Journal {
         index.append(topic)
     }
 
+    /// The topic's entry, unless no set can contain it.
+    pub(crate) fn missed(&self, topic: &Topic) -> Option<Entry> {
+        let index = self.lock();
+        let (page, slot) = index.entries.get(topic)?;
+        let newest = index.newest[topic.rank()].iter();
+        let own = newest.filter(|(one, _)| Arc::as_ptr(&one.page) == page.as_ptr());
+        let page = (page.strong_count() > own.count()).then(|| page.upgrade())??;
+        Some(Entry { page, slot: *slot })
+    }
+
     /// `state` is the one that is being dispatched.
     pub(crate) fn update(&self, state: &State, topic: Topic, change: Change) -> Update {
         Update {

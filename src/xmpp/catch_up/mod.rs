@@ -27,11 +27,7 @@ pub(crate) enum Topic {
     RosterItem(BareJid),
     /// The presence of a local session. A bare JID stands for an account without sessions.
     Presence(Jid),
-    Occupant {
-        room: rooms::Address,
-        nick: Resource,
-        user: BareJid,
-    },
+    Occupant(OccupantKey),
     /// The new items of a contact's PEP node.
     Items(pubsub::Address),
     /// The last PEP items of a contact who has become visible.
@@ -41,6 +37,16 @@ pub(crate) enum Topic {
     BookmarkList,
 }
 
+/// A user under a nickname in a room.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct OccupantKey {
+    pub room: rooms::Address,
+    pub nick: Resource,
+    pub user: BareJid,
+    /// Whether the client could see real JIDs when it missed the change.
+    pub shows_jid: bool,
+}
+
 impl Topic {
     const RANKS: usize = 3;
 
@@ -48,7 +54,7 @@ impl Topic {
     fn rank(&self) -> usize {
         match self {
             Self::RosterItem(_) => 0,
-            Self::Presence(_) | Self::Occupant { .. } => 1,
+            Self::Presence(_) | Self::Occupant(_) => 1,
             _ => 2,
         }
     }
@@ -58,7 +64,7 @@ impl Topic {
         match self {
             Self::RosterItem(jid) | Self::LastItems(jid) | Self::SharedBookmark(jid) => jid.len(),
             Self::Presence(jid) => jid.bare.len() + jid.resource.as_deref().map_or(0, str::len),
-            Self::Occupant { room, nick, user } => room.room.len() + nick.len() + user.len(),
+            Self::Occupant(key) => key.room.room.len() + key.nick.len() + key.user.len(),
             Self::Items(address) => address.node.len(),
             Self::BookmarkList => 0,
         }
@@ -71,6 +77,8 @@ pub(crate) enum Change {
     Added,
     Modified,
     Removed,
+    /// It matters even if the topic is removed before the client has heard of it, as an occupant's affiliation does.
+    Lasting,
     /// An item with this payload number was published.
     Published(u64),
 }

@@ -82,6 +82,7 @@ impl Position {
                 self.unknown.insert(entry);
             }
             Change::Removed if !self.may_know(entry) => return self.see(entry, 0),
+            Change::Lasting => self.unknown.remove(entry),
             Change::Published(number) => self.miss_item(number),
             _ => {}
         }

@@ -24,7 +24,7 @@ fn is_presence(stanza: &StanzaText) -> bool {
 
 /// Identifies the sender of a presence that states nothing but availability. Subscriptions, errors and the
 /// status codes of rooms are events.
-pub(crate) fn availability(stanza: &StanzaText) -> Option<&str> {
+fn availability(stanza: &StanzaText) -> Option<&str> {
     match is_presence(stanza).then(|| stanza.class())? {
         StanzaClass::Availability {
             from,

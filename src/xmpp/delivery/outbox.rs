@@ -27,7 +27,7 @@ use crate::connection::Resumption;
 use crate::connection::channel::StreamEnd;
 use crate::pubsub::notifications::Notification;
 
-/// A queue is long beyond these sizes. Availability does not count.
+/// A queue is long beyond these sizes. Replaceable stanzas do not count.
 const LONG_QUEUE_ITEMS: usize = 1000;
 const LONG_QUEUE_BYTES: usize = 1 << 20;
 const LONG_QUEUE_LISTS: usize = 100;
@@ -76,6 +76,11 @@ impl Outgoing {
     pub(crate) fn to_element(&self, recipient: &Jid) -> Option<Element> {
         let stanza = Element::stored(&self.stanza.to_document()).ok()?;
         Some(stanza.with_optional_attr("to", self.is_addressed.then(|| recipient.to_string())))
+    }
+
+    /// Whether a later stanza can replace it. Archived messages are acknowledged by their count, so none may be left out.
+    pub(crate) fn is_replaceable(&self) -> bool {
+        !self.is_archived && self.stanza.class().key().is_some()
     }
 
     /// An archived message.
@@ -440,11 +445,10 @@ impl OutboxQueue {
     }
 
     fn is_long(&self) -> bool {
-        let is_availability = |item: &&Item| {
-            item.stanza()
-                .is_some_and(|one| coalescing::availability(one).is_some())
-        };
-        let others = self.items.iter().filter(|item| !is_availability(item));
+        let others = self
+            .items
+            .iter()
+            .filter(|item| !matches!(item, Item::Stanza(one) if one.is_replaceable()));
         let sizes: Vec<usize> = others
             .map(|item| item.stanza().map_or(0, |one| one.size()))
             .collect();

@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Resource};
+use hearth_base::jid::Resource;
 use hearth_service::rooms::{occupant_id, occupant_id_secret};
 use hearth_state::State;
 use hearth_state::rooms::{Address, Cause, Occupant};
 use hearth_xml::Element;
 
 use super::occupant::{Presence, is_broadcast, sees_jids};
+use crate::catch_up::OccupantKey;
 
 pub(crate) struct CurrentOccupants<'s> {
     state: &'s State,
@@ -27,16 +28,15 @@ impl<'s> CurrentOccupants<'s> {
         }
     }
 
-    /// The presence of whoever has this nickname, or else the departure of its `former` holder. `None` if the client has left.
-    pub(crate) fn presence(
-        &mut self,
-        address: &'s Address,
-        nick: &Resource,
-        former: Option<&BareJid>,
-    ) -> Option<Element> {
-        let state = self.state;
-        let room = state.rooms.get(&address.service, &address.room)?;
-        let own = room.occupant(self.serial).filter(|own| own.nick != *nick)?;
+    /// The user's departure, if the client may know of them, and the presence of whoever has the nickname now. Nothing if the
+    /// client has left.
+    pub(crate) fn presence(&mut self, key: &'s OccupantKey, may_know: bool) -> Vec<Element> {
+        let (state, address, nick, user) = (self.state, &key.room, &key.nick, &key.user);
+        let room = state.rooms.get(&address.service, &address.room);
+        let own = room.and_then(|room| room.occupant(self.serial));
+        let Some((room, own)) = room.zip(own).filter(|(_, own)| own.nick != *nick) else {
+            return Vec::new();
+        };
         let by_nick = self.by_nick.entry(address);
         let by_nick = by_nick.or_insert_with(|| room.iter().map(|one| (&one.nick, one)).collect());
         let holder = by_nick
@@ -44,32 +44,52 @@ impl<'s> CurrentOccupants<'s> {
             .copied()
             .or_else(|| state.rooms.lost_occupant(address, nick));
         let holder = holder.filter(|one| is_broadcast(room, one));
-        let occupant = match (holder, former) {
-            (Some(holder), _) => &**holder,
-            // Clients update their list of members from the affiliation.
-            (None, Some(user)) => &Occupant {
+        let mut stanzas = Vec::new();
+        if may_know && holder.is_none_or(|one| one.session.bare != *user) {
+            let former = Occupant {
                 session: user.clone().into(),
                 nick: nick.clone(),
+                // Clients update their list of members from it.
                 affiliation: room.affiliations.effective(user, state.groups.of(user)),
-                presence: Arc::default(),
                 ..Occupant::clone(own)
-            },
-            (None, None) => return None,
-        };
-        let presence = Presence {
-            address,
-            occupant,
-            id: &occupant_id(
-                &occupant_id_secret(state),
-                &address.jid(),
-                &occupant.session.bare,
-            ),
-            is_available: holder.is_some(),
-            payload: &occupant.presence,
-            codes: &[],
-            new_nick: None,
-            cause: &Cause::default(),
-        };
-        Some(presence.write(sees_jids(room, own), false))
+            };
+            stanzas.push(write(state, address, &former, None, key.shows_jid));
+        }
+        stanzas.extend(holder.map(|one| available(state, address, one, sees_jids(room, own))));
+        stanzas
     }
+}
+
+pub(super) fn available(
+    state: &State,
+    address: &Address,
+    occupant: &Occupant,
+    with_jid: bool,
+) -> Element {
+    write(state, address, occupant, Some(&occupant.presence), with_jid)
+}
+
+/// Without a payload, it is unavailable presence.
+fn write(
+    state: &State,
+    address: &Address,
+    occupant: &Occupant,
+    payload: Option<&str>,
+    with_jid: bool,
+) -> Element {
+    let presence = Presence {
+        address,
+        occupant,
+        id: &occupant_id(
+            &occupant_id_secret(state),
+            &address.jid(),
+            &occupant.session.bare,
+        ),
+        is_available: payload.is_some(),
+        payload: payload.unwrap_or_default(),
+        codes: &[],
+        new_nick: None,
+        cause: &Cause::default(),
+    };
+    presence.write(with_jid, false)
 }

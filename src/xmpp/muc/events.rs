@@ -1,5 +1,6 @@
 //! Delivers room events to the clients of this node, in log order.
 
+use std::cell::LazyCell;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
@@ -14,10 +15,11 @@ use hearth_state::{Event, State};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText};
 
+use super::current;
 use super::occupant::{
     Presence, actor_and_reason, id_element, is_broadcast, sees_jids, shows_jids, status,
 };
-use crate::catch_up::{Change, Topic, Update};
+use crate::catch_up::{Change, OccupantKey, Topic, Update};
 use crate::delivery::outbox::{Item, List, Outgoing};
 use crate::delivery::stanzas::room_message;
 use crate::routing::router::Router;
@@ -38,6 +40,15 @@ pub(crate) struct RoomEventContext<'e> {
 }
 
 impl RoomEventContext<'_> {
+    fn topic(&self, occupant: &Occupant, shows_jid: bool) -> Topic {
+        Topic::Occupant(OccupantKey {
+            room: self.address.clone(),
+            nick: occupant.nick.clone(),
+            user: occupant.session.bare.clone(),
+            shows_jid,
+        })
+    }
+
     /// Whether a later event reports the same change for another client that shares this nickname.
     fn is_repeated_later(&self, occupant: &Occupant, is_gone: bool) -> bool {
         let is_same = |event: &Event| match event {
@@ -245,7 +256,8 @@ impl Rooms {
             return;
         }
         let mut written: [Option<Outgoing>; 3] = [None, None, None];
-        let update = std::cell::LazyCell::new(|| self.update(at, occupant, appearance));
+        let updates = [false, true]
+            .map(|sees_jid| LazyCell::new(move || self.update(at, occupant, appearance, sees_jid)));
         let others = at.room.iter().filter(|one| self.serves(one));
         // A leaving client was notified above. A joining one gets its own presence at the end of
         // the occupant list.
@@ -262,7 +274,7 @@ impl Rooms {
             if is_own || one.is_remote() {
                 self.push(at, one, outgoing.clone());
             } else if let Some(client) = self.router.clients.get(one.stream) {
-                client.outbox.push_update(&update, outgoing.clone());
+                client.outbox.push_update(&updates[kind], outgoing.clone());
             }
         }
     }
@@ -273,23 +285,23 @@ impl Rooms {
         at: &RoomEventContext,
         occupant: &Occupant,
         appearance: &PresenceDetails,
+        sees_jid: bool,
     ) -> Update {
-        let (rooms, nick) = (&at.before.rooms, &occupant.nick);
+        let (rooms, nick, user) = (&at.before.rooms, &occupant.nick, &occupant.session.bare);
+        let room = rooms.get(&at.address.service, &at.address.room);
+        let affiliation =
+            room.and_then(|room| room.affiliations.effective(user, at.before.groups.of(user)));
         let was_taken = || {
-            let room = rooms.get(&at.address.service, &at.address.room);
             room.is_some_and(|room| room.with_nick(nick).next().is_some())
                 || rooms.lost_occupant(at.address, nick).is_some()
         };
         let change = match appearance.is_gone {
+            _ if sees_jid && affiliation != occupant.affiliation => Change::Lasting,
             true => Change::Removed,
             false if was_taken() => Change::Modified,
             false => Change::Added,
         };
-        let topic = Topic::Occupant {
-            room: at.address.clone(),
-            nick: nick.clone(),
-            user: occupant.session.bare.clone(),
-        };
+        let topic = at.topic(occupant, sees_jid);
         let update = self.router.journal.update(at.state, topic, change);
         update.with_details(!appearance.codes.is_empty() && appearance.new_nick.is_none())
     }
@@ -308,7 +320,37 @@ impl Rooms {
         // Moderators need a stanza id for every message with a body, even one that is not archived.
         let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
+        self.introduce_author(at, message);
         self.broadcast_archived(at, text);
+    }
+
+    /// Sends the author's presence to the clients that have missed it. They need it to tell who has the nickname.
+    fn introduce_author(&self, at: &RoomEventContext, message: &GroupchatMessage) {
+        let mut holders = at.room.with_nick(&message.nick);
+        let Some(author) =
+            holders.find(|one| one.session == message.from && is_broadcast(at.room, one))
+        else {
+            return;
+        };
+        let forms = [false, true].map(|sees_jid| {
+            let entry = self.router.journal.missed(&at.topic(author, sees_jid))?;
+            let write =
+                move || Outgoing::from(current::available(at.state, at.address, author, sees_jid));
+            Some((entry, LazyCell::new(write)))
+        });
+        for one in at
+            .room
+            .iter()
+            .filter(|one| one.node == self.service.own_node())
+        {
+            if let Some((entry, presence)) = &forms[usize::from(sees_jids(at.room, one))]
+                && let Some(client) = self.router.clients.get(one.stream)
+            {
+                client
+                    .outbox
+                    .push_if_unseen(entry, at.state.index, || Outgoing::clone(presence));
+            }
+        }
     }
 
     fn broadcast_moderation(&self, at: &RoomEventContext, notice: u64, stanza: &str) {

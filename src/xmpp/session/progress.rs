@@ -8,7 +8,6 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
 use crate::delivery::backlog::{Backlog, BacklogPart};
-use crate::delivery::coalescing;
 use crate::delivery::outbox::{Amount, Outgoing};
 use crate::delivery::submission::Submission;
 use crate::pubsub::interest::Interest;
@@ -120,11 +119,11 @@ impl InFlight {
     }
 }
 
-/// Availability takes at most half of the unacknowledged queue, so that messages fit behind it when the
+/// Replaceable stanzas take at most half of the unacknowledged queue, so that messages fit behind them when the
 /// connection is lost.
 fn can_send(management: Option<&StreamManagement>, one: &Outgoing) -> bool {
     let Some(management) = management.filter(|management| !management.has_room()) else {
         return true;
     };
-    coalescing::availability(&one.stanza).is_none() && management.fits(one.stanza.size())
+    !one.is_replaceable() && management.fits(one.stanza.size())
 }

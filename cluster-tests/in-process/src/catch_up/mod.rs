@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 
 use self::phone::{MOOD, Phone};
 use crate::harness::user::pubsub;
-use crate::harness::{Checked, Element, TestNode, User, eventually, jid, localpart, presence};
+use crate::harness::{
+    Checked, Element, TestNode, User, body, eventually, jid, localpart, presence,
+};
 
 /// A phone, and a colleague who is in its shared group `Staff` and in its room.
 fn office(node: &TestNode) -> (Phone<'_>, User, String) {
@@ -112,16 +114,58 @@ fn the_newest_pep_item_and_the_reason_for_a_ban_arrive() {
                 &pubsub(&format!("<publish node='{MOOD}'>{item}</publish>")),
             );
         }
-        let ban = format!(
-            "/chatrooms/{}/outcasts/{}",
-            localpart(&room),
-            colleague.name
-        );
-        node.openfire().post(&ban, Value::Null).ok();
+        affiliate(node, &room, "outcasts", &colleague.name);
     });
     let [ban, event] = &missed[..] else {
         panic!("{missed:?}")
     };
     assert!(ban.matches(&presence().of_type("unavailable").code(301)));
     assert_eq!(event.one("mood").text, "busy");
+}
+
+fn affiliate(node: &TestNode, room: &str, role: &str, name: &str) {
+    let path = format!("/chatrooms/{}/{role}/{name}", localpart(room));
+    node.openfire().post(&path, Value::Null).ok();
+}
+
+#[test]
+fn visitors_who_wrote_or_were_banned_are_not_left_out() {
+    let node = &TestNode::start();
+    let (mut phone, colleague, room) = office(node);
+    let (author, outcast) = (node.user(), node.user());
+    affiliate(node, &room, "admins", "ann");
+    wait(&mut phone, |phone| {
+        phone
+            .received
+            .iter()
+            .any(|one| one.source.contains("moderator"))
+    });
+    let missed = missed(&mut phone, &colleague, || {
+        author.join(&room, "Author");
+        author.say(&room, "m", &body("hello"));
+        author.leave(&room, "Author");
+        outcast.join(&room, "Outcast");
+        affiliate(node, &room, "outcasts", &outcast.name);
+    });
+    let [arrival, message, _departure, ban] = &missed[..] else {
+        panic!("{missed:?}")
+    };
+    assert_eq!(arrival.one("item").attr("jid"), author.full_jid);
+    assert_eq!(message.body(), Some("hello"));
+    assert_eq!(ban.one("item").attr("affiliation"), "outcast");
+}
+
+#[test]
+fn a_promotion_does_not_reveal_who_left_before() {
+    let node = &TestNode::start();
+    let (mut phone, colleague, room) = office(node);
+    let missed = missed(&mut phone, &colleague, || {
+        colleague.leave(&room, "Colleague");
+        affiliate(node, &room, "admins", "ann");
+    });
+    let departure = missed.last().unwrap();
+    assert_eq!(
+        (departure.attr("type"), departure.one("item").get("jid")),
+        ("unavailable", None)
+    );
 }

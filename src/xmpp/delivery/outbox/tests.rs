@@ -256,3 +256,15 @@ async fn a_handover_drains_everything_exactly_once() {
     assert!(!outbox.try_push(stanza(1)));
     assert_eq!(outbox.drain().count(), 0);
 }
+
+#[tokio::test]
+async fn a_client_that_acknowledges_nothing_collects_no_events() {
+    let outbox = Outbox::default();
+    outbox.set_window_full(true);
+    let event = format!(
+        "<message from='b@x'><event xmlns='{}'><items node='n'/></event></message>",
+        ns::PUBSUB_EVENT
+    );
+    (0..3000).for_each(|_| outbox.push_event(text(&event)));
+    assert_eq!(take(&outbox, Amount::All), [event]);
+}

@@ -101,6 +101,25 @@ impl Outbox {
         });
     }
 
+    /// Queues a presence from the state with this index at most, if the client has missed its topic.
+    pub(crate) fn push_if_unseen(
+        &self,
+        entry: &Entry,
+        index: u64,
+        presence: impl FnOnce() -> Outgoing,
+    ) {
+        self.change(|queue| {
+            if !queue.position.holds_back(entry) {
+                return false;
+            }
+            let presence = presence();
+            let from = presence.stanza.class().key().unwrap_or_default();
+            queue.position.see(entry, index);
+            queue.release(|all| all.take_presence_from(from));
+            queue.add(presence.into(), None)
+        });
+    }
+
     /// Records a change for which there is no stanza yet.
     pub(crate) fn miss(&self, update: &Update) {
         self.edit_position(|position| position.miss(update));
@@ -245,12 +264,11 @@ impl Outbox {
 impl OutboxQueue {
     /// Queues an item, or defers it. Returns whether to wake the session.
     pub(super) fn offer(&mut self, item: Item, window: Option<Duration>) -> bool {
-        // Archived messages are acknowledged by their count, so none may be left out.
         if let Item::Stanza(one) = &item
             && !one.is_archived
             && !self.keeps_up(one.stanza.name() != "presence")
         {
-            if one.stanza.class().key().is_some() {
+            if one.is_replaceable() {
                 let one = one.clone();
                 drop(item); // the cost of a stanza is divided among its references
                 self.deferred.push(one);
@@ -276,12 +294,12 @@ impl OutboxQueue {
         self.pacing.due = self.due();
     }
 
-    /// Whether the client gets a replaceable stanza at once. One that is merely slow still gets every event.
+    /// Whether the client gets a replaceable stanza at once. A long queue alone costs it no event.
     fn keeps_up(&self, is_event: bool) -> bool {
         let is_slow = self.pacing.is_window_full || self.items.len() >= SLOW_QUEUE_ITEMS;
         self.deferred.is_empty()
             && match self.pacing.state {
-                ClientState::Active => is_event || !is_slow,
+                ClientState::Active => !is_slow || is_event && !self.pacing.is_window_full,
                 // It is being woken anyway.
                 ClientState::Inactive { .. } => !is_slow && !self.items.is_empty(),
                 ClientState::Detached => false,

@@ -20,8 +20,8 @@ use crate::session::progress::InFlight;
 
 /// How long to wait for the client's pending messages to be committed before the handover.
 const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the new node may take to receive the session.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the new node may take to receive the session. Longer than that node waits for it.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long to wait for the client to resume on another node by itself.
 const CLIENT_RESUME_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to claim a session that was offered to it.
