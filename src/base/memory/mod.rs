@@ -53,6 +53,13 @@ pub fn configure(limits: &Limits) {
     PROPOSALS.set_capacity(budget / 8);
     OUTGOING.set_capacity(budget / 2);
     tracing::debug!(available, budget, "sized the caches and the memory budget");
+    if budget > available {
+        tracing::warn!(
+            available,
+            budget,
+            "the memory budget exceeds the available memory: check limits.memory_bytes and limits.available_memory_bytes, which are in bytes"
+        );
+    }
 }
 
 fn available_and_budget(limits: &Limits, detected: Option<usize>) -> (usize, usize) {
