@@ -150,6 +150,7 @@ def test_a_node_is_told_its_memory_request_in_bytes():
     assert sources["HEARTH_AVAILABLE_MEMORY_BYTES"] == {"resourceFieldRef": {"resource": "requests.memory", "divisor": "1"}}
 
 
+@pytest.mark.needs("helm")
 def test_a_change_of_the_configuration_restarts_the_pods():
     assert node_pod({"config": {"xmpp": {"archive_days": 1}}}) != node_pod({})
 
