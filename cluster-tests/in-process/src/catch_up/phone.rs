@@ -1,4 +1,4 @@
-//! A client with stream management that keeps what it is told, as a real one does.
+//! A client with stream management that tracks its roster and presence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
