@@ -13,6 +13,7 @@ from harness.cli import cli_output, run_cli
 from harness.metrics import metric
 from harness.node import DOMAIN, Node, is_listening
 from harness.servers.internet import STARTTLS_PORT
+from harness.servers.peers import new_name
 from harness.servers.scripted_peer import chat
 from harness.waiting import eventually
 from harness.xmpp.stanzas import PING
@@ -101,6 +102,21 @@ def test_a_stopping_node_closes_its_port_first_and_still_reads_what_the_peer_has
     ann.take("message", body="crossing")
     assert "stream:error" not in stream.rest()
     assert stopping.process.wait(30) == 0
+
+
+def test_a_node_without_a_quorum_closes_its_port_and_serves_the_first_connection_after_it_opens(hearth, start_peer):
+    peer, (node, *others) = start_peer(), hearth.nodes
+    recipient = hearth.account(new_name())
+    for other in others:
+        other.process.send_signal(signal.SIGSTOP)
+    try:
+        eventually(lambda: not is_listening(node.address, STARTTLS_PORT), "that the port is closed")
+    finally:
+        hearth.signal(signal.SIGCONT)
+    eventually(lambda: is_listening(node.address, STARTTLS_PORT), "that the port is open")
+    peer.connect(node=node).send(chat(peer.jid(), recipient, "first"))
+    hearth.start()
+    assert hearth.online(recipient.partition("@")[0]).bodies_up_to("first") == ["first"]
 
 
 def test_a_message_that_has_waited_says_since_when(hearth, start_peer):

@@ -89,6 +89,16 @@ def test_a_certificate_does_not_authorize_another_allowed_domain(start_peer):
     assert not stream.dialback("a-guess")
 
 
+def test_dialback_for_a_denied_second_domain_does_not_end_the_stream(start_peer, ann):
+    peer = start_peer()
+    stream = peer.dial().secure(peer.certificate)
+    assert stream.external()
+    stream.send(f"<db:result from='denied.example' to='{DOMAIN}'>key</db:result>" + chat(peer.jid(), ann.jid, "hello"))
+    assert stream.next_stanza().matches("result", type="invalid")
+    ann.take("message", body="hello")
+    assert stream_error(stream.send(chat("eve@denied.example", ann.jid, "forged")).next_stanza()) == "invalid-from"
+
+
 def test_a_stanza_before_authentication_ends_the_stream(start_peer, ann):
     peer = start_peer()
     plain = peer.dial().open()

@@ -127,6 +127,14 @@ impl FederationManager {
         executed.await
     }
 
+    /// The incarnation of this node. One that has just started waits until the log has it.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn incarnation(&self) -> Result<u64, ServiceError> {
+        self.backend.incarnation().await
+    }
+
     /// Writes the messages of another server to the log, in order and in as many entries as the budget
     /// requires. Returns the position of each that was refused, and why.
     ///

@@ -52,16 +52,11 @@ impl Port {
     }
 }
 
-/// Runs the accept loop. A federation port closes when the node stops, so that a peer which
-/// reconnects at once tries another node. After a stream error, ejabberd would wait for minutes.
+/// Runs the accept loop.
 pub(super) async fn accept(server: Arc<Server>, listener: TcpListener, port: Port) {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     loop {
-        let accepted = tokio::select! {
-            accepted = listener.accept() => accepted,
-            () = server.node.stopped(), if matches!(port, Port::Servers { .. }) => return,
-        };
-        match accepted {
+        match listener.accept().await {
             Ok((socket, peer)) => {
                 let _ = socket.set_nodelay(true); // only affects latency
                 let address = peer.ip().to_canonical();

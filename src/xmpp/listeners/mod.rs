@@ -1,16 +1,18 @@
 //! Binds the XMPP ports, and starts and stops the XMPP server.
 //!
 //! ```text
-//! accept      accepts connections, and serves each in its own task
-//! web         the HTTP service for browsers, and host-meta
-//! websocket   XMPP over WebSocket (RFC 7395)
-//! bosh        the HTTP side of BOSH
-//! origin      a request's client address and scheme, behind trusted proxies
-//! status      whether the listeners accept connections
+//! accept           accepts connections, and serves each in its own task
+//! federation_port  opens a federation port only while the node can serve
+//! web              the HTTP service for browsers, and host-meta
+//! websocket        XMPP over WebSocket (RFC 7395)
+//! bosh             the HTTP side of BOSH
+//! origin           a request's client address and scheme, behind trusted proxies
+//! status           whether the listeners accept connections
 //! ```
 
 mod accept;
 mod bosh;
+mod federation_port;
 mod origin;
 mod status;
 mod web;
@@ -33,6 +35,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use self::accept::Port;
+use self::federation_port::FederationPort;
 use self::web::{WebPort, WebService};
 use crate::s2s::dial::Connector;
 use crate::server::Server;
@@ -71,6 +74,7 @@ pub enum XmppError {
 #[derive(Debug, Default)]
 pub struct Listeners {
     streams: Vec<(TcpListener, Port)>,
+    federation: Vec<FederationPort>,
     /// The ports of `[web]`, and whether each has TLS.
     web: Vec<(TcpListener, bool)>,
 }
@@ -110,19 +114,26 @@ impl Listeners {
         }
         let listen =
             |address: Option<_>, key| address.map(system::listen).transpose().map_err(failed(key));
-        let servers = |is_direct_tls| Port::Servers { is_direct_tls };
-        for (address, port) in [
-            (config.components.listen, Port::Components),
-            (config.federation.listen, servers(false)),
-            (config.federation.tls_listen, servers(true)),
+        let components = listen(config.components.listen, Port::Components.key())?;
+        streams.extend(components.map(|listener| (listener, Port::Components)));
+        let mut federation = Vec::new();
+        for (address, is_direct_tls) in [
+            (config.federation.listen, false),
+            (config.federation.tls_listen, true),
         ] {
-            streams.extend(listen(address, port.key())?.map(|listener| (listener, port)));
+            let port = address.map(|address| FederationPort::reserve(address, is_direct_tls));
+            let key = Port::Servers { is_direct_tls }.key();
+            federation.extend(port.transpose().map_err(failed(key))?);
         }
         let mut web = Vec::new();
         for (address, has_tls) in [(config.web.listen, false), (config.web.tls_listen, true)] {
             web.extend(listen(address, web_key(has_tls))?.map(|listener| (listener, has_tls)));
         }
-        Ok(Self { streams, web })
+        Ok(Self {
+            streams,
+            federation,
+            web,
+        })
     }
 
     /// The bound addresses of the ports for XML streams, with their configuration keys.
@@ -131,7 +142,11 @@ impl Listeners {
     /// The operating system does not report an address.
     pub fn addresses(&self) -> io::Result<Vec<(&'static str, SocketAddr)>> {
         let address = |(socket, port): &(TcpListener, Port)| Ok((port.key(), socket.local_addr()?));
-        self.streams.iter().map(address).collect()
+        let federation = self
+            .federation
+            .iter()
+            .map(|one| Ok((one.port().key(), one.address)));
+        self.streams.iter().map(address).chain(federation).collect()
     }
 }
 
@@ -204,6 +219,9 @@ impl Xmpp {
         status::start_health_check(&server);
         for (listener, port) in listeners.streams {
             serve_streams(&server, listener, port)?;
+        }
+        for port in listeners.federation {
+            port.serve(&server);
         }
         drop(inside);
         Ok(Self {
@@ -281,31 +299,19 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
         .node
         .runtime
         .spawn(accept::accept(Arc::clone(server), listener, port));
-    match port {
-        Port::Clients(transport) => {
-            let has_tls = transport == ClientTransport::Tls;
-            status::watch(
-                server,
-                (port.key(), ListenerKind::Clients, has_tls),
-                |server| server.admission.is_full(),
-            );
-            tracing::info!("serving XMPP clients on {address} ({})", transport.name());
-        }
-        Port::Components => {
-            let listener = (port.key(), ListenerKind::Components, false);
-            status::watch(server, listener, |server| {
-                server.component_admission.is_full()
-            });
-            tracing::info!("serving XMPP components on {address}");
-        }
-        Port::Servers { is_direct_tls } => {
-            let listener = (port.key(), ListenerKind::Servers, is_direct_tls);
-            status::watch(server, listener, |server| {
-                server.federation.admission.is_full()
-            });
-            let transport = if is_direct_tls { "tls" } else { "starttls" };
-            tracing::info!("serving other XMPP servers on {address} ({transport})");
-        }
+    if let Port::Clients(transport) = port {
+        let has_tls = transport == ClientTransport::Tls;
+        let listener = (port.key(), ListenerKind::Clients, has_tls);
+        status::watch(server, listener, |server| {
+            status::full_if(server.admission.is_full())
+        });
+        tracing::info!("serving XMPP clients on {address} ({})", transport.name());
+    } else {
+        let listener = (port.key(), ListenerKind::Components, false);
+        status::watch(server, listener, |server| {
+            status::full_if(server.component_admission.is_full())
+        });
+        tracing::info!("serving XMPP components on {address}");
     }
     Ok(())
 }
@@ -336,9 +342,9 @@ fn serve_web(
             port.local_addr()?
         );
         let connections = connections.clone();
-        let is_full =
-            move |server: &Server| connections.open() >= limit || server.admission.is_full();
-        status::watch(server, (key, ListenerKind::Web, has_tls), is_full);
+        status::watch(server, (key, ListenerKind::Web, has_tls), move |server| {
+            status::full_if(connections.open() >= limit || server.admission.is_full())
+        });
         listeners.push(match has_tls {
             true => Listener::Encrypted(port, server.service.certificates.source(Purpose::Xmpp)),
             false => Listener::Port(port),

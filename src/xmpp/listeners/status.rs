@@ -16,13 +16,12 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 pub(super) fn watch(
     server: &Arc<Server>,
     (key, kind, is_encrypted): (&'static str, ListenerKind, bool),
-    is_full: impl Fn(&Server) -> bool + Send + Sync + 'static,
+    status: impl Fn(&Server) -> ListenerStatus + Send + Sync + 'static,
 ) {
     let weak = Arc::downgrade(server);
     let status = Box::new(move || match weak.upgrade() {
         Some(server) if server.node.is_stopping() || lacks_descriptors() => ListenerStatus::Failed,
-        Some(server) if is_full(&server) => ListenerStatus::Full,
-        Some(_) => ListenerStatus::Accepting,
+        Some(server) => status(&server),
         None => ListenerStatus::Failed,
     });
     server.service.cluster.listeners().watch(WatchedListener {
@@ -31,6 +30,13 @@ pub(super) fn watch(
         is_encrypted,
         status,
     });
+}
+
+pub(super) fn full_if(is_full: bool) -> ListenerStatus {
+    match is_full {
+        true => ListenerStatus::Full,
+        false => ListenerStatus::Accepting,
+    }
 }
 
 /// Whether `accept` would fail with `EMFILE` or `ENFILE`.
@@ -44,14 +50,20 @@ pub(super) fn start_health_check(server: &Arc<Server>) {
         Worker::per_node("listeners").every(CHECK_INTERVAL),
         move || {
             let problem = server.service.cluster.listeners().problem(None, None);
-            let warning = problem
-                .filter(|_| !server.node.is_stopping())
-                .map(|(key, status)| match status {
-                    ListenerStatus::Full => {
-                        format!("{key} accepts no connections: it has reached its limit")
-                    }
-                    _ => format!("{key} accepts no connections: raise the limit on open files"),
-                });
+            let warning =
+                problem
+                    .filter(|_| !server.node.is_stopping())
+                    .and_then(|(key, status)| {
+                        let reason = match status {
+                            ListenerStatus::Full => "it has reached its limit",
+                            _ if lacks_descriptors() => "raise the limit on open files",
+                            _ if server.service.lease().is_valid() => {
+                                "its address is not available"
+                            }
+                            _ => return None, // closed for lack of a quorum, which has its own check
+                        };
+                        Some(format!("{key} accepts no connections: {reason}"))
+                    });
             server
                 .service
                 .findings()

@@ -121,7 +121,7 @@ pub(crate) async fn serve_server(
         tracing::warn!(%address, %reason, suppressed, "closed a connection from another server");
     }
     if !stream.channel.is_header_sent {
-        stream.put_header(server.service.domain(), None);
+        let _ = stream.put_header(server.service.domain(), None); // the stream ends anyway
     }
     stream.channel.close(&end).await;
 }
@@ -138,12 +138,11 @@ impl Incoming<'_> {
     async fn negotiate(&mut self, is_direct_tls: bool) -> Result<Domain, StreamEnd> {
         self.encrypt(is_direct_tls).await?;
         let service = &self.server.service;
-        let own = service
-            .read()
-            .await
-            .ok()
-            .and_then(|state| state.nodes.get(service.own_node()).cloned());
-        self.incarnation = own.ok_or_else(no_quorum_error)?.incarnation;
+        // An error would make the peer return its messages. Without a quorum, the stream is
+        // therefore set up from the local state, and then ends like an older one.
+        let _ = service.read().await;
+        let incarnation = service.federation.incarnation().await;
+        self.incarnation = incarnation.map_err(|_| no_quorum_error())?;
         let claimed = self.open().await?;
         let certified = claimed.as_ref().filter(|link| self.verify(link).is_ok());
         let external = certified.map(|_| {
@@ -203,15 +202,15 @@ impl Incoming<'_> {
                 format!("{local} is not served here"),
             ));
         }
-        self.id = ids::random_uuid()
-            .map_err(|_| StreamCondition::InternalServerError)?
-            .to_string();
-        self.put_header(&local, header.from.as_ref());
+        self.put_header(&local, header.from.as_ref())?;
         let remote = header.from.map(|from| from.to_domain());
         Ok(remote.map(|remote| LinkId { remote, local }))
     }
 
-    fn put_header(&mut self, from: &Domain, to: Option<&BareJid>) {
+    fn put_header(&mut self, from: &Domain, to: Option<&BareJid>) -> Result<(), StreamEnd> {
+        self.id = ids::random_uuid()
+            .map_err(|_| StreamCondition::InternalServerError)?
+            .to_string();
         let header = ServerHeader {
             from,
             to: to.map(BareJid::as_str),
@@ -220,6 +219,7 @@ impl Incoming<'_> {
         self.channel
             .put_with(|_, text| header.write_for_server(text));
         self.channel.is_header_sent = true;
+        Ok(())
     }
 
     /// Dialback does not restart the stream, so everything is offered from the start.
@@ -328,16 +328,21 @@ impl Incoming<'_> {
                 );
             }
             ("result", None, _) => {
-                self.check_policy(&link)?;
-                let verified = self.verify_peer(&link, request.text().trim()).await;
-                dialback::put(
-                    &mut self.channel,
-                    ends,
-                    None,
-                    &Content::Verdict(verified.is_ok()),
-                );
-                verified.map_err(|why| error(StreamCondition::NotAuthorized, why))?;
-                self.accept(link);
+                let verified = match self.check_policy(&link) {
+                    Err(denied) if self.authenticated.is_empty() => return Err(denied),
+                    Err(denied) => Err(denied),
+                    Ok(()) => {
+                        let verified = self.verify_peer(&link, request.text().trim()).await;
+                        verified.map_err(|why| error(StreamCondition::NotAuthorized, why))
+                    }
+                };
+                let verdict = Content::Verdict(verified.is_ok());
+                dialback::put(&mut self.channel, ends, None, &verdict);
+                match verified {
+                    Ok(()) => self.accept(link),
+                    Err(end) if self.authenticated.is_empty() => return Err(end),
+                    Err(_) => {} // the stream goes on for its other domains
+                }
             }
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         }

@@ -45,7 +45,8 @@ class Outgoing(ServerStream):
 
     def open(self):
         """Sets `features`, which can also be a stream error."""
-        self.send(f"<stream:stream {NAMESPACES} from='{self.sender}' to='{self.recipient}' version='1.0'>").read_header()
+        header = self.send(f"<stream:stream {NAMESPACES} from='{self.sender}' to='{self.recipient}' version='1.0'>").read_header()
+        assert header["id"]
         self.features = self.next_stanza()
         return self
 
