@@ -9,10 +9,12 @@ import signal
 import pytest
 
 from harness.cluster import leader_and_follower, start_cluster
+from harness.faults import Disk, Operation
 from harness.metrics import metric
-from harness.node import DOMAIN
+from harness.node import DOMAIN, Node
 from harness.rest import create_user
-from harness.servers.haproxy import TRUSTING, balanced
+from harness.servers.balancers import each_balancer
+from harness.servers.haproxy import TRUSTING
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Client, Raw
 from harness.xmpp.conversation import CLIENT, SM
@@ -80,6 +82,25 @@ def test_a_session_goes_on_at_another_node(nodes):
         assert (await old.until("error")).find("{urn:ietf:params:xml:ns:xmpp-streams}conflict") is not None
         for one in (ann, bob):
             one.stream.send("</stream:stream>")
+
+    asyncio.run(run())
+
+
+@pytest.mark.slow
+def test_a_session_that_loses_its_connection_during_a_long_stall_can_be_resumed(cleanup):
+    disk = Disk()
+    node = Node(faults=(disk,))
+    cleanup.callback(node.kill)
+    create_user(node.serving(), "ann")
+
+    async def run():
+        ann = Phone("ann")
+        await ann.login(node)
+        await ann.done()
+        with disk.stall(Operation.SYNC):
+            ann.stream.close()
+            await asyncio.sleep(23)  # longer than a proposal waits
+        assert (await ann.resume(node)).tag == f"{SM}resumed"
 
     asyncio.run(run())
 
@@ -229,9 +250,9 @@ def test_a_dark_screen_is_not_woken_by_presence(nodes):
     assert "third" in seen
 
 
-@pytest.mark.needs("haproxy")
+@each_balancer
 @pytest.mark.timing
-def test_behind_the_balancer_nodes_stop_and_die_and_come_back():
+def test_behind_the_balancer_nodes_stop_and_die_and_come_back(balanced):
     nodes = start_cluster(config=TRUSTING)
 
     async def patiently(connect, balancer):

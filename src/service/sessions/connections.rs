@@ -209,21 +209,29 @@ impl SessionManager {
     }
 
     /// Marks a session as detached: its client has lost the connection and may resume it
-    /// (XEP-0198).
+    /// (XEP-0198). `last` is recorded first. It does not time out, because a stall must not cost the
+    /// client its session.
     ///
     /// # Errors
-    /// The session has ended, or the cluster is unavailable.
-    pub async fn detach_session(&self, jid: Jid, serial: u64) -> Result<(), ServiceError> {
-        let command = Session::Detach { jid, serial };
-        self.backend
-            .execute(Request::as_node(Command::Sessions(command)))
-            .await
+    /// The session has ended, or this node has stopped.
+    pub async fn detach_session(
+        &self,
+        jid: Jid,
+        serial: u64,
+        last: Option<Activity>,
+    ) -> Result<(), ServiceError> {
+        let touch = last.map(|last| Session::Touch(vec![last]));
+        for command in touch.into_iter().chain([Session::Detach { jid, serial }]) {
+            let request = Request::as_node(Command::Sessions(command)).until_applied();
+            self.backend.execute(request).await?;
+        }
+        Ok(())
     }
 
     /// Resumes a session on a new connection.
     ///
     /// # Errors
-    /// As [`Self::detach_session`].
+    /// The session has ended, or the cluster is unavailable.
     pub async fn resume_session(
         &self,
         jid: Jid,
@@ -245,7 +253,7 @@ impl SessionManager {
     /// Enables or disables message carbons (XEP-0280) for a session.
     ///
     /// # Errors
-    /// As [`Self::detach_session`].
+    /// As [`Self::resume_session`].
     pub async fn set_carbons(
         &self,
         jid: Jid,

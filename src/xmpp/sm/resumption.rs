@@ -132,19 +132,20 @@ impl Session {
         let Some(since) = session.detached else {
             // An eviction passes on what the log has as unacknowledged, so the log must be up to date.
             let confirmed = self.client.confirmed();
-            if !session.deliveries.confirmed(confirmed).is_empty() {
-                let activity = Activity {
-                    jid: self.jid.clone(),
-                    serial: self.serial,
-                    active: session.active,
-                    confirmed,
-                };
-                service.sessions.touch_sessions(vec![activity]).await.ok()?;
-            }
+            let is_new = !session.deliveries.confirmed(confirmed).is_empty();
+            let last = is_new.then(|| Activity {
+                jid: self.jid.clone(),
+                serial: self.serial,
+                active: session.active,
+                confirmed,
+            });
             let detach = service
                 .sessions
-                .detach_session(self.jid.clone(), self.serial);
-            return detach.await.is_ok().then_some(time);
+                .detach_session(self.jid.clone(), self.serial, last);
+            return tokio::select! {
+                detached = detach => detached.is_ok().then_some(time),
+                () = self.server.node.quorum_lost() => None,
+            };
         };
         let detached_for = Timestamp::now().millis().saturating_sub(since.millis());
         let detached_for = Duration::from_millis(detached_for.try_into().unwrap_or(0));
