@@ -115,6 +115,12 @@ impl Requests {
         })
     }
 
+    /// Whether a request with this id is known to have succeeded, whatever its fingerprint.
+    pub fn has_succeeded(&self, id: RequestId) -> bool {
+        let known = self.outcomes.get(&id);
+        known.is_some_and(|(_, outcome)| outcome.outcome().is_ok())
+    }
+
     /// The outcome of an entry that must not be executed: it is a retry, or so late that it may be
     /// one.
     pub(crate) fn deduplicate(&self, entry: &LogEntry) -> Option<Outcome> {

@@ -66,8 +66,11 @@ pub(super) fn recall(state: &State, key: Option<IdempotencyKey>) -> Option<Outco
 
 /// Whether a job was discarded before it started, so that a retry must upload it again.
 pub(super) fn was_discarded(state: &State, caller: &Caller, job: u64) -> bool {
-    let outcome = |step: Step| recall(state, step.key(caller, job, UploadDigest::default()));
+    let key = |step: Step| step.key(caller, job, UploadDigest::default());
     // A job can also expire before it is opened, if its first attempt has timed out.
-    let has_steps = state.rules().records_job_steps() || outcome(Step::Opened).is_some();
-    state.jobs.get(job).is_none() && has_steps && outcome(Step::Started).is_none()
+    let has_steps = state.rules().records_job_steps() || recall(state, key(Step::Opened)).is_some();
+    // The start of a job that had expired is remembered too, as a refusal.
+    let has_started =
+        key(Step::Started).is_some_and(|key| state.requests.has_succeeded(RequestId(key.id)));
+    state.jobs.get(job).is_none() && has_steps && !has_started
 }
