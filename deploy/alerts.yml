@@ -27,6 +27,23 @@ groups:
           summary: "The cluster loses its quorum if one more node fails{{ with $labels.node }}, because {{ . }} is unreachable{{ end }}"
           description: Bring back or replace the unreachable nodes, and run at least three voters.
 
+      - alert: HearthForeignCluster
+        expr: max by (job) (hearth_health_finding_severity{check="foreign_cluster"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Nodes of two different clusters are running side by side
+          description: "Both may accept writes. Keep all data directories; `hearth cluster status` says which cluster is the successor."
+
+      - alert: HearthMaintenanceOverdue
+        # A node in maintenance is not reported as unreachable. HearthHealthCritical fires if the quorum depends on its return.
+        expr: max by (job, node) (hearth_health_finding_severity{check="drained"}) == 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} is not back from maintenance"
+          description: "No other node gets its turn. Bring it back, remove it, or allow more time with `hearth cluster drain --node NAME --deadline 2h`."
+
       - alert: HearthNodeImpaired
         expr: max by (job, check, node) (hearth_health_finding_severity{check=~"connectivity|disk_stall"}) < 3
         for: 2m
@@ -101,6 +118,7 @@ groups:
         expr: >-
           max by (job, check, node)
           (hearth_health_finding_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync|replication_lag|connectivity|disk_stall"}) > 0 < 3
+          unless max by (job, check, node) (hearth_health_finding_severity{check="drained"}) == 2
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -109,7 +127,7 @@ groups:
 
       - alert: HearthHealthCritical
         # HearthNotServing and HearthNoNodeToSpare cover the quorum and the members.
-        expr: max by (job, check, node) (hearth_health_finding_severity{check!~"quorum|members"}) == 3
+        expr: max by (job, check, node) (hearth_health_finding_severity{check!~"quorum|members|foreign_cluster"}) == 3
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -4,6 +4,12 @@ pub struct ProbeRequest {
     /// Sorted and comma-separated. Nodes with different lists do not bootstrap a cluster together.
     #[prost(string, tag = "1")]
     pub seeds: ::prost::alloc::string::String,
+    /// The caller's advertised address, if it is comparing cluster ids. Its certificate names its cluster.
+    #[prost(string, tag = "2")]
+    pub address: ::prost::alloc::string::String,
+    /// The predecessors of the caller's cluster.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub predecessors: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ProbeResponse {
@@ -25,6 +31,9 @@ pub struct ProbeResponse {
     /// The newest store format it may write; 0 for releases that know only the first.
     #[prost(uint32, tag = "6")]
     pub format: u32,
+    /// The clusters that its cluster was recovered or restored from, the most recent first. Empty before 0.5.
+    #[prost(bytes = "bytes", repeated, tag = "7")]
+    pub predecessors: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct JoinRequest {
@@ -136,6 +145,9 @@ pub struct HeartbeatRequest {
     /// The sender's wall clock, in milliseconds since 1970. Absent before format 2.
     #[prost(sint64, optional, tag = "8")]
     pub clock: ::core::option::Option<i64>,
+    /// The zone in its configuration. Releases before format 5 send none.
+    #[prost(string, optional, tag = "9")]
+    pub zone: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HeartbeatResponse {
@@ -266,6 +278,9 @@ pub struct StatusResponse {
     /// What its memory consists of. Releases before format 5 send none.
     #[prost(message, repeated, tag = "35")]
     pub memory_parts: ::prost::alloc::vec::Vec<MemoryPart>,
+    /// The zone in its configuration. Releases before format 5 send none.
+    #[prost(string, optional, tag = "36")]
+    pub zone: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MemoryPart {

@@ -41,6 +41,7 @@ use super::local_node;
 use super::local_node::LocalNode;
 use super::membership::admin::{AdminError, MembershipAdmin};
 use super::membership::file_guard::{Change, FileGuard};
+use super::membership::foreign::ForeignNodes;
 use super::membership::heartbeats::HeartbeatTable;
 use super::membership::plan::Timeouts;
 use super::membership::reconciler::Reconciler;
@@ -78,6 +79,7 @@ pub struct Cluster {
     pub(super) suspicion: Suspicion,
     pub(super) rate_limiter: RateLimiter,
     pub(super) storage: Arc<Storage>,
+    pub(super) foreign_nodes: ForeignNodes,
     pub(super) peers: Arc<Peers>,
     pub(super) announcements: Arc<Announcements>,
     incarnation: watch::Sender<Option<u64>>,
@@ -97,6 +99,7 @@ impl LocalNode {
             uuid: node.identity().uuid,
             host,
             address,
+            zone: config.zone.clone(),
             formats: (formats::OLDEST, config.newest_format()),
             data_dir: data_dir.to_owned(),
             certificate_overrides: Vec::new(),
@@ -139,6 +142,7 @@ impl Cluster {
             own,
             file_gauges: Arc::default(),
             storage: Arc::default(),
+            foreign_nodes: ForeignNodes::default(),
             peers,
             announcements: Arc::default(),
             suspicion: Suspicion::default(),
@@ -173,6 +177,7 @@ impl Cluster {
             fence: milliseconds(config.fence_after_ms),
             down: milliseconds(config.down_after_ms),
             transfer: milliseconds(config.transfer_after_ms),
+            swap: Duration::from_secs(config.swap_after_s),
             remove,
         };
         let announcer = Announcer {
@@ -203,6 +208,7 @@ impl Cluster {
             suspicion: self.suspicion.clone(),
         };
         self.start_seed_check(config.seeds.clone());
+        self.start_identity_check(config.seeds.clone(), announcer.advertise.clone());
         self.start_peer_checks();
         let mut tasks = self.tasks.lock().await;
         tasks.push(tokio::spawn(heartbeats.run(timeouts.fence)));

@@ -6,7 +6,7 @@
 //! read_index       confirms leadership for a follower's read with that follower's vote
 //! liveness         heartbeats, leader failover, a node's startup and shutdown
 //! lease            the majority lease, which stops a partitioned node from serving
-//! membership       bootstrap, joins, removals, voter promotion and leadership transfer
+//! membership       bootstrap, joins, removals, voter placement and leadership transfer
 //! local_node       this node's identity as announced to its peers
 //! rpc, server      RPCs to and from other nodes
 //! relay            best-effort messages between nodes, outside the log
@@ -27,7 +27,7 @@
 //! monitor          watches the peers, records the history, and shares what operators have been told
 //! checksums        compares the state checksums of the nodes
 //! diagnostics      collects each node's part of a bug report
-//! restart          picks the next node of a rolling restart
+//! restart          decides whether a node can be spared, and which restarts next
 //! ```
 //!
 //! A standalone node is a Raft group with one voter, and runs the same code.
@@ -83,6 +83,7 @@ pub use rpc::client::PeerClient;
 pub use server::{ClusterService, FileService, RelayService};
 pub use shared_config::shared_config;
 pub use status::waiting::StartupWait;
+pub use status::zones::{ZoneReport, ZoneStatus};
 pub use status::{MemberStatus, Overview, Upgrade};
 pub use storage::{Compaction, Scrub};
 

@@ -24,6 +24,7 @@ pub struct LocalNode {
     pub uuid: Uuid,
     pub host: String,
     pub address: Option<IpAddr>,
+    pub zone: Option<String>,
     /// The oldest and the newest store format that this node may use.
     pub formats: (u8, u8),
     pub data_dir: PathBuf,

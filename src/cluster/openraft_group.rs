@@ -340,10 +340,14 @@ impl RaftMember for OpenraftGroup {
             .map_err(stringify_error)
     }
 
-    async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), String> {
+    async fn change(
+        &self,
+        change: ChangeMembers<NodeId, BasicNode>,
+        retain: bool,
+    ) -> Result<(), String> {
         self.node
             .raft()
-            .change_membership(change, false)
+            .change_membership(change, retain)
             .await
             .map(drop)
             .map_err(stringify_error)

@@ -189,9 +189,11 @@ pub trait RaftMember: RaftClient {
     ) -> impl Future<Output = Result<(), String>> + Send;
 
     /// Changes the membership. An empty change completes one that is in its joint configuration.
+    /// With `retain`, voters that lose their seats become learners instead of leaving.
     fn change(
         &self,
         change: ChangeMembers<NodeId, BasicNode>,
+        retain: bool,
     ) -> impl Future<Output = Result<(), String>> + Send;
 
     /// Starts a leadership transfer, which may fail.

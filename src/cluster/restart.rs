@@ -1,10 +1,17 @@
-//! Picks the next node of a rolling restart, so that the cluster stays available.
+//! Decides whether the cluster can spare a node, and picks the next one of a rolling restart.
 //!
-//! The console and the CLI share this rule, because following two different ones could take two
+//! Drains, the console and the CLI share this rule, because following two different ones could take two
 //! nodes down at once.
 
 use hearth_base::telemetry::health::{Check, Severity};
 
+use crate::health_report::Verdict;
+use crate::{MemberStatus, Overview};
+
+/// With fewer voters, the quorum needs all of them.
+pub const MIN_VOTERS: usize = 3;
+/// The error for a drain that is to wait for its turn, in a cluster that cannot record one.
+pub const TURNS_UNSUPPORTED: &str = "nodes cannot take turns before store format 5; restart one at a time with `hearth cluster next --wait` and a plain drain";
 /// The maximum lag, in log entries, of a node that counts as caught up.
 pub const MAX_LAG: u64 = 1000;
 
@@ -30,6 +37,8 @@ pub struct Candidate {
     /// Whether it responds to status requests.
     pub reachable: bool,
     pub draining: bool,
+    /// Whether the replicated state has a maintenance for it, even an overdue one.
+    pub in_maintenance: bool,
     /// How many log entries it has not applied yet.
     pub lag: u64,
     /// Whether a finding about it [is an impairment](is_impairment).
@@ -47,28 +56,74 @@ pub enum RestartBlocker {
     Node(usize, &'static str),
 }
 
-/// The index of the longest-running node, if the cluster stays available without it.
+impl RestartBlocker {
+    /// `name` gives the name of the node at an index.
+    pub fn describe(self, name: impl FnOnce(usize) -> String) -> String {
+        match self {
+            Self::TooFewVoters(voters) => format!(
+                "any restart causes downtime: a rolling restart needs {MIN_VOTERS} voters, and the cluster has {voters}"
+            ),
+            Self::NoLeader => "the cluster has no leader".to_owned(),
+            Self::Node(at, reason) => format!("{} {reason}", name(at)),
+        }
+    }
+}
+
+/// Checks that the cluster stays available without the node at this index, whatever its own state.
+///
+/// # Errors
+/// See [`RestartBlocker`].
+pub fn can_spare(nodes: &[Candidate], node: usize, has_leader: bool) -> Result<(), RestartBlocker> {
+    check(nodes, Some(node), has_leader)
+}
+
+/// The index of the longest-running node, if the cluster can spare any node.
 ///
 /// # Errors
 /// See [`RestartBlocker`].
 pub fn next(nodes: &[Candidate], has_leader: bool) -> Result<usize, RestartBlocker> {
+    check(nodes, None, has_leader)?;
+    let longest = (0..nodes.len()).min_by_key(|at| nodes[*at].seniority);
+    longest.ok_or(RestartBlocker::TooFewVoters(0))
+}
+
+fn check(
+    nodes: &[Candidate],
+    except: Option<usize>,
+    has_leader: bool,
+) -> Result<(), RestartBlocker> {
     let voters = nodes.iter().filter(|node| node.voter).count();
-    if voters < 3 {
+    if voters < MIN_VOTERS {
         return Err(RestartBlocker::TooFewVoters(voters));
     }
     for (at, node) in nodes.iter().enumerate() {
-        if let Some(reason) = node.unready_reason() {
+        let maintenance = node.in_maintenance.then_some("is in maintenance");
+        if let Some(reason) = maintenance.or(node.unready_reason())
+            && Some(at) != except
+        {
             return Err(RestartBlocker::Node(at, reason));
         }
     }
-    let longest = (0..nodes.len()).min_by_key(|at| nodes[*at].seniority);
-    longest
-        .filter(|_| has_leader)
-        .ok_or(RestartBlocker::NoLeader)
+    has_leader.then_some(()).ok_or(RestartBlocker::NoLeader)
 }
 
 impl Candidate {
-    fn unready_reason(&self) -> Option<&'static str> {
+    /// One for each member, in the same order.
+    pub fn all(overview: &Overview, verdict: &Verdict) -> Vec<Self> {
+        let candidate = |member: &MemberStatus| Self {
+            seniority: member.seniority.map(|rank| rank as u64),
+            voter: member.voter,
+            reachable: member.report.is_some(),
+            draining: member.is_draining(),
+            in_maintenance: member.maintenance.is_some(),
+            lag: member.report.as_ref().map_or(0, |own| own.lag),
+            is_impaired: verdict.impairs(member.id),
+        };
+        overview.members.iter().map(candidate).collect()
+    }
+
+    /// Why it could not stand in for another node.
+    pub fn unready_reason(&self) -> Option<&'static str> {
         if self.seniority.is_none() {
             Some("is down")
         } else if !self.reachable {
@@ -95,6 +150,7 @@ mod tests {
             voter: true,
             reachable: true,
             draining: false,
+            in_maintenance: false,
             lag: 0,
             is_impaired: false,
         };
@@ -113,7 +169,8 @@ mod tests {
 
     #[test]
     fn no_node_is_next_while_another_is_not_ready() {
-        let changes: [fn(&mut Candidate); 5] = [
+        let changes: [fn(&mut Candidate); 6] = [
+            |node| node.in_maintenance = true,
             |node| node.is_impaired = true,
             |node| node.seniority = None,
             |node| node.reachable = false,
@@ -123,6 +180,8 @@ mod tests {
         for change in changes {
             let mut nodes = three();
             change(&mut nodes[2]);
+            assert_eq!(can_spare(&nodes, 2, true), Ok(()));
+            assert_eq!(can_spare(&nodes, 0, true), next(&nodes, true).map(drop));
             assert!(matches!(
                 next(&nodes, true),
                 Err(RestartBlocker::Node(2, _))

@@ -39,6 +39,7 @@ fn compared_values(config: &Config) -> Vec<(&'static str, String)> {
     let mut values = vec![
         ("cluster.down_after_ms", cluster.down_after_ms.to_string()),
         ("cluster.fence_after_ms", cluster.fence_after_ms.to_string()),
+        ("cluster.swap_after_s", cluster.swap_after_s.to_string()),
         ("cluster.remove_after_s", cluster.remove_after_s.to_string()),
         (
             "cluster.transfer_after_ms",

@@ -8,6 +8,7 @@
 //! thread          the thread that runs the actix system of a server
 //! span            traces a request and echoes its id
 //! encryption      TLS handshakes; whether a request has come over HTTPS
+//! forwarded       what a trusted proxy says about the requested URL
 //! tls             the node's certificates: loading, reloading, precedence and expiry
 //! local           the Unix socket, authenticated by peer credentials
 //! connections     closes idle connections
@@ -23,6 +24,7 @@ mod body;
 mod body_budget;
 mod connections;
 mod encryption;
+mod forwarded;
 pub mod local;
 pub mod reading;
 mod refusal;
@@ -41,6 +43,7 @@ use actix_web::{HttpRequest, HttpResponse};
 pub use body_budget::{has_body, read_anonymous, reserve_body};
 pub use connections::Connections;
 pub use encryption::{CertificateSource, is_encrypted, is_secure};
+pub use forwarded::{forwarded_header, path_prefix};
 use futures_util::future::LocalBoxFuture;
 pub use local::LocalUser;
 pub use server::{Listener, Server, Settings};

@@ -32,9 +32,16 @@ pub struct Identity {
     pub uuid: Uuid,
     /// When the file was created. Informational only.
     pub created: String,
+    /// The clusters that this one was recovered or restored from, the most recent first. They only
+    /// explain a conflict between two clusters, so they are not part of the fingerprint.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub predecessors: Vec<Uuid>,
 }
 
 impl Identity {
+    /// Older predecessors are forgotten.
+    pub const MAX_PREDECESSORS: usize = 32;
+
     /// The first node of a new cluster.
     ///
     /// # Errors
@@ -47,6 +54,7 @@ impl Identity {
             node_id,
             uuid: uuid()?,
             created: Timestamp::now().to_stamp(),
+            predecessors: Vec::new(),
         })
     }
 
@@ -58,6 +66,7 @@ impl Identity {
             node_id,
             uuid,
             created: Timestamp::now().to_stamp(),
+            predecessors: Vec::new(),
         }
     }
 
@@ -77,11 +86,7 @@ impl Identity {
     /// another node.
     pub(crate) fn in_cluster_of(&self, fingerprint: &[u8]) -> Option<Self> {
         let cluster_id = Uuid::from_slice(fingerprint.get(16..32)?).ok()?;
-        Some(Self {
-            cluster_id,
-            ..self.clone()
-        })
-        .filter(|identity| identity.fingerprint() == fingerprint)
+        Some(self.in_successor(cluster_id)).filter(|identity| identity.fingerprint() == fingerprint)
     }
 
     /// Whether a restore or a recovery has created the cluster with this id. The version of the UUID
@@ -98,11 +103,30 @@ impl Identity {
     /// # Errors
     /// The system's random number generator failed.
     pub(crate) fn in_new_cluster(&self) -> io::Result<Self> {
-        let random = random_uuid().map_err(io::Error::other)?;
+        Ok(self.in_successor(inheriting_cluster_id()?))
+    }
+
+    /// The first node of a new cluster that inherits the data of `source`, if that is known.
+    ///
+    /// # Errors
+    /// The system's random number generator failed.
+    pub(crate) fn restored(node_id: NodeId, source: Option<Uuid>) -> io::Result<Self> {
         Ok(Self {
-            cluster_id: Builder::from_custom_bytes(random.into_bytes()).into_uuid(),
-            ..self.clone()
+            cluster_id: inheriting_cluster_id()?,
+            predecessors: Vec::from_iter(source),
+            ..Self::bootstrap(node_id)?
         })
+    }
+
+    /// The same node in a cluster that succeeds its current one.
+    pub(crate) fn in_successor(&self, cluster_id: Uuid) -> Self {
+        let mut predecessors = [&[self.cluster_id], &self.predecessors[..]].concat();
+        predecessors.truncate(Self::MAX_PREDECESSORS);
+        Self {
+            cluster_id,
+            predecessors,
+            ..self.clone()
+        }
     }
 
     /// Reads the file in `dir`, if there is one. Blocks.
@@ -146,6 +170,12 @@ impl Identity {
     }
 }
 
+/// See [`Identity::has_inherited_data`].
+fn inheriting_cluster_id() -> io::Result<Uuid> {
+    let random = random_uuid().map_err(io::Error::other)?;
+    Ok(Builder::from_custom_bytes(random.into_bytes()).into_uuid())
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::expect_used)]
 mod tests {
@@ -158,6 +188,17 @@ mod tests {
         let identity = Identity::bootstrap(7).unwrap();
         identity.write(dir.path()).unwrap();
         assert_eq!(Identity::read(dir.path()).unwrap(), Some(identity));
+    }
+
+    #[test]
+    fn each_recovery_records_its_predecessor_even_if_it_was_interrupted() {
+        let first = Identity::bootstrap(7).unwrap();
+        let second = first.in_new_cluster().unwrap();
+        let third = second.in_new_cluster().unwrap();
+        assert_eq!(third.predecessors, [second.cluster_id, first.cluster_id]);
+        assert_eq!(second.in_cluster_of(&third.fingerprint()), Some(third));
+        let last = (0..100).fold(first, |identity, _| identity.in_new_cluster().unwrap());
+        assert_eq!(last.predecessors.len(), Identity::MAX_PREDECESSORS);
     }
 
     #[test]

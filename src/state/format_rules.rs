@@ -300,6 +300,10 @@ since! {
     has_undeletion,
     /// A handover sends what the client has not seen as a position, instead of as stanzas.
     hands_over_positions,
+    /// A drain records the maintenance of its node, with a deadline.
+    records_maintenance,
+    /// The state has the zone of each member, and the leader that an operator has chosen.
+    stores_placement,
 }
 
 #[cfg(test)]

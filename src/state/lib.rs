@@ -35,7 +35,7 @@
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
 //!                  federation, shared_bookmarks
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
-//!                  certificates (TLS), identities (single sign-on)
+//!                  maintenance (of nodes), certificates (TLS), identities (single sign-on)
 //! automation       changes (the change feed), webhooks, jobs
 //! ```
 
@@ -106,6 +106,7 @@ mod limit;
 pub mod lockouts;
 pub mod login_tokens;
 pub mod logins;
+pub mod maintenance;
 pub mod messages;
 pub mod nodes;
 pub mod permissions;

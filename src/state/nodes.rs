@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
+use super::maintenance::{self, Maintenance, MaintenanceByNode};
 use super::tables::{KeyRanges, Loss};
 use super::{
     Collection, Context, Effect, Event, FormatRules, Lookup, LookupResult, Output, ReadSet,
@@ -33,6 +34,13 @@ pub struct Member {
     pub host: String,
     pub address: Option<IpAddr>,
     pub joined: Timestamp,
+}
+
+/// The zone of a member. `None` if it has none, or is no longer a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeZone {
+    pub node: Uuid,
+    pub zone: Option<String>,
 }
 
 /// The cluster's values of `xmpp.archive_days` and `xmpp.archive_messages`. In both, 0 is no limit.
@@ -80,6 +88,15 @@ pub enum Command {
     AcceptLoss(Loss),
     #[serde(serialize_with = "Since::<5>::variant")]
     SetRetention(RetentionChange),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    BeginMaintenance(maintenance::Begin),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    EndMaintenance(maintenance::End),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    SetZone(NodeZone),
+    /// An operator has chosen this incarnation as the leader. `None` withdraws the choice.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    PinLeader(Option<u64>),
 }
 
 /// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
@@ -92,6 +109,11 @@ pub struct Nodes {
     backed_up: Option<Timestamp>,
     lost: [KeyRanges; Table::ALL.len()],
     retention: Option<Retention>,
+    maintenance: MaintenanceByNode,
+    /// Includes the members that are down.
+    zones: OrdMap<Uuid, String>,
+    /// An incarnation, which may have ended.
+    pinned_leader: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -104,6 +126,12 @@ enum Record {
     Lost(Loss),
     #[serde(serialize_with = "Since::<5>::variant")]
     Retention(Retention),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Maintenance(Maintenance),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Zone(NodeZone),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    PinnedLeader(u64),
 }
 
 impl Default for Nodes {
@@ -115,6 +143,9 @@ impl Default for Nodes {
             backed_up: None,
             lost: Default::default(),
             retention: None,
+            maintenance: MaintenanceByNode::default(),
+            zones: OrdMap::new(),
+            pinned_leader: None,
         }
     }
 }
@@ -141,6 +172,37 @@ impl Nodes {
     /// `None` until the leader has heard the limits of all members.
     pub fn retention(&self) -> Option<Retention> {
         self.retention
+    }
+
+    /// The zone that a member last reported to a leader.
+    pub fn zone(&self, node: Uuid) -> Option<&str> {
+        self.zones.get(&node).map(String::as_str)
+    }
+
+    /// The nodes that have a zone.
+    pub fn zoned(&self) -> impl Iterator<Item = Uuid> {
+        self.zones.keys().copied()
+    }
+
+    fn set_zone(&mut self, NodeZone { node, zone }: NodeZone) {
+        match zone {
+            Some(zone) => self.zones.insert(node, zone),
+            None => self.zones.remove(&node),
+        };
+    }
+
+    /// The leader that an operator has chosen, while that process is up.
+    pub fn pinned_leader(&self) -> Option<&Arc<Member>> {
+        self.by_incarnation.get(&self.pinned_leader?)
+    }
+
+    /// The planned maintenance of a node, which may be up or down.
+    pub fn maintenance(&self, node: Uuid) -> Option<&Maintenance> {
+        self.maintenance.get(node)
+    }
+
+    pub fn all_maintenance(&self) -> impl Iterator<Item = &Maintenance> {
+        self.maintenance.iter()
     }
 
     pub(crate) fn lost(&self, table: Table) -> KeyRanges {
@@ -260,6 +322,30 @@ impl Collection for Nodes {
                 self.retention = Some(change.new);
                 Ok(Output::default())
             }
+            Command::SetZone(NodeZone {
+                node,
+                zone: Some(_),
+            }) if self.zones.len() >= MAX_NODES && self.zone(node).is_none() => {
+                Err(Refusal::TooManyNodes)
+            }
+            Command::SetZone(zone) => {
+                self.set_zone(zone);
+                Ok(Output::default())
+            }
+            Command::PinLeader(incarnation) => {
+                self.pinned_leader = incarnation;
+                Ok(Output::default())
+            }
+            Command::BeginMaintenance(begin) => {
+                self.maintenance.begin(cx, &begin)?;
+                let drained = self.incarnations.get(&begin.node).copied();
+                self.pinned_leader = self.pinned_leader.filter(|pin| Some(*pin) != drained);
+                Ok(Output::default())
+            }
+            Command::EndMaintenance(end) => {
+                self.maintenance.end(&end);
+                Ok(Output::default())
+            }
             Command::AcceptLoss(loss) => {
                 self.accept_loss(loss);
                 Ok(Output::default())
@@ -290,6 +376,12 @@ impl Collection for Nodes {
                 .chain(self.backed_up.map(Record::BackedUp))
                 .chain(self.losses().map(Record::Lost))
                 .chain(self.retention.map(Record::Retention))
+                .chain(self.all_maintenance().copied().map(Record::Maintenance))
+                .chain(self.zones.iter().map(|(node, zone)| {
+                    let (node, zone) = (*node, Some(zone.clone()));
+                    Record::Zone(NodeZone { node, zone })
+                }))
+                .chain(self.pinned_leader.map(Record::PinnedLeader))
                 .map(|record| encoding::record(&record)),
         )
     }
@@ -299,6 +391,9 @@ impl Collection for Nodes {
             Record::Format(format) => self.format = format,
             Record::Member(member) => self.put(member),
             Record::BackedUp(at) => self.backed_up = Some(at),
+            Record::Zone(zone) => self.set_zone(zone),
+            Record::PinnedLeader(incarnation) => self.pinned_leader = Some(incarnation),
+            Record::Maintenance(maintenance) => self.maintenance.put(maintenance),
             Record::Lost(loss) => self.accept_loss(loss),
             Record::Retention(retention) => self.retention = Some(retention),
         }
@@ -329,7 +424,21 @@ pub mod arbitrary {
                 address: None
             }),
             (node(), 1..12u64).prop_map(|(node, incarnation)| Command::Down { node, incarnation }),
+            (node(), any::<bool>()).prop_map(|(node, exclusive)| {
+                Command::BeginMaintenance(maintenance::Begin {
+                    node,
+                    cluster: Uuid::from_u128(1),
+                    seconds: 60,
+                    exclusive,
+                })
+            }),
+            (node(), 1..12u64).prop_map(|(node, index)| {
+                Command::EndMaintenance(maintenance::End { node, index })
+            }),
             Just(Command::PinState),
+            (node(), proptest::option::of("[ab]"))
+                .prop_map(|(node, zone)| Command::SetZone(NodeZone { node, zone })),
+            proptest::option::of(1..12u64).prop_map(Command::PinLeader),
             Just(Command::RecordBackup),
             (prop::sample::select(Table::ALL.to_vec()), 1..9u64).prop_map(|(table, key)| {
                 Command::AcceptLoss(Loss {

@@ -65,6 +65,13 @@ def test_the_chart_has_the_version_of_the_program():
 
 
 @pytest.mark.needs("helm")
+def test_the_zone_comes_from_a_label_of_the_pod():
+    (container,) = node_pod({"zoneLabel": "example.org/site"})["spec"]["containers"]
+    assert "--cluster-zone=$(ZONE)" in container["args"]
+    assert {"name": "ZONE", "valueFrom": {"fieldRef": {"fieldPath": "metadata.labels['example.org/site']"}}} in container["env"]
+
+
+@pytest.mark.needs("helm")
 def test_the_image_is_pinned_to_that_version():
     assert node_pod({})["spec"]["containers"][0]["image"] == f"hearth:{VERSION}"
     assert node_pod(COMBINATIONS["own-claim"])["spec"]["containers"][0]["image"] == "hearth@sha256:" + "0" * 64

@@ -1,11 +1,11 @@
-"""The cluster secret is rotated without an outage, and seeds that are gone are reported."""
+"""The cluster secret is rotated without an outage, and seeds that are gone or foreign are reported."""
 
 import pytest
 
 from harness.cluster import start_cluster
-from harness.health import expect, overview
+from harness.health import expect, finding, overview
 from harness.node import CLUSTER_SECRET
-from harness.offline import create_group, groups
+from harness.offline import create_group, groups, rejoin_empty
 from harness.ports import free_ports
 from harness.waiting import eventually
 
@@ -32,6 +32,25 @@ def test_three_rolling_restarts_rotate_the_secret(nodes):
     nodes[2].restart()
     # A status that the node sent before its restart counts for ten seconds.
     eventually(lambda: sum(one["reachable"] for one in overview(nodes[0])["nodes"]) == 2, "that the old secret is refused")
+
+
+def test_a_replacement_that_founds_its_own_cluster_is_reported_and_stops_no_member(nodes):
+    one, two, replaced = nodes
+    create_group(one, "Before")
+    replaced.halt()
+    right = list(replaced.command)
+    replaced.command[right.index("--cluster-seeds") + 1] = right[right.index("--cluster-listen") + 1]
+    replaced.command[right.index("--cluster-bootstrap-expect") + 1] = "1"
+    rejoin_empty(replaced)
+    two.restart()
+    assert groups(two) == {"Before"}
+    for node in (two, replaced):
+        expect(node, "foreign_cluster", "critical", "founded separately")
+    replaced.halt()
+    replaced.command = right
+    rejoin_empty(replaced)
+    assert groups(replaced) == {"Before"}
+    eventually(lambda: not finding(one, "foreign_cluster"), "the end of the conflict")
 
 
 def test_a_node_whose_seeds_are_all_gone_says_so(nodes):

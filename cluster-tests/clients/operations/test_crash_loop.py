@@ -164,7 +164,9 @@ def test_a_node_that_has_not_skipped_the_entry_is_refused(nodes):
         succeeds(node, "recover", "--skip-entry", index, "--yes")
     start_all(repaired)
     forgotten._start()
-    assert exits(forgotten) == 1 and "another cluster" in forgotten.log[-1]
+    eventually(lambda: "that cluster is the successor" in "".join(forgotten.log), "the conflict in the log")
+    assert forgotten.serving().api("GET", "/system/readiness").status_code == 503
+    crash(forgotten)
     rejoin_empty(forgotten)
     assert groups(forgotten) == set()
 

@@ -210,13 +210,16 @@ def test_a_drain_raises_no_critical_alert_and_a_node_keeps_its_name_while_it_is_
     alerts = firing(nodes, lambda: [third.api("GET", READINESS) for _ in range(15)])
     assert [one for one in alerts if one["severity"] == "critical"] == []
     third.halt()
-    expect(second, "members", "critical", f"{name} is unreachable")
+    expect(second, "drained", "warning", f"{name}: away")
+    assert "counts as failed" in run_cli(first, "cluster", "undrain", "--node", name, check=True).stderr
+    for node in (first, second):
+        expect(node, "members", "critical", f"{name} is unreachable")
     assert [one["node"] for one in firing([first, second]) if one["alertname"] == "HearthNodeUnreachable"] == [name]
     unknown = run_cli(first, "cluster", "drain", "--node", "elsewhere")
     assert unknown.returncode and name in unknown.stderr, unknown
     eventually(lambda: run_cli(first, "cluster", "remove", name, "--yes").returncode == 0, "the removal")
     summaries = [entry["summary"] for entry in first.api("GET", "/logs/security").json()["logs"]]
-    assert [text.split()[0] for text in summaries if f"({name})" in text] == ["removed", "drained"]
+    assert [text.split()[0] for text in summaries if f"({name})" in text] == ["removed", "undrained", "drained"]
 
 
 def test_limits_that_come_with_age_warn_in_time(cleanup):

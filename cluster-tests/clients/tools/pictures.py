@@ -118,7 +118,7 @@ def complete_setup(node: Node) -> None:
 def drain_briefly(node: Node) -> None:
     """Leaves a past incident."""
     for action, line in (("drain", "Warning: [drained]"), ("undrain", "Cleared: [drained]")):
-        Console(node).post("node", action, node=node_id(node)).raise_for_status()
+        Console(node).post("node", action, node=node_id(node), anyway="yes").raise_for_status()
         eventually(lambda line=line: line in "".join(node.log), line)
 
 

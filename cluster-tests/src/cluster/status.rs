@@ -36,6 +36,28 @@ impl Cluster {
         }
     }
 
+    /// Waits until a node itself reports another cluster, as critical and with these words.
+    pub fn wait_for_foreign_cluster(&self, node: usize, words: &str) {
+        wait_for(words, WAIT_TIMEOUT, || {
+            let status = self.status(node)?;
+            let mut findings = status["health"]["findings"]
+                .as_array()
+                .into_iter()
+                .flatten();
+            let is_reported = findings.any(|one| {
+                one["check"] == "foreign_cluster"
+                    && one["severity"] == "critical"
+                    && one["node"] == status["nodeId"]
+                    && one["message"]
+                        .as_str()
+                        .is_some_and(|text| text.contains(words))
+            });
+            is_reported
+                .then_some(())
+                .ok_or(status["health"].to_string())
+        });
+    }
+
     /// The leader that all these nodes report.
     ///
     /// # Errors

@@ -75,7 +75,9 @@ tests:
       - {series: 'hearth_health_finding_severity{instance="a", check="ldap_sync"}', values: 1x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="workers"}', values: 1x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="file_replication"}', values: 2x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="drained"}', values: 2x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="divergence"}', values: 3x120}
+      - {series: 'hearth_health_finding_severity{instance="a", check="foreign_cluster"}', values: 3x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="certificate"}', values: 0x120}
       - {series: 'hearth_health_finding_severity{instance="b", check="certificate"}', values: 1x120}
     promql_expr_test:
@@ -84,6 +86,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="HearthNodeUnreachable"}', value: 1}
           - {labels: '{alertname="HearthDown"}', value: 1}
+          - {labels: '{alertname="HearthMaintenanceOverdue"}', value: 1}
           - {labels: '{alertname="HearthLdapSyncFailing"}', value: 1}
           - {labels: '{alertname="HearthHealthWarning", check="workers"}', value: 1}
           - {labels: '{alertname="HearthHealthWarning", check="file_replication"}', value: 1}
@@ -94,6 +97,7 @@ tests:
           - {labels: '{alertname="HearthFollowerLags"}', value: 1}
           - {labels: '{alertname="HearthNodeImpaired", check="connectivity"}', value: 1}
           - {labels: '{alertname="HearthClockWrong"}', value: 1}
+          - {labels: '{alertname="HearthForeignCluster"}', value: 1}
           - {labels: '{alertname="HearthDiskSlow", instance="a"}', value: 1}
           - {labels: '{alertname="HearthDiskFullSoon", instance="a"}', value: 1}
           - {labels: '{alertname="HearthRestartsOften", instance="a"}', value: 1}

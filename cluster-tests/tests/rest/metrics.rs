@@ -10,9 +10,10 @@ use hearth_base::telemetry::metrics::catalog;
 
 use super::users;
 
-/// Metrics that only a leader with other nodes has, or a cluster with findings, webhooks or components.
-const CONDITIONAL_METRICS: [&str; 5] = [
+/// Metrics that only a leader with other nodes has, or a cluster with findings, zones, webhooks or components.
+const CONDITIONAL_METRICS: [&str; 6] = [
     "hearth_health_finding_severity",
+    "hearth_cluster_zone_failure_tolerated",
     "hearth_raft_lag_entries",
     "hearth_webhook_delay_seconds",
     "hearth_component_connected",

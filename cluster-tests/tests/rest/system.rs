@@ -408,7 +408,7 @@ fn the_documentation_page_is_served() {
     };
     assert_eq!(
         (page("").status, page("").header("location")),
-        (302, Some("/plugins/restapi/docs/"))
+        (302, Some("docs/"))
     );
     for path in ["/", "/index.html"] {
         assert_eq!(page(path).status, 200);

@@ -282,8 +282,7 @@ const TOUR: &[(&str, &str, &str)] = &[
     ("user delete mia --dry-run", "", ""),
     ("user delete mia --confirm mia", "", ""),
     ("user list -q", "", "admin\nmaren\ntobias\n"),
-    ("cluster drain", "", ""),
-    ("cluster undrain", "", ""),
+    ("cluster undrain", "", "HOST is undrained\n"),
     ("cluster compact", "", "all nodes are compacted\n"),
     (
         "audit verify --json=intact",

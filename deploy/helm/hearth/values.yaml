@@ -188,6 +188,9 @@ podDisruptionBudget:
 topologySpread:
   kubernetes.io/hostname: ScheduleAnyway
   topology.kubernetes.io/zone: ScheduleAnyway
+# The pod label with a node's zone, usually topology.kubernetes.io/zone, which Kubernetes 1.35 copies from the pod's host.
+# Hearth then spreads its voters over the zones. A pod without the label does not start. Empty: no zones.
+zoneLabel: ""
 nodeSelector: {}
 tolerations: []
 affinity: {}

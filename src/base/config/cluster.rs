@@ -23,6 +23,9 @@ pub struct Cluster {
     pub seeds: Vec<String>,
     /// How many seeds must be running before the cluster is created: more than half of them.
     pub bootstrap_expect: usize,
+    /// The site or availability zone of this node. Voters are spread over the zones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
     /// A file with the cluster secret. The environment variable `HEARTH_CLUSTER_SECRET` takes
     /// precedence.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,6 +42,9 @@ pub struct Cluster {
     /// How many milliseconds the senior member must be healthy before leadership is transferred to
     /// it.
     pub transfer_after_ms: u64,
+    /// In a cluster with zones, the seconds that a voter must be down outside maintenance before a
+    /// learner takes its seat.
+    pub swap_after_s: u64,
     /// Seconds without a heartbeat after which a node is removed from the cluster, provided that
     /// three voters remain and a majority of them stores every uploaded file. 0: never.
     pub remove_after_s: u64,
@@ -54,11 +60,13 @@ impl Default for Cluster {
             advertise: None,
             seeds: Vec::new(),
             bootstrap_expect: 1,
+            zone: None,
             secret_file: None,
             accepted_secret_file: None,
             down_after_ms: 5000,
             fence_after_ms: 3000,
             transfer_after_ms: 10_000,
+            swap_after_s: 600,
             remove_after_s: 0,
             format: 0,
         }
@@ -66,6 +74,18 @@ impl Default for Cluster {
 }
 
 impl Cluster {
+    /// Checks the name of a zone. Every Kubernetes label value that is not empty is valid.
+    ///
+    /// # Errors
+    /// What the name must be.
+    pub fn check_zone(name: &str) -> Result<(), &'static str> {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        match (1..=63).contains(&name.len()) && name.bytes().all(is_allowed) {
+            true => Ok(()),
+            false => Err("a name of 1 to 63 ASCII letters, digits, hyphens, underscores or dots"),
+        }
+    }
+
     /// The address for other nodes, if this node is not standalone.
     pub fn advertised(&self) -> Option<String> {
         self.advertise

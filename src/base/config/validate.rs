@@ -62,6 +62,7 @@ impl Config {
             ("cluster.down_after_ms", cluster.down_after_ms, MILLISECONDS),
             ("cluster.fence_after_ms", cluster.fence_after_ms, MILLISECONDS),
             ("cluster.transfer_after_ms", cluster.transfer_after_ms, MILLISECONDS),
+            ("cluster.swap_after_s", cluster.swap_after_s, SECONDS),
             ("cluster.remove_after_s", cluster.remove_after_s, COUNT_OR_NONE),
             ("cluster.format", cluster.format.into(), 0..=formats::NEWEST.into()),
             ("hashing.threads", to_u64(hashing.threads), THREADS),
@@ -80,6 +81,10 @@ impl Config {
                 "cluster.fence_after_ms",
                 "must be less than cluster.down_after_ms".to_owned(),
             ));
+        }
+        if let Some(zone) = &cluster.zone {
+            super::Cluster::check_zone(zone)
+                .map_err(|expected| ("cluster.zone", format!("must be {expected}")))?;
         }
         let Some(listen) = cluster.listen else {
             return Ok(());

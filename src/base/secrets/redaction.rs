@@ -23,6 +23,7 @@ const MIN_SECRET_BYTES: usize = 8;
 const PUBLIC_KEYS: &[&str] = &[
     "cluster.accepted_secret_file",
     "cluster.advertise",
+    "cluster.zone",
     "cluster.secret_file",
     "cluster.seeds",
     "console.hosts",

@@ -72,8 +72,11 @@ checks! {
     Progress = "progress", Critical;
     /// The state checksums of the nodes differ.
     Divergence = "divergence", Critical;
+    /// A node of another cluster runs at the address of a seed or a member, or has this node among its
+    /// own. The finding says which cluster is the successor, and ends within 20 seconds of the conflict.
+    ForeignCluster = "foreign_cluster", Critical;
     /// A voter is unreachable. The finding is critical if one more failure would lose the quorum,
-    /// and a warning for a learner.
+    /// and a warning for a learner. A node in planned maintenance is reported by `drained` instead.
     Members = "members", Degraded;
     /// A running node gets no answer from another, or has no contact with the leader. IQ requests
     /// between their clients get `service-unavailable`, and chat states are lost.
@@ -144,8 +147,14 @@ checks! {
     /// The nodes differ in a configuration key that one of them applies for the whole cluster, so
     /// a failover would change the cluster's behaviour.
     Configuration = "configuration", Warning;
-    /// A node is drained.
+    /// One of three or more zones has too many of the voters, only some nodes have a zone, a zone
+    /// looks mistyped, no node is in `cluster.leaderZone`, or zones wait for store format 5.
+    Zones = "zones", Warning;
+    /// A node is in planned maintenance: drained, away, or starting again. After its deadline the
+    /// finding is degraded, or critical if the node is away and one more failure would lose the quorum.
     Drained = "drained", Warning;
+    /// No node is ready, because all that could serve are drained. Load balancers refuse every request.
+    Readiness = "readiness", Critical;
     /// The nodes report different version numbers.
     Versions = "versions", Warning;
     /// A property has changed that Openfire reads only at its start. It has no effect in Hearth,

@@ -4,6 +4,8 @@
 //! metric. It has the findings that nodes report themselves (see `telemetry::health`), and those that
 //! follow from the statuses of all members.
 
+mod maintenance;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,6 +19,7 @@ use super::checksums::{Comparison, compare};
 use super::incidents::IncidentKey;
 use super::raft_group::unnamed;
 use super::restart::{self, MAX_LAG};
+use super::status::zones::ZoneReport;
 use super::status::{MemberStatus, NodeReport, Overview};
 
 /// A disk has stalled when a flush of the log takes this long.
@@ -75,6 +78,10 @@ impl Problem {
 pub struct Verdict {
     /// The most severe first.
     pub problems: Vec<Problem>,
+    /// `None` in a cluster without zones.
+    pub zones: Option<ZoneReport>,
+    /// The problems that planned maintenance explains, which are not reported.
+    expected: Vec<Problem>,
     /// The number of members, and how many of them are reachable.
     members: usize,
     reachable: usize,
@@ -89,6 +96,7 @@ pub struct MemberView {
     pub name: String,
     pub voter: bool,
     pub reachable: bool,
+    pub in_maintenance: bool,
     /// See [`MemberStatus::waiting`].
     pub waiting: Option<String>,
     /// How many log entries it has not applied yet.
@@ -97,6 +105,13 @@ pub struct MemberView {
     pub checksum: Option<Vec<u8>>,
     /// Why it stores no new entries, although it answers.
     pub obstacle: Option<Obstacle>,
+}
+
+impl MemberView {
+    /// Whether it is absent, and planned maintenance does not explain that.
+    fn has_failed(&self) -> bool {
+        !self.reachable && (!self.in_maintenance || self.waiting.is_some())
+    }
 }
 
 /// Why a member that answers stores no new entries.
@@ -178,13 +193,16 @@ impl Verdict {
                 message,
             ));
         }
+        verdict.zones = overview.zones();
         for (check, message) in [
+            (Check::Zones, overview.zones_finding()),
             (Check::ArchiveRetention, overview.retention_finding()),
             (Check::Configuration, overview.configuration_finding()),
         ] {
             let problem = message.map(|text| Problem::of_cluster(check, Severity::Warning, text));
             verdict.problems.extend(problem);
         }
+        verdict.check_maintenance(members, now);
         if versions.len() > 1 {
             let versions = Vec::from_iter(versions).join(", ");
             let message = format!("the nodes run different versions: {versions}");
@@ -213,6 +231,8 @@ impl Verdict {
         let (up, quorum) = (voters - lost_voters.len(), voters / 2 + 1);
         let mut verdict = Self {
             problems: Vec::new(),
+            zones: None,
+            expected: Vec::new(),
             members: members.len(),
             reachable: matching(|member| member.reachable).len(),
             tolerated_failures: current.saturating_sub(quorum),
@@ -260,13 +280,10 @@ impl Verdict {
             true => Severity::Critical,
             false => Severity::Degraded,
         };
-        if !lost_voters.is_empty() {
-            add(
-                Check::Members,
-                of_lost_voter,
-                describe_absent(&lost_voters, ""),
-                &lost_voters,
-            );
+        let failed_voters = matching(|member| member.voter && member.has_failed());
+        if !failed_voters.is_empty() {
+            let message = describe_absent(&failed_voters, "");
+            add(Check::Members, of_lost_voter, message, &failed_voters);
         }
         for (member, obstacle) in obstacles {
             let severity = match (member.voter, obstacle) {
@@ -281,7 +298,7 @@ impl Verdict {
                 &[member],
             );
         }
-        let lost_learners = matching(|member| !member.voter && !member.reachable);
+        let lost_learners = matching(|member| !member.voter && member.has_failed());
         if !lost_learners.is_empty() {
             let message = describe_absent(&lost_learners, " (non-voting)");
             add(Check::Members, Severity::Warning, message, &lost_learners);
@@ -319,7 +336,7 @@ impl Verdict {
 
     /// Whether a problem keeps this node from counting as redundancy, although it answers.
     pub fn impairs(&self, node: NodeId) -> bool {
-        let mut problems = self.problems.iter();
+        let mut problems = self.problems.iter().chain(&self.expected);
         problems.any(|problem| {
             restart::is_impairment(&problem.finding.check, problem.finding.severity.name())
                 && problem.subjects().iter().any(|(id, _)| *id == node)
@@ -430,15 +447,22 @@ fn cut_links(members: &[MemberStatus], views: &[MemberView]) -> Vec<Problem> {
     };
     let mut problems = Vec::new();
     for (one, one_view) in members.iter().zip(views) {
-        for other in members.iter().filter(|other| misses(one, other)) {
+        let others = members.iter().zip(views);
+        for (other, other_view) in others.filter(|(other, _)| misses(one, other)) {
             let message = match misses(other, one) {
                 true if other.id < one.id => continue,
                 true => format!("{} and {} cannot reach each other", one.name, other.name),
                 false => format!("{} cannot reach {}", one.name, other.name),
             };
+            // The pings of a node that has just restarted have not succeeded yet.
+            let subject = if other_view.in_maintenance {
+                other_view
+            } else {
+                one_view
+            };
             problems.push(
                 Problem::of_cluster(Check::Connectivity, Severity::Degraded, message)
-                    .naming(&[one_view]),
+                    .naming(&[subject]),
             );
         }
     }
@@ -470,6 +494,7 @@ fn view(member: &MemberStatus, overview: &Overview) -> MemberView {
         name: member.name.clone(),
         voter: member.voter,
         reachable: report.is_some(),
+        in_maintenance: member.maintenance.is_some(),
         waiting: member.waiting.clone(),
         lag: report.map_or(0, |report| report.lag),
         checksum: checksum.map(|(_, checksum)| checksum.to_vec()),
@@ -478,10 +503,6 @@ fn view(member: &MemberStatus, overview: &Overview) -> MemberView {
 
 /// The findings that a node reports itself, plus those derived from its status.
 fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Finding> {
-    let drained = report.draining.then(|| {
-        let message = "drained; restart it or run `hearth cluster undrain`";
-        Finding::new(Check::Drained, Severity::Warning, message)
-    });
     let failing = report.workers.iter().filter_map(move |worker| {
         let (name, error) = (&worker.name, worker.persistent_error(now)?);
         // A dedicated health check may have reported the same error.
@@ -503,7 +524,6 @@ fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Fi
         .chain(clock_skew(report))
         .chain(certificate_of_older_release(report, now))
         .chain(failing)
-        .chain(drained)
 }
 
 /// A node that was declared down serves nothing until it has caught up, however few entries it lacks.

@@ -23,6 +23,7 @@ fn nodes_on_one_host_have_distinct_names() {
 pub(crate) fn overview(count: u64, change: Change) -> Overview {
     let member = |id: u64| MemberStatus {
         waiting: None,
+        maintenance: None,
         id,
         uuid: Uuid::nil(),
         address: None,
@@ -31,6 +32,7 @@ pub(crate) fn overview(count: u64, change: Change) -> Overview {
         seniority: None,
         incarnation: Some(id),
         joined: None,
+        zone: None,
         voter: true,
         report: Some(NodeReport {
             checksum: Some((1, vec![7].into())),
@@ -50,6 +52,7 @@ pub(crate) fn overview(count: u64, change: Change) -> Overview {
         applied: 0,
         format: 1,
         retention: None,
+        leader_zone: None,
         members,
     }
 }

@@ -96,6 +96,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
             version: hearth_base::version::with_commit(),
             draining: !own.may_lead(),
             process: process().into_bytes().to_vec().into(),
+            zone: own.zone.clone(),
             clock: Some(Timestamp::local_now().0),
         }
     }

@@ -36,11 +36,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
         if self.group.leader() != Some(self.group.me()) || self.is_alone() {
             return;
         }
-        match self
-            .group
-            .within(STEP_TIMEOUT, self.admin.transfer_leadership(None))
-            .await
-        {
+        match self.group.within(STEP_TIMEOUT, self.admin.resign()).await {
             Some(Err(error)) => tracing::info!(%error, "leadership was not transferred"),
             None => tracing::info!("leadership was not transferred in time"),
             Some(Ok(_)) => {}

@@ -13,6 +13,7 @@ use hearth_transport::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_r
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use super::lineage::Lineage;
 use crate::openraft_group::OpenraftGroup;
 use crate::raft_group::{RaftClient, RaftMember};
 use crate::rpc::client::{seed, within};
@@ -33,8 +34,8 @@ pub(crate) enum SeedStatus {
     /// The seed has no cluster. Carries its seed list and the newest store format that it may
     /// write.
     NoCluster(String, u8),
-    Member(Uuid),
-    /// The seed is another process running as this node.
+    Member(Lineage),
+    /// The seed is another process running as this node, in the same cluster.
     SameNode,
 }
 
@@ -61,16 +62,15 @@ pub struct JoiningNode {
     pub format: u8,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BootstrapOutcome {
     /// This node creates the cluster. If some seeds may not support its store format, it waits for
     /// `awaited` members before writing that format; 0 if all support it.
-    Founder {
-        awaited: usize,
-    },
+    Founder { awaited: usize },
     Joined {
         cluster: Uuid,
         node: u64,
+        predecessors: Vec<Uuid>,
     },
 }
 
@@ -83,21 +83,12 @@ impl JoiningNode {
         {
             return BootstrapStep::Refuse(Self::duplicate(&self.seeds[*seed]));
         }
-        let clusters = statuses.iter().filter_map(|(seed, statuses)| {
-            if let SeedStatus::Member(cluster) = statuses {
-                Some((*seed, *cluster))
-            } else {
-                None
-            }
-        });
-        let (seeds, clusters): (Vec<usize>, Vec<Uuid>) = clusters.unzip();
-        if let Some(cluster) = clusters.first() {
-            return match clusters.iter().find(|other| *other != cluster) {
-                Some(other) => BootstrapStep::Refuse(format!(
-                    "the seeds belong to two clusters, {cluster} and {other}"
-                )),
-                None => BootstrapStep::Join(seeds),
-            };
+        if let Err(reason) = self.check_one_cluster(statuses) {
+            return BootstrapStep::Refuse(reason);
+        }
+        let seeds: Vec<usize> = members(statuses).map(|(seed, _)| seed).collect();
+        if !seeds.is_empty() {
+            return BootstrapStep::Join(seeds);
         }
         let own = self.seeds.join(",");
         let blank = statuses
@@ -140,6 +131,20 @@ impl JoiningNode {
         }
     }
 
+    /// A node that does not know its own cluster cannot choose between two.
+    pub(crate) fn check_one_cluster(&self, statuses: &[(usize, SeedStatus)]) -> Result<(), String> {
+        let mut clusters =
+            members(statuses).map(|(seed, lineage)| (&self.seeds[seed], lineage.cluster));
+        let Some((at, cluster)) = clusters.next() else {
+            return Ok(());
+        };
+        clusters.find(|(_, other)| *other != cluster).map_or(Ok(()), |(other_at, other)| {
+            Err(format!(
+                "the seeds belong to two clusters, {cluster} at {at} and {other} at {other_at}; run `hearth cluster status` on both"
+            ))
+        })
+    }
+
     /// Probes the seeds until this node has joined a cluster or may create one.
     ///
     /// # Errors
@@ -147,7 +152,7 @@ impl JoiningNode {
     pub async fn form(&self, dialer: &Dialer) -> Result<BootstrapOutcome, String> {
         let mut last_logged: Option<Instant> = None;
         loop {
-            let statuses = self.probe_seeds(dialer).await;
+            let statuses = self.probe_seeds(dialer, None).await;
             let waiting = match self.next_step(&statuses) {
                 BootstrapStep::CreateCluster => {
                     let awaited = self.awaited(&statuses);
@@ -156,7 +161,17 @@ impl JoiningNode {
                 BootstrapStep::Refuse(reason) => return Err(reason),
                 BootstrapStep::Wait(what) => what,
                 BootstrapStep::Join(seeds) => match self.join(dialer, &seeds).await? {
-                    Ok(formed) => return Ok(formed),
+                    Ok((cluster, node)) => {
+                        // Seeds that joined before 0.5 know no predecessors.
+                        let known = members(&statuses).filter(|(_, seed)| seed.cluster == cluster);
+                        let known = known.map(|(_, seed)| seed.predecessors.clone());
+                        let predecessors = known.max_by_key(Vec::len).unwrap_or_default();
+                        return Ok(BootstrapOutcome::Joined {
+                            cluster,
+                            node,
+                            predecessors,
+                        });
+                    }
                     Err(reason) => format!("the cluster to add this node ({reason})"),
                 },
             };
@@ -204,74 +219,60 @@ impl JoiningNode {
         };
         let raft = group.node().raft();
         raft.runtime_config().elect(false);
-        if self.probe(dialer, &previous, self.seeds.join(",")).await == SeedStatus::SameNode {
+        if self.probe(dialer, &previous, Some(group.cluster())).await == SeedStatus::SameNode {
             return Err(Self::duplicate(&previous));
         }
         raft.runtime_config().elect(true);
         Ok(())
     }
 
-    /// Checks that no seed belongs to a different cluster than this node's data, or is another
-    /// process running as this node.
+    /// Checks that no seed is another process running as this node. A seed of another cluster does
+    /// not keep a node with data from starting; the running node reports it.
     pub async fn verify_seeds(&self, dialer: &Dialer, own: Uuid) -> Result<(), String> {
-        let statuses = self.probe_seeds(dialer).await;
-        if let Some((seed, _)) = statuses
+        let statuses = self.probe_seeds(dialer, Some(own)).await;
+        let same = statuses
             .iter()
-            .find(|(_, statuses)| *statuses == SeedStatus::SameNode)
-        {
-            return Err(Self::duplicate(&self.seeds[*seed]));
-        }
-        let other = statuses.iter().find_map(|(seed, statuses)| {
-            if let SeedStatus::Member(other) = statuses {
-                (*other != own).then_some((seed, other))
-            } else {
-                None
-            }
-        });
-        other.map_or(Ok(()), |(seed, other)| {
-            let seed = &self.seeds[*seed];
-            Err(format!("its data belongs to cluster {own}, but {seed} is in another cluster, {other}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"))
-        })
+            .find(|(_, status)| *status == SeedStatus::SameNode);
+        same.map_or(Ok(()), |(seed, _)| Err(Self::duplicate(&self.seeds[*seed])))
     }
 
-    async fn probe_seeds(&self, dialer: &Dialer) -> Vec<(usize, SeedStatus)> {
+    /// `own` is this node's cluster, if it has one.
+    pub(crate) async fn probe_seeds(
+        &self,
+        dialer: &Dialer,
+        own: Option<Uuid>,
+    ) -> Vec<(usize, SeedStatus)> {
         let others = self
             .seeds
             .iter()
             .enumerate()
             .filter(|(_, at)| **at != self.advertise);
-        let own = self.seeds.join(",");
-        join_all(others.map(|(seed, at)| {
-            let own = own.clone();
-            async move { (seed, self.probe(dialer, at, own).await) }
-        }))
-        .await
+        join_all(others.map(|(seed, at)| async move { (seed, self.probe(dialer, at, own).await) }))
+            .await
     }
 
     /// Whether the seed is another process with this node's UUID. It may also be this very process
-    /// under another address.
-    fn is_same_node(&self, response: &ProbeResponse) -> bool {
+    /// under another address, or a recovered copy, which keeps the UUID in another cluster.
+    fn is_same_node(&self, response: &ProbeResponse, own: Option<Uuid>) -> bool {
         let process = process();
         response.uuid == self.uuid.as_bytes()[..]
+            && own.is_none_or(|own| response.cluster.as_deref() == Some(own.as_bytes()))
             && !response.process.is_empty()
             && response.process != process.as_bytes()[..]
     }
 
-    async fn probe(&self, dialer: &Dialer, at: &str, seeds: String) -> SeedStatus {
-        match within(
-            PROBE_TIMEOUT,
-            seed(dialer, at).probe(ProbeRequest { seeds }),
-        )
-        .await
-        {
-            Ok(response) if self.is_same_node(&response) => SeedStatus::SameNode,
-            Ok(ProbeResponse {
-                cluster: Some(cluster),
-                ..
-            }) => Uuid::from_slice(&cluster).map_or_else(
-                |error| SeedStatus::Unreachable(error.to_string()),
-                SeedStatus::Member,
-            ),
+    async fn probe(&self, dialer: &Dialer, at: &str, own: Option<Uuid>) -> SeedStatus {
+        let request = ProbeRequest {
+            seeds: self.seeds.join(","),
+            ..ProbeRequest::default()
+        };
+        match within(PROBE_TIMEOUT, seed(dialer, at).probe(request)).await {
+            Ok(response) if self.is_same_node(&response, own) => SeedStatus::SameNode,
+            Ok(response) if response.cluster.is_some() => Lineage::of_probed(&response)
+                .map_or_else(
+                    || SeedStatus::Unreachable("its cluster id is malformed".to_owned()),
+                    SeedStatus::Member,
+                ),
             Ok(ProbeResponse { seeds, format, .. }) => {
                 SeedStatus::NoCluster(seeds, u8::try_from(format).unwrap_or(u8::MAX))
             }
@@ -279,13 +280,13 @@ impl JoiningNode {
         }
     }
 
-    /// Tries the seeds until one knows the leader, which adds this node. The inner error is
-    /// temporary.
+    /// Tries the seeds until one knows the leader, which adds this node. Returns the cluster id and
+    /// the node id. The inner error is temporary.
     async fn join(
         &self,
         dialer: &Dialer,
         seeds: &[usize],
-    ) -> Result<Result<BootstrapOutcome, String>, String> {
+    ) -> Result<Result<(Uuid, u64), String>, String> {
         let mut errors = Vec::new();
         for via in seeds.iter().map(|seed| &self.seeds[*seed]) {
             match self.join_at(dialer, via).await? {
@@ -300,7 +301,7 @@ impl JoiningNode {
         &self,
         dialer: &Dialer,
         via: &str,
-    ) -> Result<Result<BootstrapOutcome, String>, String> {
+    ) -> Result<Result<(Uuid, u64), String>, String> {
         let uuid = self.uuid.into_bytes().to_vec().into();
         let request = JoinRequest {
             uuid,
@@ -316,15 +317,20 @@ impl JoiningNode {
             Some(join_response::Result::Joined(joined)) => {
                 let cluster =
                     Uuid::from_slice(&joined.cluster).map_err(|error| error.to_string())?;
-                Ok(Ok(BootstrapOutcome::Joined {
-                    cluster,
-                    node: joined.node,
-                }))
+                Ok(Ok((cluster, joined.node)))
             }
             Some(join_response::Result::Refused(reason)) => Err(reason),
             None => Ok(Err("the response is empty".to_owned())),
         }
     }
+}
+
+/// The seeds that belong to a cluster.
+fn members(statuses: &[(usize, SeedStatus)]) -> impl Iterator<Item = (usize, &Lineage)> {
+    statuses.iter().filter_map(|(seed, status)| match status {
+        SeedStatus::Member(lineage) => Some((*seed, lineage)),
+        _ => None,
+    })
 }
 
 /// The innermost error. The outer ones only say that a connection failed.
@@ -352,6 +358,7 @@ fn unreachable_reason(at: &str, statuses: &SeedStatus) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::membership::lineage::tests::lineage;
 
     fn blank(advertise: &str) -> JoiningNode {
         let seeds = ["a:1", "b:1", "c:1"].map(str::to_owned).to_vec();
@@ -411,7 +418,7 @@ mod tests {
 
     #[test]
     fn a_known_cluster_is_joined_and_never_created_again() {
-        let cluster = SeedStatus::Member(Uuid::from_u128(1));
+        let cluster = SeedStatus::Member(lineage(1, &[]));
         assert_eq!(
             blank("a:1").next_step(&[(1, same()), (2, cluster.clone())]),
             BootstrapStep::Join(vec![2])
@@ -425,7 +432,7 @@ mod tests {
             BootstrapStep::Join(vec![1, 2])
         );
         assert!(matches!(
-            blank("a:1").next_step(&[(1, SeedStatus::Member(Uuid::from_u128(2))), (2, cluster)]),
+            blank("a:1").next_step(&[(1, SeedStatus::Member(lineage(2, &[]))), (2, cluster)]),
             BootstrapStep::Refuse(_)
         ));
     }
@@ -434,11 +441,24 @@ mod tests {
     fn another_process_of_this_node_is_a_reason_to_stop() {
         let statuses = [
             (1, SeedStatus::SameNode),
-            (2, SeedStatus::Member(Uuid::from_u128(1))),
+            (2, SeedStatus::Member(lineage(1, &[]))),
         ];
         assert!(
             matches!(blank("a:1").next_step(&statuses), BootstrapStep::Refuse(reason) if reason.contains("at b:1"))
         );
+    }
+
+    #[test]
+    fn a_recovered_copy_of_this_node_is_no_duplicate() {
+        let bytes = |id: u128| id.to_be_bytes().to_vec().into();
+        let copy = ProbeResponse {
+            cluster: Some(bytes(1)),
+            uuid: bytes(0),
+            process: bytes(9),
+            ..ProbeResponse::default()
+        };
+        assert!(blank("a:1").is_same_node(&copy, Some(Uuid::from_u128(1))));
+        assert!(!blank("a:1").is_same_node(&copy, Some(Uuid::from_u128(2))));
     }
 
     #[test]

@@ -20,6 +20,8 @@ use crate::{OpenraftGroup, Reads};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Change {
     pub promoted: Option<NodeId>,
+    /// The voter whose seat the learner takes. It stays a member, and keeps its files.
+    pub demoted: Option<NodeId>,
     pub removed: Option<NodeId>,
 }
 
@@ -27,6 +29,7 @@ impl Change {
     pub(crate) fn removal(node: NodeId) -> Self {
         Self {
             promoted: None,
+            demoted: None,
             removed: Some(node),
         }
     }
@@ -146,7 +149,8 @@ fn evaluate(
     name_of: impl Fn(NodeId) -> String,
 ) -> Result<(), AdminError> {
     let will_vote = |member: &&GroupMember| {
-        (member.voter || change.promoted == Some(member.id)) && change.removed != Some(member.id)
+        (member.voter || change.promoted == Some(member.id))
+            && ![change.demoted, change.removed].contains(&Some(member.id))
     };
     let voters: Vec<NodeId> = members.iter().filter(will_vote).map(|m| m.id).collect();
     let is_short = |file: &usize| !inventory.is_on_majority(&voters, *file);
@@ -273,6 +277,7 @@ mod tests {
     fn a_promotion_waits_only_for_files_that_need_the_new_voter() {
         let change = Change {
             promoted: Some(1),
+            demoted: None,
             removed: None,
         };
         for (nodes, expected) in [
@@ -290,9 +295,29 @@ mod tests {
     }
 
     #[test]
+    fn a_swap_does_not_count_the_copy_of_the_demoted_voter() {
+        let change = Change {
+            promoted: Some(6),
+            demoted: Some(1),
+            removed: None,
+        };
+        for (nodes, expected) in [
+            ("YYYNNn", "later"),
+            ("?YYNNn", "later"),
+            ("YYYNNy", "allowed"),
+            ("?YYYNn", "allowed"),
+        ] {
+            let (inventory, members) = cluster(nodes);
+            let result = evaluate(&inventory, &members, change, unnamed);
+            assert_eq!(outcome(result), expected, "{nodes}");
+        }
+    }
+
+    #[test]
     fn lost_files_do_not_keep_a_wiped_node_from_being_replaced() {
         let change = Change {
             promoted: Some(4),
+            demoted: None,
             removed: Some(1),
         };
         for (nodes, expected) in [("?NNn", "allowed"), ("?YNn", "later"), ("?YNy", "allowed")] {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::config;
 use hearth_base::ids::process;
 use hearth_raft::NodeId;
 use hearth_transport::cluster::HeartbeatRequest;
@@ -30,6 +31,7 @@ pub struct Heartbeat {
     pub draining: bool,
     /// How far its clock is ahead of this node's, in milliseconds.
     pub clock_ahead: Option<i64>,
+    pub zone: Option<String>,
 }
 
 impl Heartbeat {
@@ -42,6 +44,7 @@ impl Heartbeat {
             version,
             draining,
             clock,
+            zone,
             ..
         } = request;
         let here = Timestamp::local_now();
@@ -52,6 +55,7 @@ impl Heartbeat {
             version,
             draining,
             clock_ahead: clock.map(|there| there.saturating_sub(here.0)),
+            zone: zone.filter(|zone| config::Cluster::check_zone(zone).is_ok()),
         }
     }
 }

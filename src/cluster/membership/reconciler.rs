@@ -8,15 +8,17 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hearth_actors::Views;
-use hearth_base::clock;
+use hearth_base::clock::{self, Timestamp};
 use hearth_raft::NodeId;
-use hearth_state::nodes::Command as Nodes;
+use hearth_state::nodes::{Command as Nodes, NodeZone};
 use uuid::Uuid;
 
 use super::admin::{AdminError, MembershipAdmin};
 use super::file_guard::{Change, FileGuard};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
-use super::plan::{Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts};
+use super::plan::{
+    Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts, leader_zone,
+};
 use crate::local_node;
 use crate::local_node::LocalNode;
 use crate::openraft_group::OpenraftGroup;
@@ -80,10 +82,10 @@ impl LastLogged {
         }
     }
 
-    fn done(&mut self, action: Action, done: Result<(), String>) {
+    fn done(&mut self, action: &Action, done: Result<(), String>) {
         match done {
             Ok(()) => self.failed_action = None,
-            Err(error) if self.failed_action.replace(action) != Some(action) => {
+            Err(error) if self.failed_action.replace(action.clone()).as_ref() != Some(action) => {
                 tracing::info!(
                     ?action,
                     error,
@@ -113,10 +115,10 @@ impl<G: RaftMember> Reconciler<G> {
             // A heartbeat may have arrived in the meantime.
             let view = self.view(&exited);
             if let Some(action) = view.and_then(|view| planner.next_action(&view)) {
-                if self.spawn_guarded(action, &guarded_log) {
+                if self.spawn_guarded(&action, &guarded_log) {
                     planner.postpone(action, self.group.now() + GUARDED_RETRY);
                 } else {
-                    logged.done(action, self.execute(action).await);
+                    logged.done(&action, self.execute(action.clone()).await);
                 }
             }
             self.group.sleep_until(next).await;
@@ -125,12 +127,13 @@ impl<G: RaftMember> Reconciler<G> {
 
     /// Hands a membership change to the [`FileGuard`], which runs it in the background so that this
     /// loop keeps detecting failures. Returns false for an action that needs no guard.
-    fn spawn_guarded(&self, action: Action, log: &GuardedLog) -> bool {
-        let (promoted, removed) = match action {
+    fn spawn_guarded(&self, action: &Action, log: &GuardedLog) -> bool {
+        let (promoted, demoted, removed) = match *action {
             Action::Promote(_) if self.views.load().files.is_empty() => return false,
-            Action::Promote(id) => (Some(id), None),
-            Action::Replace { old, new } => (Some(new), Some(old)),
-            Action::Remove(id) => (None, Some(id)),
+            Action::Promote(id) => (Some(id), None, None),
+            Action::Swap { old, new } => (Some(new), Some(old), None),
+            Action::Replace { old, new } => (Some(new), None, Some(old)),
+            Action::Remove(id) => (None, None, Some(id)),
             _ => return false,
         };
         let Some(guard) = &self.file_guard else {
@@ -138,14 +141,20 @@ impl<G: RaftMember> Reconciler<G> {
         };
         let admin = self.admin.clone();
         let apply = async move {
-            match (promoted, removed) {
-                (Some(new), Some(old)) => admin.replace(old, new).await,
-                (Some(id), None) => admin.promote(id).await,
-                (None, Some(id)) => admin.remove_node(id).await,
-                (None, None) => Ok(()),
+            match (promoted, demoted, removed) {
+                (Some(new), Some(old), _) => admin.swap(old, new).await,
+                (Some(new), None, Some(old)) => admin.replace(old, new).await,
+                (Some(id), None, None) => admin.promote(id).await,
+                (None, _, Some(id)) => admin.remove_node(id).await,
+                (None, _, None) => Ok(()),
             }
         };
-        let (change, log, now) = (Change { promoted, removed }, log.clone(), self.group.now());
+        let change = Change {
+            promoted,
+            demoted,
+            removed,
+        };
+        let (log, now) = (log.clone(), self.group.now());
         guard.spawn(change, apply, move |result| {
             if let Err(error) = result {
                 log.failed(change, &error, now);
@@ -171,16 +180,18 @@ impl<G: RaftMember> Reconciler<G> {
         clock::set_cluster_time(self.heartbeats.time(now));
         let state = self.views.load();
         let nodes = &state.nodes;
+        let members = self.group.members().into_iter();
+        let members: Vec<_> = members
+            .map(|member| self.member_view(member, exited))
+            .collect();
+        let stale_zone = nodes
+            .zoned()
+            .find(|node| members.iter().all(|member| member.uuid != *node));
         Some(ClusterView {
             now,
             leader_since: leads_since,
             me,
-            members: self
-                .group
-                .members()
-                .into_iter()
-                .map(|member| self.member_view(member, exited))
-                .collect(),
+            members,
             up: nodes
                 .iter()
                 .map(|member| (member.node, member.incarnation))
@@ -189,6 +200,9 @@ impl<G: RaftMember> Reconciler<G> {
             last_log,
             change,
             format: nodes.format(),
+            leader_zone: leader_zone(&state).map(str::to_owned),
+            pinned_leader: nodes.pinned_leader().map(|member| member.node),
+            stale_zone,
         })
     }
 
@@ -203,6 +217,12 @@ impl<G: RaftMember> Reconciler<G> {
         } else {
             known
         };
+        let state = self.views.load();
+        let overdue = |deadline: Timestamp| {
+            Timestamp::now()
+                .since_epoch()
+                .saturating_sub(deadline.since_epoch())
+        };
         MemberView {
             id,
             uuid,
@@ -210,6 +230,11 @@ impl<G: RaftMember> Reconciler<G> {
             voter,
             heartbeat: self.heartbeats.of(id),
             exited: exited.contains(&id),
+            zone: state.nodes.zone(uuid).map(str::to_owned),
+            maintenance_overdue: state
+                .nodes
+                .maintenance(uuid)
+                .map(|planned| overdue(planned.deadline)),
         }
     }
 
@@ -238,6 +263,7 @@ impl<G: RaftMember> Reconciler<G> {
             version: hearth_base::version::with_commit(),
             draining: self.own.is_draining(),
             clock_ahead: Some(0),
+            zone: self.own.zone.clone(),
         }
     }
 
@@ -280,6 +306,15 @@ impl<G: RaftMember> Reconciler<G> {
                 .remove_node(id)
                 .await
                 .map_err(|error| error.to_string()),
+            Action::Swap { old, new } => self
+                .admin
+                .swap(old, new)
+                .await
+                .map_err(|error| error.to_string()),
+            Action::SetZone { node, zone } => {
+                self.write(Nodes::SetZone(NodeZone { node, zone })).await
+            }
+            Action::UnpinLeader => self.write(Nodes::PinLeader(None)).await,
             Action::Transfer(id) => self.transfer(id).await,
         }
     }
@@ -296,7 +331,7 @@ impl<G: RaftMember> Reconciler<G> {
     }
 
     async fn transfer(&self, id: NodeId) -> Result<(), String> {
-        tracing::info!(to = id, "transferring leadership to the senior node");
+        tracing::info!(to = id, "transferring leadership to the preferred node");
         self.admin
             .transfer_to(id)
             .await

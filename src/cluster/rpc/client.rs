@@ -298,13 +298,15 @@ impl PeerClient {
 
     /// Identifies the node at this address.
     pub(crate) async fn probe(&self, at: &str) -> Result<ProbeResponse, Status> {
-        within(
-            RPC_TIMEOUT,
-            seed(&self.inner.dialer, at).probe(ProbeRequest {
-                seeds: String::new(),
-            }),
-        )
-        .await
+        self.probe_with(at, ProbeRequest::default()).await
+    }
+
+    pub(crate) async fn probe_with(
+        &self,
+        at: &str,
+        request: ProbeRequest,
+    ) -> Result<ProbeResponse, Status> {
+        within(RPC_TIMEOUT, seed(&self.inner.dialer, at).probe(request)).await
     }
 
     /// Asks the node at this address to forward the request to the leader. It must belong to this
@@ -318,11 +320,9 @@ impl PeerClient {
         if probed.cluster.as_deref() != Some(self.inner.cluster.as_bytes()) {
             return Err(Status::unavailable("it is not in this cluster"));
         }
-        within(
-            ADMIN_RPC_TIMEOUT,
-            seed(&self.inner.dialer, at).join(request),
-        )
-        .await
+        // A refusal stops this node, so it must not come from a foreign node behind the same DNS name.
+        let channel = self.inner.dialer.channel(at, self.name(probed.node));
+        within(ADMIN_RPC_TIMEOUT, ClusterClient::new(channel).join(request)).await
     }
 
     pub async fn transfer(

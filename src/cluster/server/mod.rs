@@ -37,6 +37,7 @@ use uuid::Uuid;
 use super::liveness::failover::{handle_ping, handle_suspects};
 use super::membership::admin::AdminError;
 use super::membership::heartbeats::{DUPLICATE_PROCESS, receive_heartbeat};
+use super::membership::lineage::Lineage;
 use super::raft_group::{HeartbeatError, RaftClient, RaftMember};
 use super::read_index::index_for_follower;
 use super::rpc::client::MAX_MESSAGE_BYTES;
@@ -132,7 +133,11 @@ fn split_admin_error<T>(result: Result<T, AdminError>) -> Result<Result<T, Strin
 
 #[tonic::async_trait]
 impl Calls for ClusterService {
-    async fn probe(&self, _: Request<ProbeRequest>) -> RpcResult<ProbeResponse> {
+    async fn probe(&self, request: Request<ProbeRequest>) -> RpcResult<ProbeResponse> {
+        let peer = request.extensions().get::<Peer>();
+        if let Some((cluster, caller)) = self.cluster.get().zip(peer.and_then(|peer| peer.node)) {
+            cluster.observe_probe(caller.cluster, request.get_ref());
+        }
         let identity = self.identity.get();
         if identity.is_none() {
             // A node whose identity is damaged must not look like one without a cluster.
@@ -149,6 +154,9 @@ impl Calls for ClusterService {
                 .into(),
             process: process().into_bytes().to_vec().into(),
             format: self.format.into(),
+            predecessors: identity
+                .map(|identity| Lineage::of(identity).encode_predecessors())
+                .unwrap_or_default(),
         }))
     }
 
@@ -422,7 +430,10 @@ async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> b
         return false;
     }
     calls.probe(&known.host_port).await.is_ok_and(|found| {
-        found.uuid == request.uuid && !found.process.is_empty() && found.process != request.process
+        found.cluster == request.cluster
+            && found.uuid == request.uuid
+            && !found.process.is_empty()
+            && found.process != request.process
     })
 }
 

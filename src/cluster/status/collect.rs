@@ -16,6 +16,7 @@ use hearth_base::telemetry::recent;
 use hearth_base::worker::{WorkerStatus, Workers};
 use hearth_raft::NodeId;
 use hearth_state::State;
+use hearth_state::maintenance::Maintenance;
 use hearth_state::nodes::Command as Nodes;
 use hearth_transport::cluster as wire;
 use hearth_transport::cluster::{StatusRequest, StatusResponse};
@@ -25,6 +26,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::{MemberStatus, NodeReport, Overview};
+use crate::membership::plan::leader_zone;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{Cluster, RaftCallError, local_node};
 
@@ -124,6 +126,7 @@ impl Cluster {
             config: self.own.config.clone(),
             inodes_free,
             inodes_total,
+            zone: self.own.zone.clone(),
         }
     }
 
@@ -163,6 +166,9 @@ impl Cluster {
                 .unwrap_or(0);
             let mut members = self.members();
             for member in &mut members {
+                if let Some(own) = responses.get_mut(&member.id) {
+                    member.zone = own.zone.take();
+                }
                 member.report = responses
                     .remove(&member.id)
                     .map(|own| report(own, last, pinned_index));
@@ -204,6 +210,7 @@ impl Cluster {
                 applied,
                 format,
                 retention,
+                leader_zone: leader_zone(&self.views.load()).map(str::to_owned),
                 members,
             };
             self.retention_plan.send_replace(overview.retention_plan());
@@ -348,6 +355,12 @@ impl Cluster {
             .await
     }
 
+    /// A node's planned maintenance, unless that came with a restore or a recovery.
+    pub fn maintenance(&self, node: Uuid) -> Option<Maintenance> {
+        let maintenance = self.views.load().nodes.maintenance(node).copied();
+        maintenance.filter(|one| one.cluster == self.group.cluster())
+    }
+
     /// All members by id, without their reports.
     pub fn members(&self) -> Vec<MemberStatus> {
         self.remember_hosts();
@@ -381,8 +394,10 @@ impl Cluster {
             incarnation: up.map(|(_, member)| member.incarnation),
             joined: up.map(|(_, member)| member.joined),
             voter,
+            zone: nodes.zone(uuid).map(str::to_owned),
             report: None,
             waiting: self.storage.waiting.reason(id),
+            maintenance: self.maintenance(uuid),
         }
     }
 }

@@ -4,6 +4,7 @@ mod collect;
 pub(crate) mod names;
 pub(crate) mod pushed;
 pub(crate) mod waiting;
+pub(crate) mod zones;
 
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Finding;
 use hearth_base::worker::WorkerStatus;
 use hearth_raft::NodeId;
+use hearth_state::maintenance::Maintenance;
 use hearth_state::nodes::Retention;
 use hearth_transport::cluster::SharedConfig;
 use uuid::Uuid;
@@ -34,10 +36,19 @@ pub struct MemberStatus {
     /// When its process joined; `None` while it is down.
     pub joined: Option<Timestamp>,
     pub voter: bool,
+    /// The zone that it reports, or else the stored one.
+    pub zone: Option<String>,
     /// `None` if it did not respond.
     pub report: Option<NodeReport>,
     /// Why it has no report, if its process runs but waits for a repair before it starts.
     pub waiting: Option<String>,
+    pub maintenance: Option<Maintenance>,
+}
+
+impl MemberStatus {
+    pub fn is_draining(&self) -> bool {
+        self.report.as_ref().is_some_and(|own| own.draining)
+    }
 }
 
 /// The status that a node reports about itself.
@@ -115,6 +126,8 @@ pub struct Overview {
     pub format: u8,
     /// The stored limits of the archive, from before the members were asked.
     pub retention: Option<Retention>,
+    /// The value of `cluster.leaderZone`.
+    pub leader_zone: Option<String>,
     /// In order of seniority; members that are down come last.
     pub members: Vec<MemberStatus>,
 }
@@ -174,8 +187,10 @@ mod tests {
             seniority: None,
             incarnation: None,
             joined: None,
+            zone: None,
             voter: true,
             waiting: None,
+            maintenance: None,
             report,
         }
     }
@@ -191,6 +206,7 @@ mod tests {
             applied: 0,
             format,
             retention: None,
+            leader_zone: None,
             members,
         };
         overview.next_format()

@@ -38,6 +38,16 @@ impl Hosts {
         members.iter().map(|member| member.id).zip(names).collect()
     }
 
+    /// The older of exactly two members with this host name, if it is down and the newer one is up.
+    fn replaced(&self, host: &str, is_up: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+        let mut hosts = self.all();
+        hosts.retain(|_, name| name.eq_ignore_ascii_case(host));
+        match Vec::from_iter(hosts.into_keys())[..] {
+            [old, new] if !is_up(old) && is_up(new) => Some(old),
+            _ => None,
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, String>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -50,6 +60,17 @@ impl Cluster {
         self.group.name_of(node)
     }
 
+    /// The member that had this host name before its replacement joined with it. Both are displayed by
+    /// their addresses or ports until it is removed.
+    pub fn replaced_member(&self, host: &str) -> Option<NodeId> {
+        self.remember_hosts();
+        let state = self.views.load();
+        self.group.hosts().replaced(host, |node| {
+            let address = self.group.address_of(node);
+            address.is_some_and(|address| state.nodes.get(address.uuid).is_some())
+        })
+    }
+
     pub(crate) fn remember_hosts(&self) {
         let (state, members) = (self.views.load(), self.group.members());
         let mut hosts = self.group.hosts().lock();
@@ -59,5 +80,26 @@ impl Cluster {
             Some((member.id, up.host.clone()))
         }));
         hosts.insert(self.group.me(), self.own.host.clone());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shared_host_name_means_the_replaced_member_only_if_that_is_unambiguous() {
+        let hosts = Hosts::default();
+        for (node, host) in [(2, "chat-2"), (3, "chat-3"), (9, "chat-3")] {
+            hosts.learn(node, host.to_owned());
+        }
+        let replaced = |up: &[NodeId]| hosts.replaced("Chat-3", |node| up.contains(&node));
+        assert_eq!(replaced(&[9]), Some(3));
+        assert_eq!(
+            [replaced(&[]), replaced(&[3]), replaced(&[3, 9])],
+            [None; 3]
+        );
+        hosts.learn(12, "chat-3".to_owned());
+        assert_eq!(replaced(&[9, 12]), None);
     }
 }

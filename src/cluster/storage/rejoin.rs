@@ -27,6 +27,10 @@ impl JoiningNode {
         dialer: &Dialer,
         old: Option<&Identity>,
     ) -> Result<(), String> {
+        if old.is_none() {
+            // A foreign seed would agree, because the request names no cluster.
+            self.check_one_cluster(&self.probe_seeds(dialer, None).await)?;
+        }
         let request = CheckRejoinRequest {
             address: self.advertise.clone(),
             cluster: old.map(|old| old.cluster_id.into_bytes().to_vec().into()),

@@ -78,7 +78,30 @@ pub(crate) fn is_same_origin(service: &Service, request: &HttpRequest) -> bool {
 }
 
 fn is_own_host(service: &Service, request: &HttpRequest, host: &str) -> bool {
-    text(request, &header::HOST) == Some(host) || is_configured(service, host)
+    text(request, &header::HOST) == Some(host)
+        || is_configured(service, host)
+        || has_forwarded_port(service, request, host)
+}
+
+/// Whether `host` is the `Host` header plus the port that a trusted proxy names. nginx's `$host`
+/// drops the port, and a page on any other port is another origin.
+fn has_forwarded_port(service: &Service, request: &HttpRequest, host: &str) -> bool {
+    let port = hearth_http::forwarded_header(&service.forwarding, request, "x-forwarded-port");
+    let own = text(request, &header::HOST).zip(port);
+    own.is_some() && own == host.rsplit_once(':')
+}
+
+/// Explains why a login has failed [`is_same_origin`].
+pub(crate) fn refusal(request: &HttpRequest) -> &'static str {
+    let origin = text(request, &header::ORIGIN).and_then(|origin| origin.split_once("://"));
+    let name = origin.and_then(|(_, host)| Some(host.rsplit_once(':')?.0));
+    if name.is_some() && name == text(request, &header::HOST) {
+        "This form comes from another site, or a proxy has dropped the port from the Host header. \
+         In nginx, use \"proxy_set_header Host $http_host\", or add the console's host and port to \
+         [console] hosts in Hearth's configuration."
+    } else {
+        "This form comes from another site."
+    }
 }
 
 /// Whether this is a cross-site navigation, for which the browser withholds the login cookie.

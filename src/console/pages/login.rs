@@ -155,7 +155,7 @@ pub(crate) async fn submit(
     client: &Client,
 ) -> HttpResponse {
     if !origin::is_same_origin(&console.service, request) {
-        return error_page(StatusCode::FORBIDDEN, "This form comes from another site.");
+        return error_page(StatusCode::FORBIDDEN, origin::refusal(request));
     }
     let timeout = console.service.config().limits.request_timeout();
     let Some(form) = Fields::read(payload, MAX_FORM_SIZE, timeout).await else {

@@ -51,13 +51,14 @@ pub enum RestoreError {
     Disk { dir: PathBuf, error: io::Error },
 }
 
-/// Restores the state at log index `index` and returns the new cluster's id. On failure the
-/// directory is left empty, as before. Blocks.
+/// Restores the state of the cluster `source` at log index `index` and returns the new cluster's id.
+/// On failure the directory is left empty, as before. Blocks.
 ///
 /// # Errors
 /// See [`RestoreError`].
 pub fn restore(
     dir: &Path,
+    source: Uuid,
     index: u64,
     records: impl Iterator<Item = Result<Record, BackupError>>,
 ) -> Result<Uuid, RestoreError> {
@@ -69,7 +70,7 @@ pub fn restore(
     fs::create_dir_all(dir).map_err(disk)?;
     let _lock = lock_empty_dir(dir)?;
     let staging = dir.join(STAGING_DIR);
-    let restored = fill(&staging, index, records).and_then(|cluster| {
+    let restored = fill(&staging, source, index, records).and_then(|cluster| {
         chown_to_dir_owner(dir, &staging).map_err(disk)?;
         publish(dir, &staging).map_err(disk)?;
         Ok(cluster)
@@ -128,6 +129,7 @@ fn clear(dir: &Path) -> io::Result<()> {
 
 fn fill(
     dir: &Path,
+    source: Uuid,
     index: u64,
     records: impl Iterator<Item = Result<Record, BackupError>>,
 ) -> Result<Uuid, RestoreError> {
@@ -141,7 +143,7 @@ fn fill(
         .map_err(disk)?;
     let cache_bytes = Store::default().page_cache_bytes();
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
-        Identity::bootstrap(BOOTSTRAP_NODE_ID)?.in_new_cluster()
+        Identity::restored(BOOTSTRAP_NODE_ID, Some(source))
     })?;
     let written = write(dir, &data, index, records, &runtime);
     let stopped = runtime.block_on(data.writer.stop());

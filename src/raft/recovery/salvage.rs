@@ -224,7 +224,7 @@ fn copy_entries(
 /// Makes the node the only voter of a new cluster, closes the log, and returns the new identity.
 fn finish_log(engine: &mut SledEngine, old: Option<Identity>, last: LogId) -> io::Result<Identity> {
     let identity = old.as_ref().map_or_else(
-        || Identity::bootstrap(BOOTSTRAP_NODE_ID)?.in_new_cluster(),
+        || Identity::restored(BOOTSTRAP_NODE_ID, None),
         Identity::in_new_cluster,
     )?;
     let voters = [(identity.node_id, BasicNode::new(""))].into();

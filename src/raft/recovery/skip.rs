@@ -39,10 +39,7 @@ pub struct SkipPlan {
 /// The identity of a node after it has skipped the entry at `index`.
 pub(super) fn identity_after_skip(identity: &Identity, index: u64) -> Identity {
     let name = format!("skipped entry {index}");
-    Identity {
-        cluster_id: Uuid::new_v5(&identity.cluster_id, name.as_bytes()),
-        ..identity.clone()
-    }
+    identity.in_successor(Uuid::new_v5(&identity.cluster_id, name.as_bytes()))
 }
 
 fn request_id(payload: &[u8]) -> Option<RequestId> {

@@ -95,6 +95,7 @@ async fn a_recovered_node_keeps_its_data_and_leads_a_new_cluster() {
         );
         assert_ne!(cluster, identity.cluster_id);
         assert!(Identity::has_inherited_data(cluster));
+        assert_eq!(renamed.predecessors, [identity.cluster_id]);
         assert_eq!(after.replica.published(), before.replica.published());
         assert!(after.write(1, b"more").await.unwrap() > last.index + 1);
         after.node.close().await.unwrap();

@@ -31,6 +31,14 @@ pub(crate) struct ClusterStatus {
     pub format: u8,
     /// The pending upgrade of the storage format, if there is one.
     pub next_format: Option<FormatUpgrade>,
+    /// Whether the cluster would now keep its quorum without any one zone; null if it has no zones.
+    pub tolerates_zone_failure: Option<bool>,
+    /// The same as a sentence, with the critical zones and what to do; null if it has no zones.
+    pub zone_summary: Option<String>,
+    /// The zones of the members, by name.
+    pub zones: Vec<ClusterZone>,
+    /// The value of the property `cluster.leaderZone`.
+    pub leader_zone: Option<String>,
     pub nodes: ClusterMembers,
     pub health: ClusterHealth,
     /// The background tasks of all nodes that responded.
@@ -45,6 +53,19 @@ pub(crate) struct FormatUpgrade {
     pub format: u32,
     /// The members that are not ready for it.
     pub waits_for: Vec<UpgradeBlocker>,
+}
+
+/// The nodes that share a site or an availability zone.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClusterZone {
+    /// The value of `cluster.zone` in their configuration.
+    pub name: String,
+    /// The number of its members.
+    pub nodes: usize,
+    /// How many of them vote.
+    pub voters: usize,
+    /// Whether the cluster would lose its quorum without this zone.
+    pub critical: bool,
 }
 
 /// A member that delays the upgrade of the storage format.
@@ -80,6 +101,8 @@ pub(crate) struct ClusterMember {
     pub incarnation: Option<u64>,
     /// When its process joined, in milliseconds since 1970; null while it is down.
     pub joined_time: Option<i64>,
+    /// Its zone, also while it is down; null if it has none.
+    pub zone: Option<String>,
     /// Whether it votes.
     pub voter: bool,
     /// Whether it is the Raft leader.
@@ -92,6 +115,8 @@ pub(crate) struct ClusterMember {
     pub reachable: bool,
     /// Whether it has been drained.
     pub draining: Option<bool>,
+    /// Its planned maintenance, from a drain until it serves again.
+    pub maintenance: Option<NodeMaintenance>,
     /// The index of the last entry in its log.
     pub last_log: Option<u64>,
     /// The index of the last entry that it has applied.
@@ -113,6 +138,32 @@ pub(crate) struct StateChecksum {
     pub index: u64,
     /// The checksum in hexadecimal.
     pub value: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(crate) struct NodeMaintenance {
+    /// When the node was drained, in milliseconds since 1970.
+    pub start_time: i64,
+    /// When it should be back in service, in milliseconds since 1970.
+    pub deadline_time: i64,
+    /// Whether the deadline has passed.
+    pub overdue: bool,
+}
+
+/// A node that was drained or undrained.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NodeDrain {
+    /// The id of the node.
+    pub node: u64,
+    /// Its name.
+    pub name: String,
+    /// When it should be back in service, in milliseconds since 1970; null if no maintenance is recorded.
+    pub deadline_time: Option<i64>,
+    /// Why it is not safe to stop the node, and what could not be done.
+    pub warnings: Vec<String>,
 }
 
 /// The result of the health checks.

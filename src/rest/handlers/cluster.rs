@@ -6,14 +6,15 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;
 use hearth_base::worker::WorkerStatus;
 use hearth_service::cluster::health_report::{Problem, Verdict};
+use hearth_service::cluster::maintenance::{Deadline, DrainOutcome, Turn};
 use hearth_service::cluster::notifications::Delivery;
-use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
+use hearth_service::cluster::{MemberStatus, Overview, Upgrade, ZoneReport, ZoneStatus};
 use hearth_service::retention::RetentionPlan;
 
 use crate::bodies::cluster::{
-    ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, Compaction,
-    FormatUpgrade, HealthFinding, LeadershipTransfer, NotificationRecipient, NotificationTest,
-    SetAside, StateChecksum, UpgradeBlocker, Worker,
+    ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, ClusterZone,
+    Compaction, FormatUpgrade, HealthFinding, LeadershipTransfer, NodeDrain, NodeMaintenance,
+    NotificationRecipient, NotificationTest, SetAside, StateChecksum, UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -111,25 +112,46 @@ pub(crate) async fn test_notifications(call: Call) -> Result<Response> {
 
 /// `POST /hearth/v1/cluster/drain`
 pub(crate) async fn drain(call: Call) -> Result<Response> {
-    let node = node_parameter(&call, "node")?;
-    call.service
-        .cluster
-        .drain_node(&call.caller, node, true)
-        .await?;
-    Ok(Response::Empty(StatusCode::OK))
+    let (cluster, node) = (&call.service.cluster, node_parameter(&call, "node")?);
+    let deadline = Deadline::parse(call.query.get("deadline"))?;
+    let outcome = match call.query.get("ifSafe") {
+        None | Some("false") => cluster.drain(&call.caller, node, deadline).await?,
+        Some("true") => match cluster.drain_if_safe(&call.caller, node, deadline).await? {
+            Turn::Taken(outcome) => outcome,
+            Turn::Blocked(reason) => {
+                return Err(ApiError::conflict("IllegalStateException", reason, ""));
+            }
+        },
+        Some(_) => {
+            return Err(ApiError::illegal(
+                "ifSafe must be true or false",
+                &call.path,
+            ));
+        }
+    };
+    Ok(drain_response(outcome))
 }
 
 /// `DELETE /hearth/v1/cluster/drain`
 pub(crate) async fn undrain(call: Call) -> Result<Response> {
     let node = node_parameter(&call, "node")?;
-    let undrained = call.service.cluster.drain_node(&call.caller, node, false);
-    undrained.await?;
-    Ok(Response::Empty(StatusCode::OK))
+    let outcome = call.service.cluster.undrain(&call.caller, node).await?;
+    Ok(drain_response(outcome))
+}
+
+fn drain_response(outcome: DrainOutcome) -> Response {
+    let body = NodeDrain {
+        node: outcome.node,
+        name: outcome.name,
+        deadline_time: outcome.deadline.map(Timestamp::millis),
+        warnings: outcome.warnings,
+    };
+    Response::json(StatusCode::OK, &body)
 }
 
 /// `DELETE /hearth/v1/cluster/nodes/{id}`
 pub(crate) async fn remove(call: Call) -> Result<Response> {
-    let id = call.service.cluster.find_node(call.param(0))?;
+    let id = call.service.cluster.find_node_to_remove(call.param(0))?;
     let force = call.query.flag("force");
     call.service
         .cluster
@@ -180,9 +202,27 @@ fn cluster_status(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
         applied: overview.applied,
         format: overview.format,
         next_format: overview.next_format().map(next_format),
+        tolerates_zone_failure: verdict.zones.as_ref().map(ZoneReport::tolerates_failure),
+        zone_summary: verdict.zones.as_ref().map(ZoneReport::summary),
+        zones: verdict
+            .zones
+            .iter()
+            .flat_map(|report| &report.zones)
+            .map(zone)
+            .collect(),
+        leader_zone: overview.leader_zone.clone(),
         nodes: members(overview),
         health: health(verdict),
         workers: workers(overview),
+    }
+}
+
+fn zone(zone: &ZoneStatus) -> ClusterZone {
+    ClusterZone {
+        name: zone.name.clone(),
+        nodes: zone.nodes,
+        voters: zone.voters,
+        critical: zone.is_critical,
     }
 }
 
@@ -259,12 +299,18 @@ fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
         place: member.seniority,
         incarnation: member.incarnation,
         joined_time: member.joined.map(Timestamp::millis),
+        zone: member.zone.clone(),
         voter: member.voter,
         leader: leader == Some(member.id),
         senior: member.seniority == Some(1),
         up: member.seniority.is_some(),
         reachable: report.is_some(),
         draining: report.map(|report| report.draining),
+        maintenance: member.maintenance.map(|one| NodeMaintenance {
+            start_time: one.since.millis(),
+            deadline_time: one.deadline.millis(),
+            overdue: one.is_overdue(Timestamp::now()),
+        }),
         last_log: report.map(|report| report.last_log),
         applied: report.map(|report| report.applied),
         lag: report.map(|report| report.lag),

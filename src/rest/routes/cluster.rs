@@ -206,13 +206,26 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
             )
             .without_dry_run()
             .success(200)
-            .query(&[NODE]),
+            .gives_json::<bodies::cluster::NodeDrain>()
+            .query(&[
+                NODE,
+                string(
+                    "deadline",
+                    "The time until the node is overdue, such as `2h`; the default is `30m`",
+                ),
+                boolean(
+                    "ifSafe",
+                    "Fail unless the cluster can spare the node now and no other node has the turn",
+                ),
+            ])
+            .refusals(&[409]),
             delete(
                 CLUSTERING,
                 "Return a drained node to service",
                 handler!(cluster::undrain),
             )
             .without_dry_run()
+            .gives_json::<bodies::cluster::NodeDrain>()
             .query(&[NODE]),
         ],
     },

@@ -40,7 +40,7 @@ fn page(request: &HttpRequest) -> HttpResponse {
     let path = request.path();
     let Some((_, name)) = path.get(DOCS.len()..).and_then(|path| path.split_once('/')) else {
         return HttpResponse::Found()
-            .insert_header((header::LOCATION, format!("{DOCS}/")))
+            .insert_header((header::LOCATION, "docs/")) // relative, so that it keeps a path prefix
             .finish();
     };
     let found = file(name);

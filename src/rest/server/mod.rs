@@ -12,6 +12,7 @@ mod pagination;
 pub(crate) mod permission;
 mod pipeline;
 mod position;
+mod proxied;
 pub(crate) mod request_metrics;
 pub(crate) mod respond;
 pub mod startup;
@@ -26,6 +27,7 @@ use hearth_http::{Connections, HttpService, Listener, Settings};
 use hearth_service::Service;
 use metrics::Metrics;
 use pipeline::Api;
+use proxied::Proxied;
 
 use crate::userservice::UserService;
 
@@ -81,7 +83,8 @@ impl Server {
             .map(|socket| hearth_http::Server::start("local", socket, vec![api], local))
             .transpose()?;
         let address = listener.local_addr()?;
-        let services = others.into_iter().chain(own).collect();
+        let services = others.into_iter().chain(own);
+        let services = services.map(|one| Proxied::wrap(service, one)).collect();
         let api = hearth_http::Server::start("rest", listener, services, settings)?;
         Ok(Self {
             address,

@@ -71,6 +71,7 @@ impl ClusterManager {
             LimitChecks::new(self),
         );
         self.notifier.start();
+        self.start_maintenance_workers();
     }
 
     pub(super) fn last_verdict(&self) -> MutexGuard<'_, Verdict> {
@@ -106,6 +107,10 @@ impl ClusterManager {
         for finding in verdict.problems.iter().map(|problem| &problem.finding) {
             let level = levels.entry(&finding.check).or_default();
             *level = (*level).max(finding.severity as u64);
+        }
+        for zone in verdict.zones.iter().flat_map(|report| &report.zones) {
+            let tolerated = u64::from(!zone.is_critical);
+            page.count(catalog::ZONE_FAILURE_TOLERATED, [&zone.name], tolerated);
         }
         for (check, level) in levels {
             page.count(catalog::HEALTH_CHECK_SEVERITY, [check], level);

@@ -1,5 +1,5 @@
 //! Cluster administration and monitoring. This file has status, leadership transfer, node removal
-//! and draining.
+//! and compaction.
 //!
 //! ```text
 //! diagnostics     what a bug report needs, without secrets
@@ -8,6 +8,7 @@
 //! incident_log    past incidents, from the histories of the nodes
 //! integrity       scrubs, and accepted losses
 //! limits          health checks for limits that an installation reaches with age
+//! maintenance     drains nodes, one at a time if asked, and notices their return
 //! notifications   tells operators about incidents
 //! metrics         Prometheus metrics
 //! nodes           cluster status in the terms of Openfire's API
@@ -21,6 +22,7 @@ pub mod incident_log;
 mod integrity;
 mod limits;
 pub mod listeners;
+pub mod maintenance;
 mod metrics;
 pub mod nodes;
 pub mod notifications;
@@ -32,8 +34,8 @@ use hearth_cluster::AdminError;
 // Protocol crates do not depend on the crates below the service layer.
 use hearth_cluster::Compaction;
 pub use hearth_cluster::{
-    MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, history,
-    restart,
+    MemberStatus, Overview, RelayError, Unavailable, Upgrade, ZoneReport, ZoneStatus, checksums,
+    health_report, history, restart,
 };
 pub use hearth_raft::{Damage, NodeId};
 use hearth_state::Command;
@@ -123,6 +125,15 @@ impl ClusterManager {
             })
     }
 
+    /// Like [`Self::find_node`], but a host name that a dead member shares with its replacement means the dead one.
+    ///
+    /// # Errors
+    /// See [`Self::find_node`].
+    pub fn find_node_to_remove(&self, text: &str) -> Result<NodeId, ServiceError> {
+        self.find_node(text)
+            .or_else(|error| self.backend.cluster.replaced_member(text).ok_or(error))
+    }
+
     /// The display name of a member.
     pub fn node_name(&self, node: NodeId) -> String {
         self.backend.cluster.name_of(node)
@@ -202,36 +213,6 @@ impl ClusterManager {
         }
         self.backend.cluster.remove_node(node, force, false).await?;
         self.write_audit_entry(caller, what).await
-    }
-
-    /// Drains or undrains a node, by default this one. Load balancers route new requests away from
-    /// a drained node, and it gives up leadership. Requests that still arrive are served.
-    ///
-    /// # Errors
-    /// [`Invalid::Cluster`] if there is no such node; or the node or the cluster is unavailable.
-    pub async fn drain_node(
-        &self,
-        caller: &Caller,
-        node: Option<NodeId>,
-        draining: bool,
-    ) -> Result<(), ServiceError> {
-        let cluster = &self.backend.cluster;
-        let what = if draining { "drained" } else { "undrained" };
-        let own = cluster.group().node().identity().node_id;
-        let name = self.node_name(node.unwrap_or(own));
-        if let Some(other) = node.filter(|node| *node != own) {
-            let uuid = cluster.drain_member(other, draining).await?;
-            return self
-                .write_audit_entry(caller, format!("{what} node {uuid} ({name})"))
-                .await;
-        }
-        self.write_audit_entry(
-            caller,
-            format!("{what} node {} ({name})", self.backend.node),
-        )
-        .await?;
-        cluster.set_draining(draining).await;
-        Ok(())
     }
 
     /// Removes expired, deleted, erased and replaced data from the disks of all nodes. `index` waits for the compaction that an earlier call has begun.

@@ -106,6 +106,8 @@ properties! {
     /// The maximum number of entries in the change feed; -1 is unlimited.
     /// An entry takes about 100 bytes on disk.
     FEED_ENTRIES: Integer<i64> = "hearth.changes.entries", or_unlimited(10_000_000);
+    /// The zone in which the leader is kept while it has a healthy voter; if unset, the senior member leads.
+    LEADER_ZONE: Text = stored::LEADER_ZONE, Text::OPTIONAL.checked(hearth_base::config::Cluster::check_zone), trimmed;
 
     // Accounts and authentication
 

@@ -136,6 +136,7 @@ pub static TOPICS: &[Topic] = &[
             setting(&AUDIT_DAYS, "Audit log retention", Immediately).stored_in(Days),
             setting(&FEED_DAYS, "Change feed retention", Immediately).stored_in(Days),
             setting(&FEED_ENTRIES, "Change feed size", Immediately),
+            setting(&LEADER_ZONE, "Zone of the cluster leader", Immediately),
         ],
     },
     Topic {

@@ -83,6 +83,9 @@ pub const ARCHIVING_POLICY: [&str; 2] = [ARCHIVE_CHATS, ARCHIVE_MAX_AGE];
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
 pub const WELCOME: &str = "registration.welcome.message";
 
+/// The zone in which the leader is kept.
+pub const LEADER_ZONE: &str = "cluster.leaderZone";
+
 /// The longest key, in characters.
 pub const MAX_KEY_CHARS: usize = 255;
 /// The longest value, in characters.

@@ -70,10 +70,9 @@ fn values(request: &HttpRequest, name: impl AsHeaderName) -> Vec<&str> {
 /// Whether the client used HTTPS, and the host that it requested. Forwarding headers count only
 /// from a trusted proxy.
 pub(super) fn requested_origin(forwarding: &Forwarding, request: &HttpRequest) -> (bool, String) {
-    let is_proxy = forwarding.trusts(peer(request));
-    let forwarded = |name| values(request, name).last().copied().filter(|_| is_proxy);
+    let forwarded = hearth_http::forwarded_header(forwarding, request, "x-forwarded-host");
     let uri = request.uri().host();
-    let host = forwarded("x-forwarded-host").or(values(request, header::HOST).first().copied());
+    let host = forwarded.or(values(request, header::HOST).first().copied());
     let host = host.or(uri).unwrap_or_default();
     (hearth_http::is_secure(forwarding, request), host.to_owned())
 }

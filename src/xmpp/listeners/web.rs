@@ -105,11 +105,12 @@ impl WebService {
                 .finish();
         }
         let (is_secure, host) = requested_origin(&self.server.service.forwarding, request);
+        let prefix = hearth_http::path_prefix(&self.server.service.forwarding, request);
         let s = if is_secure { "s" } else { "" };
-        let websocket = format!("ws{s}://{host}{WEBSOCKET}");
+        let websocket = format!("ws{s}://{host}{prefix}{WEBSOCKET}");
         let mut links = vec![("urn:xmpp:alt-connections:websocket", websocket)];
         if BOSH_ENABLED.get(&self.server.service.local()) {
-            let bosh = format!("http{s}://{host}{BOSH}");
+            let bosh = format!("http{s}://{host}{prefix}{BOSH}");
             links.push(("urn:xmpp:alt-connections:xbosh", bosh));
         }
         HttpResponse::Ok()

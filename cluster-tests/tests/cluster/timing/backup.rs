@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use cluster_tests::node::{binary, run_expecting_failure};
+use cluster_tests::node::binary;
 use cluster_tests::{Cluster, SeededRng};
 
 use super::CONFIG;
@@ -34,12 +34,9 @@ fn a_lost_cluster_is_restored_from_its_backup() {
     assert_eq!(later.status, 404);
     put(&cluster, 0, "after", "1");
     // A node of the old cluster has a different history.
-    let (code, output) = run_expecting_failure(cluster.command(1));
-    let last = output.lines().last().unwrap_or_default();
-    assert!(
-        code == Some(1) && last.contains("another cluster"),
-        "{output}"
-    );
+    cluster.restart(1);
+    cluster.wait_for_foreign_cluster(1, "that cluster is the successor");
+    cluster.kill(1);
     for node in [1, 2] {
         cluster.wipe(node);
         cluster.restart(node);

@@ -73,7 +73,7 @@ fn a_drained_senior_member_does_not_lead_again() {
             .map(|node| cluster.log(node).matches(line).count())
             .sum()
     };
-    let transfer_count = || logged("transferring leadership to the senior node");
+    let transfer_count = || logged("transferring leadership to the preferred node");
     let down_count = || logged("declared a node down");
     successful_output(&cluster, senior, &["drain"]);
     let others = [1, 2].map(|step| (senior + step) % 3);
@@ -169,7 +169,8 @@ fn the_commands_show_and_change_the_cluster() {
 
     // Any node drains any other.
     let drain = ["drain", "--node", &name(2)];
-    assert_eq!(successful_output(&cluster, next, &drain), "");
+    let output = successful_output(&cluster, next, &drain);
+    assert!(output.contains(&format!("{} is drained", name(2))));
     let ready = |node: usize| cluster.client(node).get("/system/readiness").status;
     wait_for("the others to be ready", WAIT_TIMEOUT, || {
         if ready(leader) == 200 {

@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use cluster_tests::node::{binary, run_expecting_failure};
-use cluster_tests::{Cluster, Launched, SeededRng, wait_for};
+use cluster_tests::node::binary;
+use cluster_tests::{Cluster, SeededRng, wait_for};
 
 use super::CONFIG;
 use crate::{WAIT_TIMEOUT, assert_property, put};
@@ -61,21 +61,17 @@ fn a_survivor_can_be_recovered_as_a_new_cluster() {
     cluster.restart(survivor);
     (0..3).for_each(|node| assert_property(&cluster, survivor, &format!("by {node}"), "before"));
     put(&cluster, survivor, "after", "1");
-    // A node of the old cluster would count the recovered one among its voters.
-    let (code, output) = run_expecting_failure(cluster.command(lost[0]));
-    assert!(
-        code == Some(1)
-            && output
-                .lines()
-                .last()
-                .unwrap_or_default()
-                .contains("another cluster"),
-        "{output}"
-    );
+    // The recovered node does not help a node of the old cluster to a quorum.
+    cluster.restart(lost[0]);
+    cluster.wait_for_foreign_cluster(lost[0], "that cluster is the successor");
+    assert_eq!(cluster.client(lost[0]).get("/system/readiness").status, 503);
+    cluster.kill(lost[0]);
     for node in lost {
         cluster.wipe(node);
         cluster.restart(node);
         assert_property(&cluster, node, "after", "1");
+        let identity = std::fs::read_to_string(cluster.data(node).join("node.json")).unwrap();
+        assert!(identity.contains("predecessors"), "{identity}");
     }
     wait_for("three voters", WAIT_TIMEOUT, || {
         let status = cluster.status(survivor)?;
@@ -95,28 +91,20 @@ fn a_survivor_can_be_recovered_as_a_new_cluster() {
 
 /// The two other nodes still have a quorum. The recovered one must not rejoin them.
 #[test]
-#[ignore = "long"]
-fn a_node_that_was_recovered_too_early_does_not_rejoin() {
+fn after_an_early_recovery_both_sides_restart_and_name_the_successor() {
     let mut cluster = Cluster::start(3, CONFIG, SeededRng::new("too soon"));
     put(&cluster, 0, "k", "1");
     assert_property(&cluster, 2, "k", "1");
     cluster.kill(2);
     let (done, output) = recover(&cluster, 2, &["--yes"]);
     assert!(done, "{output}");
-    let recovered = Launched::new(cluster.command(2), &cluster.data(2));
-    wait_for("it to be refused", WAIT_TIMEOUT, || {
-        let log = recovered.log();
-        if log.contains("another cluster") {
-            Ok(())
-        } else {
-            Err(log)
-        }
-    });
-    assert!(
-        !recovered.log().contains("serving http"),
-        "{}",
-        recovered.log()
-    );
-    put(&cluster, 0, "k2", "2");
-    assert_property(&cluster, 1, "k2", "2");
+    cluster.restart(2);
+    cluster.wait_for_foreign_cluster(2, "this cluster is the successor");
+    cluster.kill(1);
+    cluster.restart(1);
+    cluster.wait_for_foreign_cluster(1, "that cluster is the successor");
+    put(&cluster, 0, "k", "old");
+    put(&cluster, 2, "k", "new");
+    assert_property(&cluster, 1, "k", "old");
+    assert_property(&cluster, 2, "k", "new");
 }

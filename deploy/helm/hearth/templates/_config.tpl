@@ -49,7 +49,7 @@ need them, and a restart during a scale-down could cost the quorum.
 {{- $_ := set $settings "telemetry" (dict "otlp_endpoint" .) }}
 {{- end }}
 
-{{- $reserved := list "rest.tls_listen" "metrics.listen" "web.listen" "web.tls_listen" "components.listen" "federation.listen" "federation.tls_listen" "cluster.listen" "cluster.advertise" "cluster.seeds" "cluster.bootstrap_expect" "cluster.secret_file" }}
+{{- $reserved := list "rest.tls_listen" "metrics.listen" "web.listen" "web.tls_listen" "components.listen" "federation.listen" "federation.tls_listen" "cluster.listen" "cluster.advertise" "cluster.zone" "cluster.seeds" "cluster.bootstrap_expect" "cluster.secret_file" }}
 {{- range $section, $keys := .Values.config }}
 {{- $merged := get $settings $section | default dict }}
 {{- range $key, $value := $keys }}

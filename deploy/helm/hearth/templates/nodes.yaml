@@ -60,10 +60,17 @@ spec:
             - --config=/etc/hearth/hearth.toml
             - --cluster-listen={{ .Values.listenAddress }}:{{ $ports.cluster }}
             - --cluster-advertise=$(NAME).{{ $name }}-nodes:{{ $ports.cluster }}
+            {{- if .Values.zoneLabel }}
+            - --cluster-zone=$(ZONE)
+            {{- end }}
           env:
             {{- $secret := include "hearth.secretName" . | quote }}
             - name: NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- with .Values.zoneLabel }}
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}
+            {{- end }}
             - name: HEARTH_CLUSTER_SECRET
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: cluster-secret}}
             - name: HEARTH_ADMIN_PASSWORD

@@ -99,6 +99,8 @@ metrics! {
     /// The worst finding of each health check in the whole cluster, at most a few seconds old: 0
     /// none, 1 warning, 2 degraded, 3 critical.
     HEALTH_CHECK_SEVERITY: Gauge = "hearth_health_check_severity" [check];
+    /// 1 if the cluster would keep its quorum without this zone, otherwise 0. Absent in a cluster without zones.
+    ZONE_FAILURE_TOLERATED: Gauge = "hearth_cluster_zone_failure_tolerated" [zone];
     /// The severity of each current finding in the whole cluster, with the name of the node that it is about. The name is
     /// empty for a finding about the cluster.
     HEALTH_FINDING_SEVERITY: Gauge = "hearth_health_finding_severity" [check, node];

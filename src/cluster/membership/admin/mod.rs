@@ -1,5 +1,7 @@
 //! Applies membership changes on the leader, one at a time.
 
+mod transfer;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -173,7 +175,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .filter(|(other, _)| *other != cluster)
         {
             return Err(refused(format!(
-                "this node's data belongs to another cluster, {other}, not to {cluster}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"
+                "this node's data belongs to another cluster, {other}, not to {cluster}; keep its data directory, and check cluster.seeds"
             )));
         }
         self.check_format(applicant)
@@ -256,7 +258,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), AdminError> {
-        self.with_timeout(self.group.change(change)).await
+        self.with_timeout(self.group.change(change, false)).await
     }
 
     async fn with_timeout<T: Send>(
@@ -311,7 +313,11 @@ impl<G: RaftMember> MembershipAdmin<G> {
         if self.group.raft_status().change != MembershipChange::Joint {
             return Ok(());
         }
-        self.change(ChangeMembers::AddVoterIds(BTreeSet::new()))
+        // A joint configuration does not tell a swap from a removal. A removal can be repeated, but
+        // a member that was dropped by mistake would have to discard its data.
+        let may_be_swap = self.views.load().nodes.zoned().next().is_some();
+        let finish = ChangeMembers::AddVoterIds(BTreeSet::new());
+        self.with_timeout(self.group.change(finish, may_be_swap))
             .await?;
         tracing::info!("completed a membership change that an earlier leader began");
         Ok(())
@@ -343,6 +349,29 @@ impl<G: RaftMember> MembershipAdmin<G> {
             new,
             "promoted a node to voter, replacing one that lost its data"
         );
+        Ok(())
+    }
+
+    fn voters(&self) -> BTreeSet<NodeId> {
+        let members = self.group.members().into_iter();
+        members
+            .filter_map(|member| member.voter.then_some(member.id))
+            .collect()
+    }
+
+    /// Promotes a learner and demotes a voter, in a single change by joint consensus.
+    pub(crate) async fn swap(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
+        let _guard = self.change_lock.lock().await;
+        self.check_settled().await?;
+        let mut voters = self.voters();
+        if !voters.remove(&old) || !voters.insert(new) || !self.is_responsive(new) {
+            return Err(temporary(
+                "the members have changed since the swap was planned",
+            ));
+        }
+        let swap = ChangeMembers::ReplaceAllVoters(voters);
+        self.with_timeout(self.group.change(swap, true)).await?;
+        tracing::info!(old, new, "a voter and a learner have swapped seats");
         Ok(())
     }
 
@@ -441,110 +470,6 @@ impl<G: RaftMember> MembershipAdmin<G> {
     fn is_responsive(&self, id: NodeId) -> bool {
         let heartbeat = self.heartbeats.of(id);
         heartbeat.is_some_and(|last| self.group.now().saturating_sub(last.at) <= RESPONSIVE_WINDOW)
-    }
-
-    /// Whether the node has missed its heartbeats. A new leader cannot tell yet.
-    fn is_silent(&self, id: NodeId) -> bool {
-        let (term, now) = (self.group.raft_status().term, self.group.now());
-        let has_listened =
-            now.saturating_sub(self.heartbeats.leader_since(term, now)) > RESPONSIVE_WINDOW;
-        has_listened && !self.is_responsive(id)
-    }
-
-    /// The other voter with the longest log, among those that are not silent.
-    fn successor(&self) -> Result<NodeId, AdminError> {
-        let best = self.group.most_up_to_date();
-        let best = best.ok_or_else(|| refused("there is no other voter to take over"))?;
-        if !self.is_silent(best) {
-            return Ok(best);
-        }
-        let voters = self
-            .group
-            .members()
-            .into_iter()
-            .filter(|member| member.voter);
-        voters
-            .map(|voter| voter.id)
-            .filter(|id| *id != self.group.me() && self.is_responsive(*id))
-            .max_by_key(|id| self.heartbeats.of(*id).map(|last| last.applied))
-            .ok_or_else(|| temporary("cannot transfer leadership: no other voter is responding"))
-    }
-
-    /// Waits for the node's next heartbeat, which proves that it has not died since the last one.
-    async fn confirm_alive(&self, id: NodeId) -> Result<(), AdminError> {
-        let requested_at = self.group.now();
-        let next_heartbeat = async {
-            while self
-                .heartbeats
-                .of(id)
-                .is_none_or(|last| last.at < requested_at)
-            {
-                self.group.backoff().await;
-            }
-        };
-        if self.is_silent(id)
-            || self
-                .group
-                .within(RESPONSIVE_WINDOW, next_heartbeat)
-                .await
-                .is_none()
-        {
-            return Err(temporary(format!(
-                "cannot transfer leadership to {}: it is not responding",
-                self.group.name_of(id)
-            )));
-        }
-        Ok(())
-    }
-
-    /// Transfers leadership to this voter, or to the one with the longest log, and waits for it.
-    ///
-    /// # Errors
-    /// There is no such voter, it is not responding, or the transfer failed.
-    pub(crate) async fn transfer_leadership(
-        &self,
-        to: Option<NodeId>,
-    ) -> Result<NodeId, AdminError> {
-        let Some(to) = to else {
-            return self.transfer_to(self.successor()?).await;
-        };
-        if to == self.group.me() {
-            return Ok(to);
-        }
-        let is_voter = |member: &GroupMember| member.id == to && member.voter;
-        if !self.group.members().iter().any(is_voter) {
-            return Err(refused(format!(
-                "{} is not a voter",
-                self.group.name_of(to)
-            )));
-        }
-        self.confirm_alive(to).await?;
-        self.transfer_to(to).await
-    }
-
-    /// Transfers leadership to another voter that is known to be alive. Writes pause until it leads,
-    /// or until the transfer times out.
-    ///
-    /// # Errors
-    /// The transfer failed.
-    pub(crate) async fn transfer_to(&self, to: NodeId) -> Result<NodeId, AdminError> {
-        self.group.transfer(to).await.map_err(temporary)?;
-        let leader = self
-            .group
-            .within(QUORUM_TIMEOUT / 2, self.wait_for_new_leader())
-            .await
-            .ok_or_else(|| temporary("no other node leads yet"))?;
-        tracing::info!(to, leader, "transferred leadership");
-        Ok(leader)
-    }
-
-    async fn wait_for_new_leader(&self) -> NodeId {
-        loop {
-            match self.group.leader() {
-                Some(leader) if leader != self.group.me() => return leader,
-                _ => self.group.backoff().await,
-            }
-        }
     }
 }
 

@@ -178,7 +178,7 @@ impl RaftMember for MockGroup {
         Ok(())
     }
 
-    async fn change(&self, _: ChangeMembers<NodeId, BasicNode>) -> Result<(), String> {
+    async fn change(&self, _: ChangeMembers<NodeId, BasicNode>, _: bool) -> Result<(), String> {
         self.record("change");
         *self.0.step.lock().unwrap() = MembershipChange::None;
         Ok(())
@@ -235,6 +235,7 @@ fn leader() -> (MockGroup, MembershipAdmin<MockGroup>) {
             version: String::new(),
             draining: false,
             clock_ahead: None,
+            zone: None,
         },
     );
     (

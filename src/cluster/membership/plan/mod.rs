@@ -3,11 +3,19 @@
 //!
 //! It is a pure function of the view and of earlier views, so it is tested without a cluster.
 
+mod leadership;
+mod placement;
+mod stability;
+
 use std::time::Duration;
 
 use hearth_raft::NodeId;
+use hearth_state::FormatRules;
 use uuid::Uuid;
 
+use self::leadership::Leadership;
+pub(crate) use self::leadership::leader_zone;
+use self::stability::Stability;
 use super::heartbeats::Heartbeat;
 use crate::raft_group::MembershipChange;
 
@@ -17,17 +25,11 @@ pub(crate) const MAX_VOTERS: usize = 5;
 pub(crate) const MIN_VOTERS: usize = 3;
 /// The maximum lag, in log entries, at which a learner is promoted.
 const MAX_PROMOTION_LAG: u64 = 250;
-/// The maximum lag at which the senior member is given leadership.
-const MAX_TRANSFER_LAG: u64 = 100;
 /// A node is responsive if its last heartbeat is no older than this.
 pub(crate) const RESPONSIVE_WINDOW: Duration = Duration::from_secs(2);
 /// A node that has been silent for this long has missed a heartbeat; see
 /// [`crate::liveness::heartbeat`].
 pub(crate) const MISSED_HEARTBEAT_AFTER: Duration = Duration::from_millis(600);
-/// The backoff after a leadership transfer. It doubles with each failed transfer.
-const TRANSFER_BACKOFF: Duration = Duration::from_secs(30);
-/// How many times that backoff doubles at most.
-const MAX_BACKOFF_DOUBLINGS: u32 = 5;
 
 #[derive(Clone, Debug)]
 pub struct MemberView {
@@ -39,6 +41,16 @@ pub struct MemberView {
     pub heartbeat: Option<Heartbeat>,
     /// Whether its process has exited, which shows as refused connections.
     pub exited: bool,
+    /// Its zone in the replicated state.
+    pub zone: Option<String>,
+    /// If it is in maintenance, the time since the deadline, which is zero until then.
+    pub maintenance_overdue: Option<Duration>,
+}
+
+impl MemberView {
+    fn is_draining(&self) -> bool {
+        self.heartbeat.as_ref().is_some_and(|last| last.draining)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -57,9 +69,14 @@ pub(crate) struct ClusterView {
     pub change: MembershipChange,
     /// The current store format.
     pub format: u8,
+    pub leader_zone: Option<String>,
+    /// The leader that an operator has chosen.
+    pub pinned_leader: Option<Uuid>,
+    /// A node that has a stored zone, but is no longer a member.
+    pub stale_zone: Option<Uuid>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Declare this process of a node down.
     Down {
@@ -80,10 +97,21 @@ pub enum Action {
         old: NodeId,
         new: NodeId,
     },
+    /// Give a voter's seat to a learner. The voter becomes a learner.
+    Swap {
+        old: NodeId,
+        new: NodeId,
+    },
     Remove(NodeId),
+    SetZone {
+        node: Uuid,
+        zone: Option<String>,
+    },
+    /// End a manual transfer of leadership.
+    UnpinLeader,
     /// Raise the store format to this one.
     Raise(u8),
-    /// Transfer leadership to the senior member.
+    /// Transfer leadership to the preferred voter.
     Transfer(NodeId),
 }
 
@@ -96,6 +124,8 @@ pub struct Timeouts {
     pub down: Duration,
     /// See [`hearth_base::config::Cluster::transfer_after_ms`].
     pub transfer: Duration,
+    /// See [`hearth_base::config::Cluster::swap_after_s`].
+    pub swap: Duration,
     /// See [`hearth_base::config::Cluster::remove_after_s`]; `None` is never.
     pub remove: Option<Duration>,
 }
@@ -108,13 +138,13 @@ impl Timeouts {
     }
 }
 
-/// Chooses actions. Remembers how long the senior member has been healthy and when a transfer was
+/// Chooses actions. Remembers how long the members have been healthy and when a transfer was
 /// last tried.
 #[derive(Debug)]
 pub(crate) struct Planner {
     timeouts: Timeouts,
-    healthy_since: Option<(Uuid, Duration)>,
-    last_transfer: Option<(Duration, u32)>,
+    stability: Stability,
+    leadership: Leadership,
     /// Membership changes that are not proposed again before the given time.
     postponed: Vec<(Action, Duration)>,
 }
@@ -142,19 +172,34 @@ impl ClusterView {
         heartbeat.is_some_and(|heartbeat| heartbeat.at > self.leader_since)
     }
 
+    fn is_responsive(&self, member: &MemberView) -> bool {
+        self.is_up(member) && self.was_heard(member) && self.silence(member) <= RESPONSIVE_WINDOW
+    }
+
     fn is_healthy(&self, member: &MemberView, lag: u64) -> bool {
-        let recent = |heartbeat: &Heartbeat| {
-            heartbeat.at > self.leader_since
-                && self.now.saturating_sub(heartbeat.at) <= RESPONSIVE_WINDOW
-        };
-        self.is_up(member)
-            && member.heartbeat.as_ref().is_some_and(|heartbeat| {
-                recent(heartbeat) && self.last_log.saturating_sub(heartbeat.applied) <= lag
-            })
+        let is_current = |last: &Heartbeat| self.last_log.saturating_sub(last.applied) <= lag;
+        self.is_responsive(member) && member.heartbeat.as_ref().is_some_and(is_current)
     }
 
     pub(crate) fn is_up(&self, member: &MemberView) -> bool {
-        self.up.iter().any(|(node, _)| *node == member.uuid)
+        self.incarnation(member).is_some()
+    }
+
+    fn incarnation(&self, member: &MemberView) -> Option<u64> {
+        let (_, incarnation) = self.up.iter().find(|(node, _)| *node == member.uuid)?;
+        Some(*incarnation)
+    }
+
+    fn member(&self, node: Uuid) -> Option<&MemberView> {
+        self.members.iter().find(|member| member.uuid == node)
+    }
+
+    fn is_in_leader_zone(&self, member: &MemberView) -> bool {
+        member.zone.is_some() && member.zone == self.leader_zone
+    }
+
+    fn rules(&self) -> FormatRules {
+        FormatRules::of(self.format)
     }
 
     /// The member that had this learner's address before. It has lost its data, and is down or soon
@@ -191,8 +236,8 @@ impl Planner {
     pub(crate) fn new(timeouts: Timeouts) -> Self {
         Self {
             timeouts,
-            healthy_since: None,
-            last_transfer: None,
+            stability: Stability::new(timeouts),
+            leadership: Leadership::default(),
             postponed: Vec::new(),
         }
     }
@@ -210,14 +255,21 @@ impl Planner {
     /// The next action, or `None` if there is nothing to do.
     pub(crate) fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
         self.postponed.retain(|(_, until)| *until > view.now);
+        self.stability.observe(view);
         self.down(view)
             .or_else(|| end_sessions(view))
             .or_else(|| finish(view))
+            .or_else(|| placement::record_zone(view))
             .or_else(|| self.promote(view))
+            .or_else(|| self.swap(view))
             .or_else(|| self.remove_superseded(view))
             .or_else(|| self.remove(view))
             .or_else(|| raise(view))
-            .or_else(|| self.transfer(view))
+            .or_else(|| leadership::unpin(view))
+            .or_else(|| {
+                self.leadership
+                    .transfer(view, &self.stability, self.timeouts.transfer)
+            })
     }
 
     /// Declares a node down if its process has exited, it has been silent for too long, or it is no
@@ -232,7 +284,7 @@ impl Planner {
                 self.timeouts.unheard()
             }
         };
-        let is_gone = |node: &Uuid| match view.members.iter().find(|member| member.uuid == *node) {
+        let is_gone = |node: &Uuid| match view.member(*node) {
             Some(member) => view.silence(member) > limit(member),
             None => view.now.saturating_sub(view.leader_since) > self.timeouts.down,
         };
@@ -248,12 +300,13 @@ impl Planner {
     fn promote(&self, view: &ClusterView) -> Option<Action> {
         let is_promotable =
             |member: &&MemberView| !member.voter && view.is_healthy(member, MAX_PROMOTION_LAG);
-        let learners: Vec<&MemberView> = view
+        let mut learners: Vec<&MemberView> = view
             .members
             .iter()
             .filter(is_promotable)
             .filter(|_| !view.is_changing())
             .collect();
+        placement::sort_by_claim(view, &mut learners);
         let replacements = learners
             .iter()
             .filter_map(|learner| view.replacement_action(learner));
@@ -295,45 +348,9 @@ impl Planner {
             .find(|action| self.is_due(action))
     }
 
-    /// Leadership moves to the senior member once it has been healthy for a while, unless it is
-    /// draining. Correctness does not depend on this.
-    fn transfer(&mut self, view: &ClusterView) -> Option<Action> {
-        let (node, _) = view.up.first()?;
-        let senior = view.members.iter().find(|member| member.uuid == *node)?;
-        if senior.id == view.me {
-            (self.healthy_since, self.last_transfer) = (None, None);
-            return None;
-        }
-        let is_draining = senior
-            .heartbeat
-            .as_ref()
-            .is_some_and(|heartbeat| heartbeat.draining);
-        if view.is_changing()
-            || !senior.voter
-            || is_draining
-            || !view.is_healthy(senior, MAX_TRANSFER_LAG)
-        {
-            self.healthy_since = None;
-            return None;
-        }
-        let since = self
-            .healthy_since
-            .filter(|(senior_uuid, since)| senior_uuid == node && *since >= view.leader_since)
-            .map_or(view.now, |(_, since)| since);
-        self.healthy_since = Some((*node, since));
-        let is_stable = view.now.saturating_sub(since) >= self.timeouts.transfer;
-        let backoff_elapsed = |(at, times): (Duration, u32)| {
-            view.now.saturating_sub(at)
-                >= TRANSFER_BACKOFF * 2_u32.pow(times.min(MAX_BACKOFF_DOUBLINGS))
-        };
-        if !is_stable || !self.last_transfer.is_none_or(backoff_elapsed) {
-            return None;
-        }
-        self.last_transfer = Some((
-            view.now,
-            self.last_transfer.map_or(0, |(_, times)| times + 1),
-        ));
-        Some(Action::Transfer(senior.id))
+    fn swap(&self, view: &ClusterView) -> Option<Action> {
+        let swaps = placement::swaps(view, &self.stability, self.timeouts.swap);
+        swaps.into_iter().find(|action| self.is_due(action))
     }
 }
 
@@ -363,3 +380,5 @@ fn raise(view: &ClusterView) -> Option<Action> {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod zone_tests;

@@ -1,22 +1,23 @@
 use super::*;
 
-const SECOND: Duration = Duration::from_secs(1);
+pub(super) const SECOND: Duration = Duration::from_secs(1);
 
-fn uuid(id: NodeId) -> Uuid {
+pub(super) fn uuid(id: NodeId) -> Uuid {
     Uuid::from_u128(u128::from(id))
 }
 
-fn planner() -> Planner {
+pub(super) fn planner() -> Planner {
     Planner::new(Timeouts {
         fence: SECOND * 3,
         down: SECOND * 5,
         transfer: SECOND * 10,
+        swap: SECOND * 600,
         remove: None,
     })
 }
 
 /// Node 1 has been the leader since second 100, and every member has just sent a heartbeat.
-fn view(voters: NodeId, learners: NodeId) -> ClusterView {
+pub(super) fn view(voters: NodeId, learners: NodeId) -> ClusterView {
     let heartbeat = Heartbeat {
         at: SECOND * 200,
         applied: 1000,
@@ -24,6 +25,7 @@ fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         version: "1".into(),
         draining: false,
         clock_ahead: None,
+        zone: None,
     };
     let seen = |id| MemberView {
         id,
@@ -32,6 +34,8 @@ fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         voter: id <= voters,
         heartbeat: Some(heartbeat.clone()),
         exited: false,
+        zone: None,
+        maintenance_overdue: None,
     };
     ClusterView {
         now: SECOND * 200,
@@ -45,6 +49,9 @@ fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         last_log: 1000,
         change: MembershipChange::None,
         format: 2,
+        leader_zone: None,
+        pinned_leader: None,
+        stale_zone: None,
     }
 }
 
@@ -230,6 +237,7 @@ fn a_format_is_raised_once_every_member_reads_it() {
         version: "1".into(),
         draining: false,
         clock_ahead: None,
+        zone: None,
     };
     seen.members[2].heartbeat = Some(heartbeat((1, 1)));
     assert_eq!(planner().next_action(&seen), None);
@@ -269,7 +277,7 @@ fn leadership_is_transferred_to_a_healthy_senior_but_not_too_often() {
     set_heartbeat_age(&mut unresponsive, 2, 3);
     assert_eq!(planner.next_action(&unresponsive), None);
     assert_eq!(
-        planner.healthy_since, None,
+        planner.leadership.healthy_since, None,
         "the healthy period starts over"
     );
     let draining = |second| {

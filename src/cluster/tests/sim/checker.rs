@@ -51,6 +51,8 @@ struct History {
     min_index: u64,
     /// `Down` commands that were proposed while the node was still serving, with its host.
     down_while_serving: HashMap<RequestId, usize>,
+    /// The node that has been told that it is its turn for maintenance.
+    turn: Option<Uuid>,
     violations: Vec<String>,
     trace: Option<Vec<String>>,
     counts: BTreeMap<&'static str, u64>,
@@ -193,6 +195,19 @@ impl Checker {
         {
             history.report(format!("{host} announced its stop but is still up"));
         }
+    }
+
+    /// A node has got its turn for maintenance, which no other may have.
+    pub(crate) fn turn_started(&self, node: Uuid) {
+        let mut history = self.history();
+        history.count("turns");
+        if let Some(other) = history.turn.replace(node) {
+            history.report(format!("{node} got its turn during that of {other}"));
+        }
+    }
+
+    pub(crate) fn turn_finished(&self) {
+        self.history().turn = None;
     }
 
     /// The newest incarnation that has ended.

@@ -168,6 +168,13 @@ impl Client {
         let fine = match (command, outcome) {
             (_, Ok(_)) => true,
             (Command::Sessions(_), Err(Refusal::NodeNotUp(_))) => true,
+            (
+                Command::Nodes(nodes::Command::BeginMaintenance(_)),
+                Err(Refusal::PreconditionFailed),
+            ) => {
+                self.checker.count("turns refused");
+                true
+            }
             (_, Err(_)) => false,
         };
         if !fine {

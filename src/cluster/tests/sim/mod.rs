@@ -6,6 +6,7 @@
 //! ```text
 //! simulation   runs many seeds                   run        one simulation: plan, faults, final checks
 //! nemesis      injects faults                    operator   removes nodes
+//! maintenance  restarts nodes in turn            placement  checks voters and leader by zone
 //! clients      read and write meanwhile          checker    reports broken invariants
 //! world        hosts with their disks            server     a process with all the cluster code
 //! process      implements the traits of          machine    Raft's state machine
@@ -24,9 +25,11 @@ mod disk;
 mod flag;
 mod link;
 mod machine;
+mod maintenance;
 mod nemesis;
 mod net;
 mod operator;
+mod placement;
 mod process;
 mod rng;
 mod run;

@@ -8,7 +8,7 @@ use super::net::Faults;
 use super::runtime::SimRuntime;
 use super::types::now;
 use super::world::World;
-use crate::raft_group::RaftClient;
+use crate::raft_group::{MembershipChange, RaftClient, RaftMember};
 
 /// How long a fault lasts, in milliseconds.
 const FAULT_MS: std::ops::Range<u64> = 300..13_000;
@@ -53,7 +53,8 @@ async fn heal(world: &World) {
 async fn inject_fault(world: &World) {
     let hosts: Vec<usize> = world.hosts().iter().map(|host| host.number).collect();
     let target = *world.rng.pick(&hosts);
-    match world.rng.within(0..12) {
+    let zone = world.hosts()[target].zone.clone();
+    match world.rng.within(0..if zone.is_some() { 17 } else { 12 }) {
         0 => isolate(
             world,
             "the leader is isolated",
@@ -92,7 +93,27 @@ async fn inject_fault(world: &World) {
                 target
             },
         ),
-        _ => flaky(world, &hosts),
+        11 => flaky(world, &hosts),
+        12 | 13 => {
+            let lost = world.hosts().into_iter().filter(|host| host.zone == zone);
+            world.checker.count("zones lost");
+            crash(world, &Vec::from_iter(lost.map(|host| host.number)));
+        }
+        _ => interrupt_swap(world, target).await,
+    }
+}
+
+/// Crashes a host, and then the leader as soon as it has begun to change the membership.
+async fn interrupt_swap(world: &World, target: usize) {
+    crash(world, &[target]);
+    let until = now() + Duration::from_millis(FAULT_MS.end);
+    while now() < until {
+        if let Some(leader) = leader_host(world).and_then(|host| world.net.at(host))
+            && leader.process.raft_status().change != MembershipChange::None
+        {
+            return crash(world, &[leader.process.host]);
+        }
+        SimRuntime::sleep(Duration::from_millis(5)).await;
     }
 }
 

@@ -418,9 +418,19 @@ impl RaftMember for Process {
             .map_err(|error| error.to_string())
     }
 
-    async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), String> {
+    async fn change(
+        &self,
+        change: ChangeMembers<NodeId, BasicNode>,
+        retain: bool,
+    ) -> Result<(), String> {
+        if retain {
+            self.checker.count(match change {
+                ChangeMembers::ReplaceAllVoters(_) => "swaps",
+                _ => "interrupted changes with zones",
+            });
+        }
         self.raft()
-            .change_membership(change, false)
+            .change_membership(change, retain)
             .await
             .map(drop)
             .map_err(|error| error.to_string())

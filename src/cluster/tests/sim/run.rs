@@ -15,7 +15,7 @@ use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
-use super::{nemesis, operator};
+use super::{maintenance, nemesis, operator, placement};
 use crate::membership::plan::{MAX_VOTERS, Timeouts};
 use crate::raft_group::{RaftClient, RaftMember};
 
@@ -42,6 +42,10 @@ pub(crate) enum Formats {
 pub(crate) struct Plan {
     setup: Setup,
     late_joiners: u64,
+    /// Whether each host is in one of three zones. Then there are learners too.
+    has_zones: bool,
+    /// Whether all hosts are restarted in turn.
+    has_maintenance: bool,
     formats: Formats,
     /// How many nodes the operator removes.
     removals: u64,
@@ -64,21 +68,31 @@ impl Plan {
                 fence: ms(lease),
                 down: ms(down),
                 transfer,
+                swap: rng.time(2000..8000),
                 remove: None,
             },
             snapshot_after: rng.within(40..600),
             retained_entries: rng.within(0..100),
         };
+        let formats = *rng.pick(&[
+            Formats::New,
+            Formats::New,
+            Formats::OneOld,
+            Formats::AllOld,
+            Formats::OldJoins,
+        ]);
+        // An old node that joins is never upgraded, so zones would have no effect.
+        let has_zones = formats != Formats::OldJoins && rng.one_in(3);
         Self {
             setup,
-            late_joiners: if rng.one_in(2) { 0 } else { rng.within(1..4) },
-            formats: *rng.pick(&[
-                Formats::New,
-                Formats::New,
-                Formats::OneOld,
-                Formats::AllOld,
-                Formats::OldJoins,
-            ]),
+            late_joiners: match has_zones {
+                true => rng.within(3..5),
+                false if rng.one_in(2) => 0,
+                false => rng.within(1..4),
+            },
+            has_zones,
+            has_maintenance: formats == Formats::New && rng.one_in(2),
+            formats,
             removals: rng.within(0..3),
             clients: rng.within(2..5),
             fault_duration: rng.time(20_000..45_000),
@@ -141,6 +155,9 @@ async fn run(rng: Rng, checker: Checker) {
     }
     let replaced = SimRuntime::spawn(upgrade_old_nodes(world.clone(), plan.clone()));
     let removals = SimRuntime::spawn(operator::run(world.clone(), plan.removals));
+    let playbook = plan
+        .has_maintenance
+        .then(|| SimRuntime::spawn(maintenance::run(world.clone(), client.clone())));
     nemesis::run(world.clone(), now() + plan.fault_duration).await;
     if SimRuntime::timeout(RECOVERY_TIMEOUT, removals)
         .await
@@ -154,8 +171,22 @@ async fn run(rng: Rng, checker: Checker) {
     {
         world.checker.report("old releases are not replaced");
     }
+    if let Some(playbook) = playbook
+        && SimRuntime::timeout(RECOVERY_TIMEOUT, playbook)
+            .await
+            .is_err()
+    {
+        world.checker.report("the maintenance does not end");
+    }
     recover(&world, hosts).await;
+    // A turn may have been granted after its client had given up.
+    maintenance::end(&world, &client, None).await;
     settle(&world, &client).await;
+    if plan.has_zones && !world.checker.has_violations() {
+        placement::check(&world, &client, plan.setup.timeouts).await;
+        recover(&world, hosts).await;
+        compare(&world).await;
+    }
 }
 
 /// Starts three nodes that form the cluster, and others that join later. Returns the total number
@@ -168,11 +199,15 @@ async fn form(world: &World, plan: &Plan) -> usize {
     };
     let count = 3 + usize::try_from(later).unwrap();
     for host in 0..count {
-        world.add(plan.newest(host));
+        let zone = plan
+            .has_zones
+            .then(|| format!("z{}", world.rng.within(0..3)));
+        world.add(plan.newest(host), zone);
     }
     world.bootstrap(0).await;
     for host in 1..count {
-        let (world, after) = (world.clone(), if host < 3 { 0..1500 } else { 0..40_000 });
+        let is_early = host < 3 || (plan.has_zones && host < 6);
+        let (world, after) = (world.clone(), if is_early { 0..1500 } else { 0..40_000 });
         drop(SimRuntime::spawn(async move {
             SimRuntime::sleep(world.rng.time(after)).await;
             world.join(host).await;

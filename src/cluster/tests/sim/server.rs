@@ -34,7 +34,7 @@ pub(crate) struct Server {
     pub reads: Reads<Process>,
     /// The address at which other nodes reach it.
     pub advertise: String,
-    admin: MembershipAdmin<Process>,
+    pub admin: MembershipAdmin<Process>,
 }
 
 /// The settings that all nodes share.

@@ -19,7 +19,7 @@ const FEW_SEEDS: u64 = 6;
 const TRACE_TAIL_LINES: usize = 80;
 
 /// Events that dozens of simulations must contain. Without them the runs would prove nothing.
-const EXPECTED_EVENTS: [&str; 25] = [
+const EXPECTED_EVENTS: [&str; 32] = [
     "ups",
     "downs",
     "downs of ended incarnations",
@@ -45,6 +45,13 @@ const EXPECTED_EVENTS: [&str; 25] = [
     "retries in the log",
     "writes asked again",
     "the senior leads",
+    "turns",
+    "turns refused",
+    "swaps",
+    "zones lost",
+    "lost voters swapped",
+    "lasting transfers",
+    "leaders in their zone",
 ];
 
 fn number(variable: &str) -> Option<u64> {

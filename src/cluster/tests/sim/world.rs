@@ -28,6 +28,7 @@ pub(crate) struct Host {
     pub number: usize,
     pub disk: Disk,
     pub uuid: Uuid,
+    pub zone: Option<String>,
     /// Its Raft id, after it has joined.
     pub node: Option<NodeId>,
     /// The newest format that its release reads.
@@ -71,7 +72,7 @@ impl World {
     }
 
     /// Adds a host whose release reads formats up to `newest`. It has not joined yet.
-    pub(crate) fn add(&self, newest: u8) -> usize {
+    pub(crate) fn add(&self, newest: u8, zone: Option<String>) -> usize {
         let mut hosts = self.hosts.lock().unwrap();
         let number = hosts.len();
         let (disk, uuid) = (Disk::new(self.rng.fork()), self.rng.uuid());
@@ -81,6 +82,7 @@ impl World {
             uuid,
             node: None,
             newest,
+            zone,
             refused: false,
             starts: 0,
         });
@@ -172,6 +174,7 @@ impl World {
             uuid: me.uuid,
             host: format!("h{host}"),
             address: None,
+            zone: me.zone.clone(),
             formats: (formats::OLDEST, me.newest),
             certificate_overrides: Vec::new(),
             config: None,

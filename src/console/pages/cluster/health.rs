@@ -19,6 +19,7 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
                 span class={ "dot " (class(verdict.severity())) } aria-hidden="true" {}
                 span { (prose(&verdict.headline())) }
             }
+            @if let Some(zones) = &verdict.zones { p { (zones.summary()) } }
         }))
         (call.block("warnings", html! {
             @for problem in &verdict.problems {
@@ -82,17 +83,7 @@ pub(crate) fn next_to_restart<'o>(
         );
     }
     let verdict = call.service().cluster.verdict(overview);
-    let candidate = |member: &MemberStatus| Candidate {
-        seniority: member
-            .seniority
-            .and_then(|seniority| u64::try_from(seniority).ok()),
-        voter: member.voter,
-        reachable: member.report.is_some(),
-        draining: member.report.as_ref().is_some_and(|own| own.draining),
-        lag: member.report.as_ref().map_or(0, |own| own.lag),
-        is_impaired: verdict.impairs(member.id),
-    };
-    let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
+    let candidates = Candidate::all(overview, &verdict);
     match restart::next(&candidates, overview.leader.is_some()) {
         Ok(at) => Ok(&members[at]),
         Err(RestartBlocker::Node(at, reason)) => {

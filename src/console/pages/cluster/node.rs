@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::join3;
-use hearth_service::cluster::{MemberStatus, Overview};
+use hearth_service::cluster::maintenance::{Deadline, DrainOutcome};
+use hearth_service::cluster::{MemberStatus, NodeId, Overview};
 use maud::{Markup, html};
 use tokio::time::timeout;
 
@@ -28,6 +29,10 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let member = found.ok_or_else(|| PageError::not_found("node", id))?;
     if call.query.get("do") == "remove" && call.may_send("node", "remove") {
         return Ok(confirm_removal(call, member));
+    }
+    if call.query.get("do") == "drain" && call.may_send("node", "drain") {
+        let blocker = call.service().cluster.restart_blocker(&overview, member.id);
+        return Ok(confirm_drain(call, member.id, &member.name, blocker));
     }
     let (warnings, certificate, charts) = join3(
         logs::of_node(call, member),
@@ -64,6 +69,11 @@ fn details(call: &Call, member: &MemberStatus) -> Markup {
         dl.facts {
             div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none (standalone)")) } }
             div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "down" } } }
+            @if let Some(maintenance) = member.maintenance {
+                div { dt { "In maintenance since" } dd { (time(maintenance.since)) } }
+                div { dt { "Due back" } dd { (time(maintenance.deadline)) } }
+            }
+            @if let Some(zone) = &member.zone { div { dt { "Zone" } dd { (zone) } } }
             div { dt { "Seniority" } dd { (member.seniority.map_or_else(|| "–".into(), |seniority| seniority.to_string())) } }
             div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             @if let Some(own) = report {
@@ -127,15 +137,47 @@ fn actions(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     let id = member.id.to_string();
     let node = [("node", id.as_str())];
     let is_leader = overview.leader == Some(member.id);
-    let is_drained = member.report.as_ref().is_some_and(|own| own.draining);
+    let is_drained = member.is_draining() || member.maintenance.is_some();
     html! {
         div.tools {
             @if member.voter && !is_leader && member.report.is_some() { (call.action_button("node", "lead", &node, "Make leader")) }
             @if is_leader && overview.members.len() > 1 { (call.action_button("node", "hand-over", &node, "Transfer leadership")) }
-            @if is_drained { (call.action_button("node", "undrain", &node, "Undrain")) } @else if member.report.is_some() { (call.action_button("node", "drain", &node, "Drain for a restart")) }
+            @if is_drained { (call.action_button("node", "undrain", &node, "Undrain")) } @else if member.report.is_some() && call.may_send("node", "drain") { a.button href={ "node?id=" (id) "&do=drain" } { "Drain for a restart…" } }
             @if overview.members.len() > 1 && call.may_send("node", "remove") { a.button.end href={ "node?id=" (id) "&do=remove" } { "Remove from the cluster…" } }
         }
     }
+}
+
+fn confirm_drain(call: &Call, id: NodeId, name: &str, blocker: Option<String>) -> PageContent {
+    let main = html! {
+        h1 { "Drain " (name) "?" }
+        @if let Some(reason) = &blocker {
+            p.notice.bad { span { b { "The cluster cannot spare " (name) " now:" } " " (prose(reason)) "." } }
+        }
+        p { "Load balancers send no new requests to the node until you restart or undrain it. If no other node is ready, that includes this console." }
+        form.form method="post" action="node" {
+            (call.hidden_fields("drain"))
+            input type="hidden" name="node" value=(id);
+            label for="deadline" { "Due back within, such as 45m or 2h" }
+            input id="deadline" name="deadline" required value=(call.form.find("deadline").unwrap_or(Deadline::DEFAULT));
+            @if blocker.is_some() {
+                input type="hidden" name="anyway" value="yes";
+                (call.button("danger", &format!("Drain {name} anyway")))
+            } @else {
+                (call.button("main", &format!("Drain {name}")))
+            }
+            " " a.button href={ "node?id=" (id) } { "Cancel" }
+        }
+    };
+    PageContent::new(format!("Drain {name}"), main)
+}
+
+fn drain_message(outcome: &DrainOutcome, state: &str) -> String {
+    let mut message = format!("{} is {state}.", outcome.name);
+    for warning in &outcome.warnings {
+        message += &format!(" Warning: {warning}.");
+    }
+    message
 }
 
 fn confirm_removal(call: &Call, member: &MemberStatus) -> PageContent {
@@ -176,17 +218,22 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             FormOutcome::flash(page, format!("Node {leader} is now the leader."))
         }
         "drain" => {
-            service.cluster.drain_node(&caller, node, true).await?;
-            FormOutcome::flash(
-                page,
-                format!(
-                    "{node_name} is drained: load balancers send new requests elsewhere. Restart it now."
-                ),
-            )
+            let deadline = Deadline::parse(call.form.find("deadline").map(str::trim))?;
+            // The cluster may have changed since the question was asked.
+            let current = service.cluster.overview(false).await;
+            let blocker = service.cluster.restart_blocker(&current, id);
+            if blocker.is_some() && call.form.find("anyway").is_none() {
+                return Ok(FormOutcome::Render(confirm_drain(
+                    call, id, &node_name, blocker,
+                )));
+            }
+            let outcome = service.cluster.drain(&caller, node, deadline).await?;
+            let state = "drained: load balancers send new requests elsewhere";
+            FormOutcome::flash(page, drain_message(&outcome, state))
         }
         "undrain" => {
-            service.cluster.drain_node(&caller, node, false).await?;
-            FormOutcome::flash(page, format!("{node_name} is back in service."))
+            let outcome = service.cluster.undrain(&caller, node).await?;
+            FormOutcome::flash(page, drain_message(&outcome, "undrained"))
         }
         "remove" if call.form.get("typed").trim() != node_name => {
             return Err(PageError::invalid(format!(

@@ -90,6 +90,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
         tr id=(call.row(id("node"))) {
             (call.cell(&id("name"), "", html! {
                 a.keep href={ "node?id=" (member.id) } { b { (display_name(member)) } }
+                @if let Some(zone) = &member.zone { " " span.tag { "zone " (zone) } }
                 @if member.seniority == Some(1) { " " span.tag { "senior member" } }
             }))
             (call.cell(&id("state"), "keep", state(overview, member)))
@@ -115,6 +116,7 @@ pub(crate) fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     let is_leader = overview.leader == Some(member.id);
     let (class, sign, text) = match &member.report {
         None if member.waiting.is_some() => ("bad", "■", "awaiting repair"),
+        None if member.maintenance.is_some() => ("warn", "▲", "in maintenance"),
         None if member.seniority.is_none() => ("bad", "■", "down"),
         None => ("bad", "■", "unreachable"),
         Some(own) if own.draining => ("warn", "▲", "drained"),

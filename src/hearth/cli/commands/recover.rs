@@ -96,7 +96,7 @@ impl Recover {
         let me = node.identity().node_id;
         let cluster = block_on(node.recover())?;
         print_stdout(&format!(
-            "node {me} is now the only member of cluster {cluster}. Start it as usual, wait until it is ready, then start the other nodes with empty data directories. This node may be missing uploaded files, so keep the `files` directories of the other nodes until `hearth cluster status` reports none as lost\n"
+            "node {me} is now the only member of cluster {cluster}. Start it as usual, wait until it is ready, then start the other nodes with empty data directories. This node may be missing uploaded files, so keep the `files` directories of the other nodes until `hearth cluster status` reports none as lost. Take the lost nodes out of the load balancer: if they return with their data, they can serve as a second cluster\n"
         ))
     }
 

@@ -29,13 +29,14 @@ impl Restore {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let mut records = self.source.open("restoring")?;
         let (index, time) = (records.head().index, records.head().time.to_stamp());
+        let source = records.head().cluster;
         let mut unsent = 0;
         let kept = records.by_ref().filter(|record| {
             let is_left_out = !self.resend_queued && record.as_ref().is_ok_and(is_queued_stanza);
             unsent += u64::from(is_left_out);
             !is_left_out
         });
-        let cluster = restore(&self.data_dir, index, kept);
+        let cluster = restore(&self.data_dir, source, index, kept);
         let cluster = cluster.map_err(|error| match error {
             RestoreError::Backup(error) => self.source.named(&error),
             error => error.into(),

@@ -76,6 +76,9 @@ struct ClusterSettings {
     /// Address at which other nodes reach this one [default: the listen address].
     #[arg(long, value_name = "HOST:PORT")]
     cluster_advertise: Option<String>,
+    /// Site or availability zone of this node. Voters are spread over the zones.
+    #[arg(long, value_name = "NAME")]
+    cluster_zone: Option<String>,
     /// Nodes to contact when joining. Use the same list everywhere; the alphabetically first one
     /// creates the cluster.
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',')]
@@ -93,6 +96,7 @@ impl ClusterSettings {
     fn apply_to(self, cluster: &mut Cluster) {
         cluster.listen = self.cluster_listen.or(cluster.listen);
         cluster.advertise = self.cluster_advertise.or(cluster.advertise.take());
+        cluster.zone = self.cluster_zone.or(cluster.zone.take());
         cluster.bootstrap_expect = self
             .cluster_bootstrap_expect
             .unwrap_or(cluster.bootstrap_expect);

@@ -3,7 +3,7 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::{Resource, integrity, next, report, status};
+use super::{Resource, drain, integrity, next, report, status};
 use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
@@ -63,20 +63,12 @@ static VERBS: &[Verb] = &[
     .run(test_notification),
     verb(
         "transfer",
-        "Transfer leadership to another voter",
+        "Transfer leadership to another voter, which keeps it until it fails, restarts or is drained",
         post("/cluster/transfer").own(),
     )
     .run(transfer),
-    verb(
-        "drain",
-        "Prepare a node for shutdown: load balancers stop using it, and it gives up leadership",
-        post("/cluster/drain").own(),
-    ),
-    verb(
-        "undrain",
-        "Return a drained node to service without a restart",
-        delete("/cluster/drain").own(),
-    ),
+    drain::DRAIN,
+    drain::UNDRAIN,
     verb("compact", "Remove expired, deleted and erased data from the disks of all nodes now", post("/cluster/compact").own()).run(compact),
     integrity::SCRUB,
     integrity::LOSSES,

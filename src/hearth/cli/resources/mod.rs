@@ -9,6 +9,7 @@ mod communication_rules;
 mod components;
 mod csv_import;
 mod directory;
+mod drain;
 mod federation;
 mod files;
 mod groups;

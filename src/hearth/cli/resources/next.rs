@@ -113,20 +113,20 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
         voter: node["voter"] == true,
         reachable: node["reachable"] == true,
         draining: node["draining"] == true,
+        in_maintenance: node["maintenance"].is_object(),
         lag: node["lag"].as_u64().unwrap_or(0),
         is_impaired: is_impaired(node),
     };
     let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
     match restart::next(&candidates, !overview["leader"].is_null()) {
         Ok(at) => Choice::Node(nodes[at].clone()),
-        Err(RestartBlocker::NoLeader) => Choice::NotNow("the cluster has no leader".into()),
-        Err(RestartBlocker::Node(at, reason)) => Choice::NotNow(format!(
-            "no node can be restarted now: {} {reason}",
-            node_name(&nodes[at], "id")
-        )),
-        Err(RestartBlocker::TooFewVoters(voters)) => Choice::NotNow(format!(
-            "any restart causes downtime: a rolling restart needs 3 voters, and the cluster has {voters}"
-        )),
+        Err(blocker) => {
+            let reason = blocker.describe(|at| node_name(&nodes[at], "id"));
+            Choice::NotNow(match blocker {
+                RestartBlocker::Node(..) => format!("no node can be restarted now: {reason}"),
+                _ => reason,
+            })
+        }
     }
 }
 
@@ -174,6 +174,7 @@ mod tests {
             ("up", json!(false)),
             ("reachable", json!(false)),
             ("draining", json!(true)),
+            ("maintenance", json!({ "overdue": true })),
             ("lag", json!(MAX_LAG + 1)),
             ("voter", json!(false)),
         ] {

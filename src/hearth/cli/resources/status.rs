@@ -87,6 +87,7 @@ fn verdict_for_older_release(overview: &Value) -> Verdict {
         id: node["id"].as_u64().unwrap_or_default(),
         obstacle: None,
         waiting: None,
+        in_maintenance: false,
         name,
         voter: node["voter"] == true,
         reachable: node["reachable"] == true,
@@ -129,11 +130,39 @@ fn show(
     ];
     let lines =
         lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
-    let output_text = format!("{summary}\n{}", lines.concat());
+    let output_text = format!("{summary}\n{}{}", lines.concat(), zone_lines(overview));
     shell.output.copy(output_text.as_bytes())?;
     shell
         .output
         .list(overview["nodes"].to_string().as_bytes(), verb.columns)
+}
+
+/// Whether a zone may fail, and the nodes of each zone. Empty in a cluster without zones.
+fn zone_lines(overview: &Value) -> String {
+    let Some(summary) = overview["zoneSummary"].as_str() else {
+        return String::new();
+    };
+    let list = |field: &str| overview[field].as_array().into_iter().flatten();
+    let mut lines = vec![format!("zones      {summary}\n")];
+    for zone in list("zones").map(|zone| &zone["name"]) {
+        let nodes = list("nodes").filter(|node| node["zone"] == *zone);
+        let nodes = nodes.map(|node| {
+            node_name(node, "id")
+                + if node["voter"] == true {
+                    ""
+                } else {
+                    " (learner)"
+                }
+        });
+        let role = if overview["leaderZone"] == *zone {
+            " (leader zone)"
+        } else {
+            ""
+        };
+        let (zone, nodes) = (text("", zone), Vec::from_iter(nodes).join(", "));
+        lines.push(format!("           {zone}{role}: {nodes}\n"));
+    }
+    lines.concat()
 }
 
 fn name_of(overview: &Value, id: &Value) -> Option<String> {

@@ -284,9 +284,17 @@ async fn form(
             tracing::info!("creating a cluster");
             Ok((None, awaited))
         }
-        BootstrapOutcome::Joined { cluster, node } => {
+        BootstrapOutcome::Joined {
+            cluster,
+            node,
+            predecessors,
+        } => {
             tracing::info!(%cluster, node, "joined a cluster");
-            Ok((Some(Identity::joined(cluster, node, joining_node.uuid)), 0))
+            let identity = Identity {
+                predecessors,
+                ..Identity::joined(cluster, node, joining_node.uuid)
+            };
+            Ok((Some(identity), 0))
         }
     }
 }

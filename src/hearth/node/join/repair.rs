@@ -134,7 +134,7 @@ fn is_log_due(logged: &mut Option<Instant>) -> bool {
     is_due
 }
 
-/// Whether the identity, which the other seeds contradict, is also contradicted by the node's own log. Changes nothing.
+/// Whether the identity, which a seed claims too, is contradicted by the node's own log. Changes nothing.
 pub(super) async fn find_damage(dir: &Path) -> Option<OpenError> {
     let opened = match StoppedNode::open(dir) {
         Ok(node) => node.close().await,

@@ -42,8 +42,8 @@ const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Aud
     Jobs::Begin Jobs::Start Jobs::RunNextChunk Jobs::Stop Jobs::Delete Keys::Rotate Keys::Delete Keys::Touch \
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
     Messages::Purge Messages::UnlistBefore CommunicationRules::Update CommunicationRules::Delete SharedBookmarks::Delete \
-    Nodes::AcceptLoss Nodes::PinState Nodes::RaiseFormat Nodes::RecordBackup Nodes::SetRetention Properties::SetAdminRole PubSub::Unsubscribe \
-    Rooms::Revoke Rooms::Expire Rooms::ExpireLostOccupants Rosters::Remove \
+    Nodes::AcceptLoss Nodes::PinLeader Nodes::SetZone Nodes::PinState Nodes::RaiseFormat Nodes::RecordBackup Nodes::SetRetention Properties::SetAdminRole PubSub::Unsubscribe \
+    Nodes::BeginMaintenance Nodes::EndMaintenance Rooms::Revoke Rooms::Expire Rooms::ExpireLostOccupants Rosters::Remove \
     Sessions::Open Sessions::Detach Sessions::Resume Sessions::SetCarbons Sessions::Replace \
     Sessions::CloseReplaced Sessions::Move Sessions::CloseUnreachable \
     Users::UpgradeHash Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \

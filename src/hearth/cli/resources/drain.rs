@@ -1,0 +1,134 @@
+//! `hearth cluster drain` and `undrain`.
+
+use std::time::{Duration, Instant};
+
+use clap::{Arg, ArgMatches, value_parser};
+use hearth_base::clock::Timestamp;
+use hearth_cluster::restart::TURNS_UNSUPPORTED;
+use hearth_state::FormatRules;
+use serde_json::Value;
+
+use super::cluster::{OVERVIEW, node_name};
+use crate::cli::arguments::query_id;
+use crate::cli::client::{ApiRequest, ApiResponse};
+use crate::cli::failure::Refusal;
+use crate::cli::request::{self, build_request, path};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{Verb, delete, post, verb};
+use crate::cli::{Failure, Status, refusal};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const WAIT: &str = "wait";
+const IF_SAFE: &str = "ifSafe";
+
+pub(super) const DRAIN: Verb = verb(
+    "drain",
+    "Prepare a node for shutdown: load balancers stop using it, and it gives up leadership",
+    post("/cluster/drain").own(),
+)
+.more(arguments)
+.run(drain);
+
+pub(super) const UNDRAIN: Verb = verb(
+    "undrain",
+    "Return a drained node to service without a restart",
+    delete("/cluster/drain").own(),
+)
+.run(undrain);
+
+fn arguments() -> Vec<Arg> {
+    let wait = Arg::new(WAIT)
+        .long("wait")
+        .value_name("SECONDS")
+        .num_args(0..=1)
+        .require_equals(true)
+        .default_missing_value("3600")
+        .value_parser(value_parser!(u64))
+        .help("Wait for the node's turn and until it is safe to stop, for at most SECONDS [default: 3600]");
+    vec![wait]
+}
+
+fn drain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let once = matches.get_flag(&query_id(IF_SAFE)).then_some(0);
+    let Some(seconds) = matches.get_one::<u64>(WAIT).copied().or(once) else {
+        return show(shell, request::fetch(shell, verb, matches)?, "drained");
+    };
+    let (since, limit) = (Instant::now(), Duration::from_secs(seconds));
+    let has_time = || since.elapsed() < limit;
+    let request = retry(shell, has_time, || turn_request(shell, verb, matches))?;
+    let response = retry(shell, has_time, || shell.client.execute(&request))?;
+    show(shell, response, "drained and can be stopped now")
+}
+
+fn undrain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    show(shell, request::fetch(shell, verb, matches)?, "undrained")
+}
+
+/// The request always names its node, because each attempt may reach another one.
+fn turn_request(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<ApiRequest, Failure> {
+    let overview: Value = shell.client.get(&path(OVERVIEW, |_| None)?)?.json()?;
+    // An older release would ignore the condition, and drain the node at once.
+    let format = serde_json::from_value(overview["format"].clone())?;
+    if !FormatRules::of(format).records_maintenance() {
+        return Err(TURNS_UNSUPPORTED.into());
+    }
+    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    request.path += &request::query_without(verb.target, matches, &[IF_SAFE])?;
+    if request::text(matches, &query_id("node")).is_none() {
+        request = request.with(&format!("node={}", overview["nodeId"]));
+    }
+    Ok(request.with(&format!("{IF_SAFE}=true")))
+}
+
+/// Repeats an attempt while it is another node's turn or no node answers, and prints each new reason.
+fn retry<T>(
+    shell: &CommandContext,
+    has_time: impl Fn() -> bool,
+    attempt: impl Fn() -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let mut last_reason = String::new();
+    loop {
+        let failure = match attempt() {
+            Ok(done) => return Ok(done),
+            Err(failure) => failure,
+        };
+        let status = failure.downcast_ref::<Refusal>().map(|one| one.status);
+        if !matches!(status, Some(Status::Unavailable | Status::Conflict)) {
+            return Err(failure);
+        }
+        let reason = failure.to_string();
+        if !has_time() {
+            return Err(refusal(Status::Unavailable, reason));
+        }
+        if reason != last_reason && !shell.output.is_quiet() {
+            eprintln!("hearth: waiting: {reason}");
+        }
+        last_reason = reason;
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+fn show(shell: &CommandContext, response: ApiResponse, state: &str) -> Result<(), Failure> {
+    let body = response.text()?;
+    if body.is_empty() {
+        eprintln!("hearth: {state} through an older release, which records no maintenance");
+        return Ok(());
+    }
+    let outcome: Value = serde_json::from_str(&body)?;
+    let warnings = outcome["warnings"].as_array().into_iter().flatten();
+    for warning in warnings.filter_map(Value::as_str) {
+        eprintln!("hearth: warning: {warning}");
+    }
+    if !shell.output.is_human_readable() {
+        return shell.output.record_or_field(body.as_bytes(), "name");
+    }
+    let mut line = format!("{} is {state}", node_name(&outcome, "node"));
+    if let Some(deadline) = outcome["deadlineTime"].as_i64() {
+        line += &format!("; it is due back by {}", Timestamp(deadline).to_stamp());
+    }
+    shell.output.copy(line.as_bytes())
+}
