@@ -25,7 +25,8 @@ put 644 deploy/debian/needrestart.conf etc/needrestart/conf.d/hearth.conf
 put 644 deploy/debian/copyright usr/share/doc/hearth/copyright
 deploy/notices.py | gzip -9n >"$doc/THIRD-PARTY-NOTICES.gz"
 put 644 deploy/debian/lintian-overrides usr/share/lintian/overrides/hearth
-for example in haproxy.cfg grafana.json alerts.yml; do
+put 755 deploy/balancer-config.sh usr/share/doc/hearth/examples/balancer-config.sh
+for example in haproxy.cfg nginx.conf grafana.json alerts.yml; do
     put 644 "deploy/$example" "usr/share/doc/hearth/examples/$example"
 done
 

@@ -1,1 +1,1 @@
-"""Tests of the shipped HAProxy configuration, packages, Helm chart and Kubernetes manifests."""
+"""Tests of the shipped HAProxy and nginx configurations, packages, Helm chart and Kubernetes manifests."""

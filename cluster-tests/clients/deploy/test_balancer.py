@@ -1,9 +1,12 @@
-"""The shipped HAProxy configuration spreads clients over the nodes, and closes connections only to a frozen node."""
+"""The shipped HAProxy and nginx configurations spread clients over the ready nodes. HAProxy also closes connections to a frozen one."""
 
 import contextlib
+import http.server
 import select
 import socket
 import ssl
+import subprocess
+import threading
 import time
 import types
 
@@ -11,20 +14,27 @@ import pytest
 import requests
 
 from harness.certificates import Authority
+from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
+from harness.console import Console, text
 from harness.node import DOMAIN, SECRET, Node
-from harness.process import frozen
-from harness.rest import create_user
-from harness.servers.haproxy import TRUSTING, balanced
+from harness.pagination import API, OWN, get
+from harness.paths import BALANCER_CONFIG
+from harness.ports import free_address, free_port
+from harness.process import crash, frozen
+from harness.rest import create_user, node_id
+from harness.servers import haproxy
+from harness.servers.balancers import BALANCERS, each_balancer
+from harness.servers.haproxy import TRUSTING
 from harness.servers.internet import STARTTLS_PORT, TLS_PORT, network_namespace
-from harness.uploads import LISTENER
+from harness.uploads import LISTENER, People, https, put
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.bosh import Session, body
 from harness.xmpp.client import Raw, WebSocket
 from harness.xmpp.stanzas import PING, ask
 
 # The nodes never end a session in these tests, so only the balancer can.
-pytestmark = [pytest.mark.needs("haproxy"), pytest.mark.timing(down_after_ms=200_000, transfer_after_ms=600_000)]
+pytestmark = [pytest.mark.needs(*BALANCERS), pytest.mark.timing(down_after_ms=200_000, transfer_after_ms=600_000)]
 
 
 PORTS = '[web]\nlisten = "127.0.0.1:0"\n[components]\nlisten = "127.0.0.1:0"\n'
@@ -43,13 +53,27 @@ def nodes():
 
 
 @pytest.fixture
-def balancer(nodes):
+def balanced():
+    """Tests without `each_balancer` are about HAProxy's health checks."""
+    return haproxy.balanced
+
+
+@pytest.fixture
+def balancer(nodes, balanced):
     for node in nodes:
         eventually(lambda node=node: node.api("GET", "/system/readiness").ok, "a ready node")
     with balanced(nodes) as balancer:
-        for number in range(3):
+        for number in range(3) if has_statistics(balancer) else ():
             wait_for_status(balancer, number, "UP")
         yield balancer
+
+
+def has_statistics(balancer):
+    return isinstance(balancer, haproxy.Balancer)
+
+
+def answering_nodes(balancer):
+    return {get(balancer, f"{OWN}/cluster").json()["nodeId"] for _ in range(6)}
 
 
 def wait_for_status(balancer, number, status):
@@ -62,6 +86,8 @@ def sessions_per_node(balancer, backend):
 
 def connect_to(balancer, backend, number, connect):
     """Opens connections until the balancer gives one to this node."""
+    if number is None:
+        return connect()
     others = []  # They stay open meanwhile, so that the node gets its turn.
     for _ in range(10):
         before = int(balancer.server(backend, number)["stot"])
@@ -78,12 +104,12 @@ def new_user(node):
     return name
 
 
-def connect_everything(balancer, nodes, number):
-    """XMPP clients on all three transports and an event stream, all at this node."""
+def connect_everything(balancer, nodes, number=None):
+    """XMPP clients on all three transports and an event stream, all at this node if one is given."""
 
     def log_in(way):
         client = WebSocket(balancer) if way == "websocket" else Raw(balancer, way)
-        return (client.start_tls() if way == "starttls" else client).login(new_user(nodes[number]))
+        return (client.start_tls() if way == "starttls" else client).login(new_user(nodes[number or 0]))
 
     def follow():
         stream = socket.create_connection(("127.0.0.1", balancer.ports["rest"]), TIMEOUT)
@@ -196,23 +222,26 @@ def test_a_browser_stays_on_one_node_while_api_requests_are_spread(balancer):
 
 
 @pytest.mark.parametrize(("listener", "backend"), [("api", "bosh"), ("http", "web")])
+@each_balancer
 def test_the_requests_of_a_bosh_session_are_spread_over_the_nodes(balancer, listener, backend):
     session = Session([balancer], listener=listener)
     session.create(wait=0)
     assert [session.post().terminal for _ in range(5)] == [None] * 5
-    assert sessions_per_node(balancer, backend) == [2, 2, 2]
+    if has_statistics(balancer):
+        assert sessions_per_node(balancer, backend) == [2, 2, 2]
 
 
 @pytest.mark.parametrize(("listener", "backend"), [("api", "bosh"), ("http", "web")])
+@each_balancer
 def test_an_aborted_bosh_request_reaches_its_node_and_swallows_no_message(nodes, balancer, listener, backend):
     def open_requests():
-        return sum(int(balancer.server(backend, number)["scur"]) for number in range(3))
+        return sum(int(balancer.server(backend, number)["scur"]) for number in range(3)) if has_statistics(balancer) else 0
 
     sender = Raw(nodes[0], "tls").login(new_user(nodes[0]))
     session = Session([balancer], listener=listener, headers={"X-Forwarded-Proto": "https"}).login(new_user(nodes[0]), wait=5)
     for number in range(3):
-        session.hold().connection.close()
-        start = time.monotonic()
+        held, start = session.hold(), time.monotonic()
+        held.connection.close() if has_statistics(balancer) else held.abort()
         eventually(lambda: open_requests() == 0, "the end of the request")
         assert time.monotonic() - start < 3
         ask(sender.send(f"<message to='{session.jid}' type='chat'><body>{number}</body></message>"), PING)
@@ -220,12 +249,12 @@ def test_an_aborted_bosh_request_reaches_its_node_and_swallows_no_message(nodes,
         session.post(pause=60)  # a fourth request, so that the next round begins at the next node
 
 
-def test_the_https_port_for_browsers_counts_as_encrypted_and_has_no_api(nodes, tmp_path):
+@each_balancer
+def test_the_https_port_for_browsers_counts_as_encrypted_and_has_no_api(nodes, balanced, tmp_path):
     authority = Authority(tmp_path)
     issued, both = authority.issue(), tmp_path / "balancer.pem"
     both.write_text(issued.cert.read_text() + issued.key.read_text())
     with balanced(nodes, both) as balancer:
-        wait_for_status(balancer, 0, "UP")
         secure = f"https://127.0.0.1:{balancer.ports['https']}"
         trust = {"verify": str(authority.root.cert), "timeout": TIMEOUT}
         assert ">PLAIN<" in requests.post(f"{secure}/http-bind/", body(rid=1, to=DOMAIN), **trust).text
@@ -234,31 +263,34 @@ def test_the_https_port_for_browsers_counts_as_encrypted_and_has_no_api(nodes, t
         assert requests.get(f"{secure}/plugins/restapi/v1/users", headers={"Authorization": SECRET}, **trust).status_code == 404
 
 
+@each_balancer
 def test_components_reach_every_node_without_a_proxy_header(balancer):
     for _ in range(3):
         with socket.create_connection(("127.0.0.1", balancer.ports["components"]), TIMEOUT) as stream:
             stream.sendall(f"<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams' to='x.{DOMAIN}'>".encode())
             read_until(stream, b"host-unknown")
-    assert sessions_per_node(balancer, "components") == [1, 1, 1]
+    if has_statistics(balancer):
+        assert sessions_per_node(balancer, "components") == [1, 1, 1]
 
 
 @pytest.fixture
-def federation_balancer(tmp_path):
+def federation_balancer(balanced, tmp_path):
     """In front of one gateway, in a network of their own. The gateway admits one unauthenticated connection per address."""
     listeners = f'listen = "127.0.0.1:{STARTTLS_PORT}"\ntls_listen = "127.0.0.1:{TLS_PORT}"\nca = "{Authority(tmp_path).root.cert}"\n'
     with network_namespace():
         node = Node(f"{TRUSTING}[xmpp]\nlogins_per_address = 1\n[federation]\n{listeners}")
         try:
             node.serving()
+            eventually(lambda: node.api("GET", "/system/readiness").ok, "the gateway")
             node.ports |= {"s2s": STARTTLS_PORT, "s2ss": TLS_PORT}
             with balanced([node] * 3) as balancer:
-                eventually(lambda: all(balancer.server("s2s", number).get("status") == "UP" for number in range(3)), "the gateway")
                 yield balancer
         finally:
             node.kill()
 
 
 @pytest.mark.needs("namespaces")
+@each_balancer
 def test_other_servers_reach_both_federation_ports_with_their_own_addresses(federation_balancer):
     header = f"<stream:stream xmlns='jabber:server' xmlns:stream='http://etherx.jabber.org/streams' to='{DOMAIN}' version='1.0'>"
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -269,4 +301,105 @@ def test_other_servers_reach_both_federation_ports_with_their_own_addresses(fede
             stream = streams.enter_context(tls.wrap_socket(stream) if port == "s2ss" else stream)
             stream.sendall(header.encode())
             read_until(stream, feature)
-    assert [sum(sessions_per_node(federation_balancer, port)) for port in ("s2s", "s2ss")] == [2, 2]
+    if has_statistics(federation_balancer):
+        assert [sum(sessions_per_node(federation_balancer, port)) for port in ("s2s", "s2ss")] == [2, 2]
+
+
+@each_balancer
+def test_every_protocol_passes_but_the_metrics_do_not(nodes, balancer):
+    assert_everything_works(connect_everything(balancer, nodes), nodes[0])
+    assert requests.get(f"{balancer.url}/metrics", timeout=TIMEOUT).status_code == 404
+
+
+@each_balancer
+def test_a_file_is_downloaded(nodes, balanced):
+    url = put(nodes[0], People(), new_user(nodes[0]), "a.jpg", b"picture")
+    with balanced(nodes[:1]) as balancer:
+        balancer.certificate = nodes[0].certificate
+        assert https(balancer, "GET", url).data == b"picture"
+
+
+@each_balancer
+def test_requests_avoid_drained_nodes_and_undrain_works_when_all_are_drained(nodes, balancer):
+    ids = [node_id(node) for node in nodes]
+    eventually(lambda: answering_nodes(balancer) == set(ids), "requests at every node")
+    try:
+        for node in nodes:
+            assert node.api("POST", "/cluster/drain", own=True).ok
+        if has_statistics(balancer):
+            eventually(lambda: requests.get(f"{balancer.url}{API}/users", timeout=TIMEOUT).status_code == 503, "that no node is in service")
+        assert Console(balancer).get("cluster").url.endswith("/cluster")
+        run_cli(balancer, "cluster", "undrain", "--node", ids[1], check=True)
+        eventually(lambda: answering_nodes(balancer) == {ids[1]}, "requests only at the undrained node")
+    finally:
+        for node in nodes:
+            node.api("DELETE", "/cluster/drain", own=True)
+
+
+def test_the_status_is_reachable_without_a_quorum(nodes):
+    with contextlib.ExitStack() as stack:
+        balancers = [stack.enter_context(balanced(nodes)) for balanced in BALANCERS.values()]
+        for node in nodes[1:]:
+            crash(node)
+            stack.callback(node.resume)
+        eventually(lambda: balancers[0].server("nodes", 0)["status"] == "DOWN", "that no node is in service")
+        eventually(lambda: nodes[0].api("GET", "/system/liveness", headers={"X-Hearth-Require-Ready": "1"}).status_code == 503, "the end of the lease")
+        for balancer in balancers:
+            assert "no quorum, this node reaches 1 of 3 voters" in text(Console(balancer).get("cluster"))
+            assert "quorum" in run_cli(balancer, "cluster", "status").stdout
+
+
+@contextlib.contextmanager
+def fake_node(status):
+    """Is always ready, and records the idempotency keys of writes. Without a status, it hangs up on them."""
+    keys = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self, status=200):
+            self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".encode())
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            keys.append(self.headers["Idempotency-Key"])
+            if status:
+                self.do_GET(status)
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+        try:
+            yield types.SimpleNamespace(url=f"http://127.0.0.1:{server.server_port}", ports={}, keys=keys)
+        finally:
+            server.shutdown()
+
+
+@each_balancer
+@pytest.mark.parametrize("failure", [503, None])
+def test_every_attempt_at_a_write_has_the_same_key(balanced, failure):
+    def write(balancer, key=None):
+        return requests.post(f"{balancer.url}{API}/users", "{}", headers={"Idempotency-Key": key}, timeout=TIMEOUT).status_code
+
+    with fake_node(failure) as bad, fake_node(201) as good:
+        with balanced([bad, good]) as balancer:
+            assert [write(balancer, key) for key in (None, None, "mine")] == [201] * 3
+        assert len(set(filter(None, good.keys))) == 3 and good.keys[2] == "mine"
+        assert bad.keys and set(bad.keys) <= set(good.keys)
+        bad.keys.clear()
+        with balanced([bad, bad]) as balancer:
+            assert write(balancer) >= 502
+        assert len(bad.keys) > 2 and len(set(bad.keys)) == 1
+
+
+@each_balancer
+def test_without_any_node_the_error_has_the_format_of_the_api(balanced):
+    with balanced([types.SimpleNamespace(url=f"http://{free_address()}", ports={})]) as balancer:
+        answer = requests.get(f"{balancer.url}{API}/users", timeout=TIMEOUT)
+    assert (answer.status_code, answer.headers["Retry-After"], answer.headers["Content-Type"]) == (503, "1", "application/xml")
+    assert "<message>No node is available</message>" in answer.text
+
+
+@pytest.mark.parametrize("file", ["haproxy.cfg", "nginx.conf"])
+def test_the_script_reproduces_the_shipped_file_and_rejects_a_port(file):
+    command = [BALANCER_CONFIG, file.partition(".")[0]]
+    assert subprocess.check_output([*command, "node1", "node2", "node3"]) == BALANCER_CONFIG.with_name(file).read_bytes()
+    refused = subprocess.run([*command, "node1:9090"], capture_output=True, text=True, check=False)
+    assert (refused.returncode, refused.stdout) == (2, "") and "without a port" in refused.stderr

@@ -87,6 +87,7 @@ NEEDS = {
     ),
     "libfaketime": Need(files=("/usr/lib/*/faketime/libfaketimeMT.so.1",), packages="libfaketime"),
     "mdbook": Need(("mdbook",), advice="install mdBook"),
+    "nginx": Need(("nginx",), ("/etc/nginx/modules-enabled/*-mod-stream.conf",), packages="nginx libnginx-mod-stream"),
     "ngircd": Need(("ngircd",), packages="ngircd"),
     "npm": Need(("node", "npm"), packages="nodejs npm"),
     "otelcol": Need(probe=find_collector, advice="`make collector-test` builds the OpenTelemetry Collector"),

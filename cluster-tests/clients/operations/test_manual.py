@@ -36,6 +36,7 @@ NOT_RUN = {
     "make deb|apt install": ("installs on the host", "tests/deploy/package.rs"),
     "install target/": ("installs on the host", None),
     "systemctl|cat /var/lib/hearth/secrets.toml": ("needs systemd", "tests/deploy/service.rs"),
+    r"\./balancer-config.sh": ("configures the host's load balancer", "clients/deploy/test_balancer.py"),
     "journalctl": ("needs systemd", None),
     "kubectl": ("needs Kubernetes", "clients/deploy/test_kubernetes.py"),
     "helm": ("needs Kubernetes", "clients/deploy/test_helm_install.py"),

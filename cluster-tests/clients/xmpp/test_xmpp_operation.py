@@ -13,7 +13,8 @@ import pytest
 from harness.cluster import start_cluster
 from harness.node import DOMAIN, Node
 from harness.rest import create_user
-from harness.servers.haproxy import TRUSTING, balanced
+from harness.servers.balancers import each_balancer
+from harness.servers.haproxy import TRUSTING
 from harness.waiting import eventually
 from harness.xmpp.client import HEADER, Client, Raw, logged_in
 
@@ -120,9 +121,9 @@ def test_a_proxy_names_the_address_of_the_client(node):
     assert trusting.stop() == 0
 
 
-@pytest.mark.needs("haproxy")
+@each_balancer
 @pytest.mark.parametrize("way", ["starttls", "tls"])
-def test_clients_log_in_through_the_balancer(way):
+def test_clients_log_in_through_the_balancer(way, balanced):
     node = Node(TRUSTING).serving()
     create_user(node, "ann")
     with balanced([node] * 3) as balancer:

@@ -4,15 +4,15 @@ import contextlib
 import csv
 import os
 import subprocess
+import tempfile
 
 import requests
 
 from harness.needs import find_program, require
-from harness.paths import ROOT
+from harness.paths import BALANCER_CONFIG
 from harness.ports import free_ports
-from harness.waiting import TIMEOUT
+from harness.waiting import TIMEOUT, eventually
 
-CONFIG = ROOT / "deploy" / "haproxy.cfg"
 # What its nodes need in their configuration.
 TRUSTING = '[proxies]\ntrusted = ["127.0.0.1"]\n'
 
@@ -34,7 +34,7 @@ class Balancer:
 
 @contextlib.contextmanager
 def balanced(nodes, certificate=None):
-    """Clients connect to what this gives as to a node. There are three places, so one node may be given three times.
+    """Clients connect to what this gives as to a node. One node may be given several times.
 
     It has the ports "http", "components", "s2s" and "s2ss" if the nodes do. `certificate`, a PEM file with its key, adds "https" in
     front of "http".
@@ -44,9 +44,9 @@ def balanced(nodes, certificate=None):
     variables = {"rest": "LISTEN", "stats": "STATS", "files": "FILES", "starttls": "XMPP", "tls": "XMPPS"}
     optional = {"http": "WEB", "components": "COMPONENTS", "s2s": "S2S", "s2ss": "S2SS"}
     variables |= {name: variable for name, variable in optional.items() if name in nodes[0].ports}
-    # Ports that the nodes lack get an unused local one, so that HAProxy does not resolve its default host names.
+    # Ports that the nodes lack get an unused local one instead of the default.
     (unused,) = free_ports(1)
-    at = {f"{variable}_{number}": unused for variable in ("FILES", *optional.values()) for number in (1, 2, 3)}
+    at = {f"{variable}_{number}": unused for variable in ("XMPP", "XMPPS", "FILES", *optional.values()) for number in range(1, len(nodes) + 1)}
     for number, node in enumerate(nodes, 1):
         at[f"NODE_{number}"] = node.url.rsplit(":", 1)[1]
         at |= {f"{variable}_{number}": node.ports[name] for name, variable in variables.items() if name in node.ports}
@@ -57,9 +57,13 @@ def balanced(nodes, certificate=None):
         environment["HEARTH_CERT"] = str(certificate)
     at |= {variable: free[name] for name, variable in variables.items()}
     environment |= {f"HEARTH_{name}": f"127.0.0.1:{port}" for name, port in at.items()}
-    balancer = subprocess.Popen([find_program("haproxy"), "-f", CONFIG], env=environment, stdout=subprocess.DEVNULL)
-    try:
-        yield Balancer({name: free[name] for name in variables})
-    finally:
-        balancer.terminate()
-        balancer.wait(60)
+    with tempfile.NamedTemporaryFile(prefix="hearth-haproxy-") as config:
+        subprocess.run([BALANCER_CONFIG, "haproxy", *["127.0.0.1"] * len(nodes)], stdout=config, check=True)
+        process = subprocess.Popen([find_program("haproxy"), "-f", config.name], env=environment, stdout=subprocess.DEVNULL)
+        try:
+            balancer = Balancer({name: free[name] for name in variables})
+            eventually(lambda: balancer.server("nodes", 0), "the start of HAProxy")
+            yield balancer
+        finally:
+            process.terminate()
+            process.wait(60)
