@@ -97,7 +97,10 @@ fn check(
         return Err(RestartBlocker::TooFewVoters(voters));
     }
     for (at, node) in nodes.iter().enumerate() {
-        let maintenance = node.in_maintenance.then_some("is in maintenance");
+        let maintenance = node.in_maintenance.then_some(match node.draining {
+            true => "is in maintenance until it is restarted or undrained",
+            false => "is in maintenance",
+        });
         if let Some(reason) = maintenance.or(node.unready_reason())
             && Some(at) != except
         {

@@ -234,6 +234,18 @@ mod tests {
     }
 
     #[test]
+    fn a_refused_request_has_not_succeeded() {
+        let ids = [1, 2, 3].map(|number| RequestId(Uuid::from_u128(number)));
+        let mut requests = Requests::default();
+        requests.remember(1, ids[0], Some([1; 16]), Ok(Reply::Done));
+        requests.remember(2, ids[1], Some([1; 16]), Err(Refusal::Banned));
+        assert_eq!(
+            ids.map(|id| requests.has_succeeded(id)),
+            [true, false, false]
+        );
+    }
+
+    #[test]
     fn large_outcomes_are_bounded_in_bytes_and_evict_no_small_one() {
         let id = |number: u64| RequestId(uuid::Uuid::from_u128(number.into()));
         let large = || Ok(Reply::Each(vec![Some(Refusal::Blocked); 10_000]));

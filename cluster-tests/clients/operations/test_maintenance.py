@@ -75,7 +75,7 @@ def test_an_unsafe_drain_succeeds_with_a_warning(cleanup):
     drains = [drain(node) for node in nodes]
     assert [(done.returncode, "not safe" in done.stderr) for done in drains] == [(0, False), (0, True), (0, True)], drains
     eventually(lambda: overview(first)["health"]["summary"].startswith("Critical: no node is ready"), "the finding")
-    run_cli(first, "cluster", "undrain", check=True)
+    assert f"undrain --node {node_name(others[0])}" in run_cli(first, "cluster", "undrain", check=True).stderr
     assert not finding(first, "readiness") and len(in_maintenance(first)) == 2
     for node in others:
         node.kill()
@@ -103,6 +103,8 @@ def test_the_console_asks_before_a_drain(cleanup):
     assert console.post("node", "drain", node=number, deadline="2h", anyway="yes").ok
     planned = overview(node)["nodes"][0]["maintenance"]
     assert planned["deadlineTime"] - planned["startTime"] == 2 * 3600 * 1000 and not is_ready(node)
+    assert drain(node).returncode == 0
+    assert overview(node)["nodes"][0]["maintenance"]["deadlineTime"] > planned["deadlineTime"] - 1000
 
 
 def test_a_recovered_node_is_not_in_maintenance(cleanup):

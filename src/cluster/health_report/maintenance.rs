@@ -30,8 +30,12 @@ impl Verdict {
     }
 
     fn drained(&self, member: &MemberStatus, now: Timestamp) -> Option<Finding> {
+        let advice = format!(
+            "drained; restart it or run `hearth cluster undrain --node {}`",
+            member.name
+        );
         let state = match &member.report {
-            Some(own) if own.draining => "drained; restart it or run `hearth cluster undrain`",
+            Some(own) if own.draining => advice.as_str(),
             Some(_) => "returning to service",
             None => "away",
         };

@@ -211,7 +211,7 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
                 NODE,
                 string(
                     "deadline",
-                    "The time until the node is overdue, such as `2h`; the default is `30m`",
+                    "The time until the node is overdue, such as `2h`; the default is `30m`, or a later deadline that the node already has",
                 ),
                 boolean(
                     "ifSafe",

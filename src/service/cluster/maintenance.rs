@@ -32,6 +32,8 @@ const MAX_DEADLINE_DAYS: u32 = 30;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deadline {
     seconds: u32,
+    /// The default does not shorten a maintenance that has begun.
+    is_default: bool,
 }
 
 impl Deadline {
@@ -40,14 +42,17 @@ impl Deadline {
     /// # Errors
     /// [`Invalid::Cluster`] unless it is a duration within the limit.
     pub fn parse(text: Option<&str>) -> Result<Self, ServiceError> {
-        let text = text.unwrap_or(Self::DEFAULT);
+        let (text, is_default) = (text.unwrap_or(Self::DEFAULT), text.is_none());
         let parse = || {
             let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
             let unit = u32::try_from(unit_seconds(unit)?).ok()?;
             number.parse::<u32>().ok()?.checked_mul(unit)
         };
         match parse().filter(|seconds| (1..=MAX_DEADLINE_DAYS * 24 * 3600).contains(seconds)) {
-            Some(seconds) => Ok(Self { seconds }),
+            Some(seconds) => Ok(Self {
+                seconds,
+                is_default,
+            }),
             None => Err(invalid(format!(
                 "the deadline must be a duration between 1s and {MAX_DEADLINE_DAYS}d, such as 45m or 2h"
             ))),
@@ -231,7 +236,13 @@ impl ClusterManager {
         let maintenance = member.maintenance.as_ref();
         let command = maintenance.map_or(Command::Audit(Audit::WriteEntry), end);
         let warning = self.change(caller, &member, false, command).await?;
-        Ok(self.outcome(member, warning))
+        // A load balancer avoids the drained node, so a request without a name reaches another.
+        let members = self.backend.cluster.members().into_iter();
+        let others = members.filter(|one| node.is_none() && one.maintenance.is_some());
+        let others = others.map(|MemberStatus { name, .. }| {
+            format!("{name} is still in maintenance; to end that, run `hearth cluster undrain --node {name}`")
+        });
+        Ok(self.outcome(member, warning.into_iter().chain(others)))
     }
 
     /// Catches up with the log if there is a quorum, and answers a request that was executed before. A load
@@ -299,10 +310,12 @@ impl ClusterManager {
     }
 
     fn begin(&self, member: &MemberStatus, deadline: Deadline, exclusive: bool) -> Command {
+        let kept = member.maintenance.filter(|_| deadline.is_default);
+        let left = kept.map_or(0, |one| one.deadline.seconds() - Timestamp::now().seconds());
         Command::Nodes(Nodes::BeginMaintenance(Begin {
             node: member.uuid,
             cluster: self.backend.cluster.group().node().identity().cluster_id,
-            seconds: deadline.seconds,
+            seconds: deadline.seconds.max(left.try_into().unwrap_or(0)),
             exclusive,
         }))
     }

@@ -47,7 +47,9 @@ fn lacks_descriptors() -> bool {
 pub(super) fn start_health_check(server: &Arc<Server>) {
     let (workers, server) = (server.service.workers(), Arc::clone(server));
     workers.spawn(
-        Worker::per_node("listeners").every(CHECK_INTERVAL),
+        Worker::per_node("listeners")
+            .every(CHECK_INTERVAL)
+            .initial_delay(CHECK_INTERVAL),
         move || {
             let problem = server.service.cluster.listeners().problem(None, None);
             let warning =

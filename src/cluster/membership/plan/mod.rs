@@ -150,6 +150,12 @@ pub(crate) struct Planner {
 }
 
 impl ClusterView {
+    /// How long the member has been silent, not counting its maintenance up to the deadline.
+    fn unplanned_silence(&self, member: &MemberView) -> Duration {
+        let overdue = member.maintenance_overdue.unwrap_or(Duration::MAX);
+        self.silence(member).min(overdue)
+    }
+
     /// The time since the member's last heartbeat, or since the election. Zero for the leader
     /// itself.
     pub(crate) fn silence(&self, member: &MemberView) -> Duration {
@@ -339,7 +345,7 @@ impl Planner {
     fn remove(&self, view: &ClusterView) -> Option<Action> {
         let limit = self.timeouts.remove.filter(|_| !view.is_changing())?;
         let is_removable = |member: &&MemberView| {
-            view.silence(member) > limit && (!member.voter || view.voters() > MIN_VOTERS)
+            view.unplanned_silence(member) > limit && (!member.voter || view.voters() > MIN_VOTERS)
         };
         view.members
             .iter()

@@ -71,10 +71,7 @@ pub(super) fn swaps(view: &ClusterView, stability: &Stability, after: Duration) 
     // The youngest voter of the fullest zone gives way first.
     voters.sort_by_key(|voter| Reverse((weight(view, voter, |_| true), view.incarnation(voter))));
     let is_complete = voters.iter().all(|voter| view.is_responsive(voter));
-    let is_lost = |voter: &MemberView| {
-        let unplanned = voter.maintenance_overdue.unwrap_or(Duration::MAX);
-        !view.is_up(voter) && view.silence(voter).min(unplanned) >= after
-    };
+    let is_lost = |voter: &MemberView| !view.is_up(voter) && view.unplanned_silence(voter) >= after;
     // Each such swap makes the spread strictly more even, so rebalancing ends.
     let spreads = |old: &MemberView, new: &MemberView| {
         let without_old = |member| weight(view, member, |voter| voter.id != old.id);

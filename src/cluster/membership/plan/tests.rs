@@ -223,6 +223,11 @@ fn nodes_are_removed_only_if_configured_and_three_voters_stay() {
         Some(Action::Remove(4)),
         "a learner does not count"
     );
+    for (overdue, action) in [(0, None), (61, Some(Action::Remove(4)))] {
+        let mut planned = gone(4, 0, 4);
+        planned.members[3].maintenance_overdue = Some(SECOND * overdue);
+        assert_eq!(removing.next_action(&planned), action);
+    }
 }
 
 #[test]

@@ -10,12 +10,13 @@ use serde_json::Value;
 
 use super::cluster::{OVERVIEW, node_name};
 use crate::cli::arguments::query_id;
-use crate::cli::client::{ApiRequest, ApiResponse};
+use crate::cli::client::{Address, ApiRequest, ApiResponse};
 use crate::cli::failure::Refusal;
 use crate::cli::request::{self, build_request, path};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, delete, post, verb};
 use crate::cli::{Failure, Status, refusal};
+use crate::node::host_name;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT: &str = "wait";
@@ -79,9 +80,22 @@ fn turn_request(
     let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
     request.path += &request::query_without(verb.target, matches, &[IF_SAFE])?;
     if request::text(matches, &query_id("node")).is_none() {
+        let is_local = |address: &Address| matches!(address, Address::Socket(_));
+        if !shell.client.addresses().all(is_local) && !runs_on(&overview, &host_name()) {
+            return Err(
+                "the node that answered is on another host; name the node to drain with --node"
+                    .into(),
+            );
+        }
         request = request.with(&format!("node={}", overview["nodeId"]));
     }
     Ok(request.with(&format!("{IF_SAFE}=true")))
+}
+
+/// Whether the node that has answered is on this host. A load balancer may have chosen any.
+fn runs_on(overview: &Value, host: &str) -> bool {
+    let mut nodes = overview["nodes"].as_array().into_iter().flatten();
+    nodes.any(|node| node["id"] == overview["nodeId"] && node["host"] == host)
 }
 
 /// Repeats an attempt while it is another node's turn or no node answers, and prints each new reason.
@@ -131,4 +145,16 @@ fn show(shell: &CommandContext, response: ApiResponse, state: &str) -> Result<()
         line += &format!("; it is due back by {}", Timestamp(deadline).to_stamp());
     }
     shell.output.copy(line.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_host_of_the_answering_node_counts() {
+        let nodes = serde_json::json!([{"id": 1, "host": "chat-1"}, {"id": 2, "host": "chat-2"}]);
+        let overview = serde_json::json!({"nodeId": 2, "nodes": nodes});
+        assert!(runs_on(&overview, "chat-2") && !runs_on(&overview, "chat-1"));
+    }
 }
