@@ -304,6 +304,8 @@ since! {
     records_maintenance,
     /// The state has the zone of each member, and the leader that an operator has chosen.
     stores_placement,
+    /// Operators can mute the notifications about a health check or a node.
+    has_silences,
 }
 
 #[cfg(test)]

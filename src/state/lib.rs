@@ -35,7 +35,7 @@
 //! messaging        sessions, messages, services (MUC), rooms, pubsub, files, components,
 //!                  federation, shared_bookmarks
 //! administration   properties, keys (API keys), logins (console), audit, nodes (of the cluster),
-//!                  maintenance (of nodes), certificates (TLS), identities (single sign-on)
+//!                  maintenance (of nodes), silences, certificates (TLS), identities (single sign-on)
 //! automation       changes (the change feed), webhooks, jobs
 //! ```
 
@@ -119,6 +119,7 @@ pub mod rosters;
 pub mod services;
 pub mod sessions;
 pub mod shared_bookmarks;
+pub mod silences;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod undeletions;

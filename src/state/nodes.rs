@@ -15,6 +15,7 @@ use uuid::Uuid;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::maintenance::{self, Maintenance, MaintenanceByNode};
+use super::silences::{NewSilence, Silence, Silences};
 use super::tables::{KeyRanges, Loss};
 use super::{
     Collection, Context, Effect, Event, FormatRules, Lookup, LookupResult, Output, ReadSet,
@@ -97,6 +98,12 @@ pub enum Command {
     /// An operator has chosen this incarnation as the leader. `None` withdraws the choice.
     #[serde(serialize_with = "Since::<5>::variant")]
     PinLeader(Option<u64>),
+    /// Replies with the id of the silence ([`Reply::Number`]).
+    #[serde(serialize_with = "Since::<5>::variant")]
+    AddSilence(NewSilence),
+    /// Refused with [`Refusal::PreconditionFailed`] if no active silence has this id.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    EndSilence(u64),
 }
 
 /// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
@@ -114,6 +121,7 @@ pub struct Nodes {
     zones: OrdMap<Uuid, String>,
     /// An incarnation, which may have ended.
     pinned_leader: Option<u64>,
+    silences: Silences,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -132,6 +140,8 @@ enum Record {
     Zone(NodeZone),
     #[serde(serialize_with = "Since::<5>::variant")]
     PinnedLeader(u64),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Silence(Silence),
 }
 
 impl Default for Nodes {
@@ -146,6 +156,7 @@ impl Default for Nodes {
             maintenance: MaintenanceByNode::default(),
             zones: OrdMap::new(),
             pinned_leader: None,
+            silences: Silences::default(),
         }
     }
 }
@@ -203,6 +214,11 @@ impl Nodes {
 
     pub fn all_maintenance(&self) -> impl Iterator<Item = &Maintenance> {
         self.maintenance.iter()
+    }
+
+    /// The silences that have not expired, oldest first.
+    pub fn silences(&self, now: Timestamp) -> impl Iterator<Item = &Silence> {
+        self.silences.active(now)
     }
 
     pub(crate) fn lost(&self, table: Table) -> KeyRanges {
@@ -346,6 +362,11 @@ impl Collection for Nodes {
                 self.maintenance.end(&end);
                 Ok(Output::default())
             }
+            Command::AddSilence(new) => Ok(Output {
+                reply: Some(Reply::Number(self.silences.add(cx, new)?)),
+                ..Output::default()
+            }),
+            Command::EndSilence(id) => self.silences.end(cx, id).map(|()| Output::default()),
             Command::AcceptLoss(loss) => {
                 self.accept_loss(loss);
                 Ok(Output::default())
@@ -382,6 +403,7 @@ impl Collection for Nodes {
                     Record::Zone(NodeZone { node, zone })
                 }))
                 .chain(self.pinned_leader.map(Record::PinnedLeader))
+                .chain(self.silences.iter().cloned().map(Record::Silence))
                 .map(|record| encoding::record(&record)),
         )
     }
@@ -394,6 +416,7 @@ impl Collection for Nodes {
             Record::Zone(zone) => self.set_zone(zone),
             Record::PinnedLeader(incarnation) => self.pinned_leader = Some(incarnation),
             Record::Maintenance(maintenance) => self.maintenance.put(maintenance),
+            Record::Silence(silence) => self.silences.put(silence),
             Record::Lost(loss) => self.accept_loss(loss),
             Record::Retention(retention) => self.retention = Some(retention),
         }
@@ -435,6 +458,14 @@ pub mod arbitrary {
             (node(), 1..12u64).prop_map(|(node, index)| {
                 Command::EndMaintenance(maintenance::End { node, index })
             }),
+            (proptest::option::of("[ab]"), proptest::option::of(node())).prop_map(
+                |(check, node)| Command::AddSilence(NewSilence {
+                    matcher: crate::silences::Matcher { check, node },
+                    comment: Some("new disks".into()),
+                    seconds: 60,
+                })
+            ),
+            (1..12u64).prop_map(Command::EndSilence),
             Just(Command::PinState),
             (node(), proptest::option::of("[ab]"))
                 .prop_map(|(node, zone)| Command::SetZone(NodeZone { node, zone })),

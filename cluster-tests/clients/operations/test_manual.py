@@ -56,6 +56,7 @@ NOT_RUN = {
     "hearth webhook take-over": ("needs the id of a webhook", "clients/api/test_ownership.py"),
     "install -d -o 10001|docker": ("needs a Docker engine", None),
     "hearth cluster test-notification": ("needs recipients", "clients/operations/test_incidents.py"),
+    "hearth cluster unsilence": ("needs the id of a silence", "clients/operations/test_receivers.py"),
     "hearth cluster next": ("needs several nodes", "tests/storage/commands.rs"),
     "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/timing/operations.rs"),
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),

@@ -12,5 +12,6 @@ mod harness;
 mod privacy_lists;
 mod retraction;
 mod shared_bookmarks;
+mod silences;
 mod undelete;
 mod vcard4;

@@ -212,12 +212,12 @@ fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
         assert_eq!(response.status, *status, "{what}");
         if let Some(dry_run_response) = dry_run_response {
             assert_eq!(dry_run_response.status, *status, "{what}");
-            // Secrets differ on every request.
-            let has_secret = ["/keys", "/webhooks", "/logins"]
+            // Secrets and the times of a silence differ on every request.
+            let varies = ["/keys", "/webhooks", "/logins", "/silences"]
                 .iter()
                 .any(|part| path.contains(part));
             assert!(
-                dry_run_response.body == response.body || has_secret,
+                dry_run_response.body == response.body || varies,
                 "{what}"
             );
         }
@@ -244,6 +244,8 @@ fn the_examples_of_the_openapi_documents_work() {
         "delete /cluster/nodes/{id}",
         // It needs recipients in the configuration.
         "post /cluster/notifications/test",
+        // It needs the id of a silence.
+        "delete /cluster/silences/{silence}",
         // It takes the full JID of a client.
         "delete /sessions/{jid}",
         // It would delete data that other requests read.

@@ -208,6 +208,7 @@ fn path_parameter_help(id: &str) -> Option<&'static str> {
         "{propertyKey}" => "Property name",
         "{id}" | "{nodeId}" => "Node name or id, as shown by `hearth cluster nodes`",
         "{file}" => "File id, as shown by `hearth file list`",
+        "{silence}" => "Silence id, as shown by `hearth cluster silences`",
         "{job}" => "Job id, as shown by `hearth job list`",
         "{webhook}" => "Webhook id, as shown by `hearth webhook list`",
         "{component}" => "Component name or domain, as shown by `hearth component list`",

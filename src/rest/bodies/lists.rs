@@ -15,6 +15,7 @@ use super::oidc::{OidcBinding, OidcBindings};
 use super::permissions::{PermissionsList, UserPermissions};
 use super::push::{PushRegistration, PushRegistrations};
 use super::shared_bookmarks::{SharedBookmark, SharedBookmarks};
+use super::silences::{Silence, Silences};
 use super::webhooks::{Webhook, Webhooks};
 
 pub(crate) trait JsonList {
@@ -51,6 +52,7 @@ json_list!(OidcBindings, bindings, OidcBinding);
 json_list!(PermissionsList, rights, UserPermissions);
 json_list!(PushRegistrations, registrations, PushRegistration);
 json_list!(SharedBookmarks, bookmarks, SharedBookmark);
+json_list!(Silences, silences, Silence);
 json_list!(Webhooks, webhooks, Webhook);
 
 impl JsonList for ClusterMembers {

@@ -61,6 +61,7 @@ const PATH_PARAMETERS: &[(&str, &str, &str)] = &[
     ("message", "The `id` of a message", ""),
     ("nick", "The nickname of an occupant", ""),
     ("with", "The other party of the conversation", ""),
+    ("silence", "The `id` of a silence", ""),
     ("login", "The `id` of a login token", ""),
 ];
 /// The values of `{affiliation}`. Its other spellings exist only for old clients.

@@ -26,7 +26,7 @@ const BALANCER_DELAY: Duration = Duration::from_secs(3);
 /// Outlasts an election, but leaves a request the time to drain its node without a quorum.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(6);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-const MAX_DEADLINE_DAYS: u32 = 30;
+const MAX_PERIOD_DAYS: u32 = 30;
 
 /// The time within which a drained node should be back in service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,21 +43,26 @@ impl Deadline {
     /// [`Invalid::Cluster`] unless it is a duration within the limit.
     pub fn parse(text: Option<&str>) -> Result<Self, ServiceError> {
         let (text, is_default) = (text.unwrap_or(Self::DEFAULT), text.is_none());
-        let parse = || {
-            let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-            let unit = u32::try_from(unit_seconds(unit)?).ok()?;
-            number.parse::<u32>().ok()?.checked_mul(unit)
-        };
-        match parse().filter(|seconds| (1..=MAX_DEADLINE_DAYS * 24 * 3600).contains(seconds)) {
-            Some(seconds) => Ok(Self {
-                seconds,
-                is_default,
-            }),
-            None => Err(invalid(format!(
-                "the deadline must be a duration between 1s and {MAX_DEADLINE_DAYS}d, such as 45m or 2h"
-            ))),
-        }
+        Ok(Self {
+            seconds: parse_period("the deadline", text)?,
+            is_default,
+        })
     }
+}
+
+/// The seconds of a maintenance or a silence. The error calls the value `name`.
+pub(super) fn parse_period(name: &str, text: &str) -> Result<u32, ServiceError> {
+    let parse = || {
+        let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
+        let unit = u32::try_from(unit_seconds(unit)?).ok()?;
+        number.parse::<u32>().ok()?.checked_mul(unit)
+    };
+    let seconds = parse().filter(|seconds| (1..=MAX_PERIOD_DAYS * 24 * 3600).contains(seconds));
+    seconds.ok_or_else(|| {
+        invalid(format!(
+            "{name} must be a duration between 1s and {MAX_PERIOD_DAYS}d, such as 45m or 2h"
+        ))
+    })
 }
 
 /// The result of draining or undraining a node.
@@ -79,7 +84,7 @@ pub enum Turn {
     Blocked(String),
 }
 
-fn invalid(reason: String) -> ServiceError {
+pub(super) fn invalid(reason: String) -> ServiceError {
     Invalid::Cluster(reason).into()
 }
 
@@ -338,7 +343,7 @@ impl ClusterManager {
         self.backend.cluster.group().node().identity().node_id
     }
 
-    fn member(&self, node: Option<NodeId>) -> Result<MemberStatus, ServiceError> {
+    pub(super) fn member(&self, node: Option<NodeId>) -> Result<MemberStatus, ServiceError> {
         let node = node.unwrap_or_else(|| self.own_id());
         let mut members = self.backend.cluster.members().into_iter();
         let found = members.find(|member| member.id == node);

@@ -9,7 +9,7 @@ use super::Exceeded;
 use crate::{
     affiliations, blocks, communication_rules, components, directed_presence, federation, jobs,
     keys, login_tokens, messages, private, pubsub, rooms, rosters, services, sessions,
-    shared_bookmarks, webhooks,
+    shared_bookmarks, silences, webhooks,
 };
 
 impl fmt::Display for Exceeded {
@@ -59,6 +59,7 @@ impl fmt::Display for Exceeded {
                 f,
                 "bookmarks in the account: the property xmpp.pubsub.items.max sets the limit"
             ),
+            Self::Silences => write!(f, "silences: the limit is {}", silences::MAX_SILENCES),
             Self::PrivateElements => write!(
                 f,
                 "elements in private XML storage: the limit is {} per user",

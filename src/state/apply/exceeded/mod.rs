@@ -58,6 +58,7 @@ stored_as! {
     SharedBookmarks = "shared bookmarks: the limit is 1000",
     BookmarkAudience = "groups and users for one bookmark: the limit is 200",
     Bookmarks = "bookmarks",
+    Silences = "silences",
     PrivateElements = "private elements",
     BlockedAddresses = "blocked addresses",
     PrivacyLists = "privacy lists (the limit is 32)",

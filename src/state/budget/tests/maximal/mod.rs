@@ -43,6 +43,7 @@ const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Aud
     Lockouts::Unlock Logins::Begin Logins::Touch Logins::End LoginTokens::Issue LoginTokens::Revoke \
     Messages::Purge Messages::UnlistBefore CommunicationRules::Update CommunicationRules::Delete SharedBookmarks::Delete \
     Nodes::AcceptLoss Nodes::PinLeader Nodes::SetZone Nodes::PinState Nodes::RaiseFormat Nodes::RecordBackup Nodes::SetRetention Properties::SetAdminRole PubSub::Unsubscribe \
+    Nodes::AddSilence Nodes::EndSilence \
     Nodes::BeginMaintenance Nodes::EndMaintenance Rooms::Revoke Rooms::Expire Rooms::ExpireLostOccupants Rosters::Remove \
     Sessions::Open Sessions::Detach Sessions::Resume Sessions::SetCarbons Sessions::Replace \
     Sessions::CloseReplaced Sessions::Move Sessions::CloseUnreachable \
