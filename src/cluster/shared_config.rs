@@ -63,6 +63,10 @@ fn compared_values(config: &Config) -> Vec<(&'static str, String)> {
         values.extend([
             ("notifications.webhook_url", url.clone()),
             (
+                "notifications.webhook_format",
+                format!("{:?}", notifications.webhook_format).to_lowercase(),
+            ),
+            (
                 "notifications.webhook_authorization",
                 notifications.webhook_authorization.is_some().to_string(),
             ),

@@ -4,10 +4,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use hearth_http::trust;
-use ureq::Agent;
-use ureq::tls::TlsConfig;
+use ureq::config::ConfigBuilder;
+use ureq::typestate::AgentScope;
 use ureq::unversioned::resolver::{DefaultResolver, Resolver};
-use ureq::unversioned::transport::{Connector, RustlsConnector, TcpConnector};
+use ureq::unversioned::transport::{
+    ConnectProxyConnector, Connector, RustlsConnector, TcpConnector,
+};
+use ureq::{Agent, Proxy};
 
 /// A blocking client that follows no redirects, uses no proxies and keeps no connections. It trusts
 /// the certificates in the file `ca`, or else the system's.
@@ -19,24 +22,38 @@ pub(crate) fn agent(
     timeout: Duration,
     resolver: impl Resolver,
 ) -> Result<Agent, String> {
-    Ok(build(Some(trust::certificates(ca)?), timeout, resolver))
+    let settings = settings(timeout)
+        .https_only(true)
+        .tls_config(trust::certificates(ca)?);
+    Ok(build(settings, resolver))
 }
 
 /// Like [`agent`], for a URL from the node's own configuration, which may be plain HTTP and have any address.
+/// With a `proxy`, every request goes through a `CONNECT` tunnel, and the proxy resolves the host.
 ///
 /// # Errors
-/// No trusted certificates can be loaded.
-pub(crate) fn agent_for(url: &str, ca: Option<&Path>, timeout: Duration) -> Result<Agent, String> {
-    let is_plain = url
-        .get(..5)
-        .is_some_and(|scheme| scheme.eq_ignore_ascii_case("http:"));
-    let tls = (!is_plain).then(|| trust::certificates(ca)).transpose()?;
-    Ok(build(tls, timeout, DefaultResolver::default()))
+/// No trusted certificates can be loaded, or the proxy's URL is invalid. The text repeats neither URL.
+pub(crate) fn agent_for(
+    url: &str,
+    proxy: Option<&str>,
+    ca: Option<&Path>,
+    timeout: Duration,
+) -> Result<Agent, String> {
+    let is_plain = |url: &str| {
+        url.get(..5)
+            .is_some_and(|scheme| scheme.eq_ignore_ascii_case("http:"))
+    };
+    let mut settings = settings(timeout);
+    if !(is_plain(url) && proxy.is_none_or(is_plain)) {
+        settings = settings.tls_config(trust::certificates(ca)?);
+    }
+    let proxy = proxy.map(Proxy::new).transpose();
+    let proxy = proxy.map_err(|_| "the URL of the proxy is invalid")?;
+    Ok(build(settings.proxy(proxy), DefaultResolver::default()))
 }
 
-fn build(tls: Option<TlsConfig>, timeout: Duration, resolver: impl Resolver) -> Agent {
-    let settings = Agent::config_builder()
-        .https_only(tls.is_some())
+fn settings(timeout: Duration) -> ConfigBuilder<AgentScope> {
+    Agent::config_builder()
         .http_status_as_error(false)
         .max_redirects(0)
         .max_redirects_will_error(false)
@@ -44,8 +61,12 @@ fn build(tls: Option<TlsConfig>, timeout: Duration, resolver: impl Resolver) -> 
         .max_idle_connections(0) // a pooled connection would skip the resolver's address check
         .timeout_global(Some(timeout))
         .user_agent(hearth_base::version::user_agent())
-        .tls_config(tls.unwrap_or_default())
-        .build();
-    let connector = ().chain(TcpConnector::default()).chain(RustlsConnector::default());
-    Agent::with_parts(settings, connector, resolver)
+}
+
+fn build(settings: ConfigBuilder<AgentScope>, resolver: impl Resolver) -> Agent {
+    let connector =
+        ().chain(ConnectProxyConnector::default())
+            .chain(TcpConnector::default())
+            .chain(RustlsConnector::default());
+    Agent::with_parts(settings.build(), connector, resolver)
 }

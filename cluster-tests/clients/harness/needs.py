@@ -67,6 +67,7 @@ NEEDS = {
     "release-0.2": Need(probe=lambda: OLD_0_2, advice="set OLD_0_2 to the binary of release 0.2.0"),
     "release-0.3": Need(probe=lambda: OLD_0_3, advice="set OLD_0_3 to the binary of release 0.3.0"),
     "age": Need(("age", "age-keygen"), packages="age"),
+    "alertmanager": Need(("prometheus-alertmanager",), packages="prometheus-alertmanager"),
     "biboumi": Need(("biboumi",), packages="biboumi"),
     "cargo": Need(("cargo",), advice="install Rust"),
     "chromium": Need(("chromium", "chromedriver"), packages="chromium chromium-driver"),

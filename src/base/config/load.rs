@@ -89,8 +89,8 @@ fn malformed(error: &toml::de::Error, text: &str, file: &Path) -> ConfigError {
     let key = key_of_line(text, line)
         .or_else(|| section_of_line(text, line))
         .map_or_else(String::new, |key| key + ": ");
-    let is_secret =
-        key.starts_with("telemetry.otlp_headers") || key.starts_with("notifications.webhook_");
+    let is_secret = key.starts_with("telemetry.otlp_headers")
+        || (key.starts_with("notifications.webhook_") && !key.contains("_format"));
     let reason = match unquoted_string(text, line).filter(|_| !is_secret) {
         Some(value) => format!("text needs quotes: \"{value}\""),
         None => {

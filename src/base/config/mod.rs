@@ -43,7 +43,7 @@ pub use load::ConfigError;
 pub use log::Log;
 pub(crate) use log::LogFormat;
 pub use metrics::Metrics;
-pub use notifications::Notifications;
+pub use notifications::{Notifications, WebhookFormat};
 pub use oidc::Oidc;
 pub(crate) use proxies::Proxies;
 pub(crate) use rest::Rest;

@@ -8,12 +8,28 @@ use serde::{Deserialize, Serialize};
 use crate::jid::Jid;
 use crate::telemetry::health::Severity;
 
-/// It has no derived `Debug`, because the URL and the header are credentials.
+/// The body of the webhook's requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum WebhookFormat {
+    /// All fields of the notification.
+    Hearth,
+    /// Only the field `text`.
+    Text,
+    /// Alerts for version 2 of Alertmanager's API.
+    Alertmanager,
+}
+
+/// It has no derived `Debug`, because the URLs and the header are credentials.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Notifications {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub webhook_url: Option<String>,
+    pub webhook_format: WebhookFormat,
+    /// The URL of an HTTP proxy, which may have a username and a password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhook_proxy: Option<String>,
     /// The value of the `Authorization` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub webhook_authorization: Option<String>,
@@ -31,6 +47,8 @@ impl Default for Notifications {
     fn default() -> Self {
         Self {
             webhook_url: None,
+            webhook_format: WebhookFormat::Hearth,
+            webhook_proxy: None,
             webhook_authorization: None,
             webhook_ca: None,
             xmpp: Vec::new(),
@@ -69,6 +87,17 @@ impl Notifications {
             return Err((
                 "notifications.webhook_url",
                 "must be an http:// or https:// URL".to_owned(),
+            ));
+        }
+        // An unescaped `/`, `?` or `#` in the password would make the username the host.
+        let is_proxy = |text: &String| {
+            let is_origin = |url: Uri| url.path() == "/" && is_http(url);
+            !text.contains(['?', '#']) && text.parse().is_ok_and(is_origin)
+        };
+        if !self.webhook_proxy.iter().all(is_proxy) {
+            return Err((
+                "notifications.webhook_proxy",
+                "must be an http:// or https:// URL without a path; percent-encode special characters in its password".to_owned(),
             ));
         }
         if self

@@ -34,6 +34,7 @@ const PUBLIC_KEYS: &[&str] = &[
     "log.format",
     "notifications.min_severity",
     "notifications.webhook_ca",
+    "notifications.webhook_format",
     "notifications.xmpp",
     "oidc.ca",
     "proxies.trusted",

@@ -1,0 +1,62 @@
+//! Posts notifications to `notifications.webhook_url`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::config::Notifications;
+use tokio::task::spawn_blocking;
+use ureq::http::{StatusCode, header};
+
+use super::{Failure, Notification, body, unavailable};
+use crate::{Backend, https};
+
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often open alerts are repeated to Alertmanager, which forgets them when it restarts.
+pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Makes one attempt.
+pub(super) async fn send(
+    backend: &Arc<Backend>,
+    notification: &Notification,
+) -> Result<(), Failure> {
+    let config = backend.config().notifications.clone();
+    let body = body::render(config.webhook_format, notification, Timestamp::now()).to_string();
+    let posted = spawn_blocking(move || post(&config, &body));
+    posted.await.map_err(unavailable)?
+}
+
+/// Blocks. The URLs of the receiver and of the proxy are credentials, so no error repeats them.
+fn post(config: &Notifications, body: &str) -> Result<(), Failure> {
+    let url = config.webhook_url.as_deref();
+    let url = url.ok_or_else(|| unavailable("notifications.webhook_url is not set"))?;
+    let (proxy, ca) = (
+        config.webhook_proxy.as_deref(),
+        config.webhook_ca.as_deref(),
+    );
+    let agent = https::agent_for(url, proxy, ca, DELIVERY_TIMEOUT).map_err(unavailable)?;
+    let mut request = agent
+        .post(url)
+        .header(header::CONTENT_TYPE, "application/json");
+    if let Some(authorization) = &config.webhook_authorization {
+        request = request.header(header::AUTHORIZATION, authorization);
+    }
+    let response = request.send(body).map_err(|error| {
+        let text = error.to_string().replace(url, "the URL");
+        Failure::Unavailable(match proxy {
+            Some(proxy) => format!("through the proxy: {}", text.replace(proxy, "its URL")),
+            None => text,
+        })
+    })?;
+    let status = response.status();
+    let text = format!("the receiver answered {status}");
+    match status {
+        _ if status.is_success() => Ok(()),
+        StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY => Err(Failure::Rejected(
+            format!("{text}; check that notifications.webhook_format suits it"),
+        )),
+        StatusCode::TOO_MANY_REQUESTS => Err(Failure::Unavailable(text)),
+        _ if status.is_client_error() => Err(Failure::Rejected(text)),
+        _ => Err(Failure::Unavailable(text)),
+    }
+}
