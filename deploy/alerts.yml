@@ -4,7 +4,8 @@
 #
 # The first group follows Hearth's own health checks, so its thresholds are those of `hearth cluster status`. Every node
 # reports the whole cluster in hearth_health_finding_severity: 1 is a warning, 2 degraded, 3 critical, and the label `node` names
-# the node that a finding is about. The second group covers trends and outages, which a node cannot report itself.
+# the node that a finding is about. The second group evaluates other metrics. Most of its rules have a health check too, so
+# sites without Prometheus are notified as well.
 groups:
   - name: hearth-health-checks
     rules:
@@ -21,6 +22,7 @@ groups:
         expr: >-
           max by (job, node) (hearth_health_finding_severity{check="members"}) == 3
           or max by (job) (hearth_raft_voters and hearth_cluster_in_contact == 1) == 2
+          or max by (job) (hearth_health_finding_severity{check="redundancy"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -117,7 +119,7 @@ groups:
         # All checks without a rule of their own. Upgrades and restarts raise some of them for a while.
         expr: >-
           max by (job, check, node)
-          (hearth_health_finding_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync|replication_lag|connectivity|disk_stall"}) > 0 < 3
+          (hearth_health_finding_severity{check!~"quorum|members|clock|certificate|webhooks|federation|push|ldap_sync|replication_lag|connectivity|disk_stall|redundancy|elections|server_errors|backup"}) > 0 < 3
           unless max by (job, check, node) (hearth_health_finding_severity{check="drained"}) == 2
         for: 30m
         labels: {severity: warning}
@@ -215,11 +217,13 @@ groups:
 
       - alert: HearthBackupOld
         # All nodes report the same value, which is 0 if there has never been a backup.
-        expr: time() - max by (job) (hearth_last_backup_time_seconds) > 2 * 86400
+        expr: >-
+          time() - max by (job) (hearth_last_backup_time_seconds) > 2 * 86400
+          or max by (job) (hearth_health_finding_severity{check="backup"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: No backup has been made in the last two days
+          summary: The last backup has failed or is more than two days old
           description: "Run `hearth backup`, and check why the nightly hearth-backup timer or CronJob failed."
 
       - alert: HearthTracesDropped

@@ -209,6 +209,7 @@ impl Service {
         } else {
             backend.cluster.turn_off_history();
         }
+        self.cluster.start_reliability_checks();
         backend.cluster.start_state_comparison();
         backend.cluster.start_storage_tasks();
         self.cluster.start_recording_losses();

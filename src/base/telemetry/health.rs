@@ -29,9 +29,9 @@ const MAX_MESSAGE_LENGTH: usize = 1000;
 /// The earliest that an expiry warning is raised for a certificate.
 const MAX_EXPIRY_WARNING: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// Each entry is a doc comment, which the manual shows, and `Variant = name, usual severity;`.
+/// Each entry is a doc comment, which the manual shows, and `Variant = name, usual severity, remedy;`.
 macro_rules! checks {
-    ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal, $severity:ident;)*) => {
+    ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal, $severity:ident, $remedy:literal;)*) => {
         /// Every health check. The names are public: JSON, the metric and alert rules have them.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Check {
@@ -44,6 +44,18 @@ macro_rules! checks {
             pub fn name(self) -> &'static str {
                 match self {
                     $(Self::$variant => $name,)*
+                }
+            }
+
+            /// `None` for a check that only a newer release knows.
+            pub fn named(name: &str) -> Option<Self> {
+                Self::ALL.iter().copied().find(|check| check.name() == name)
+            }
+
+            /// What to do about a finding: whole sentences, with commands and keys in backticks.
+            pub fn remedy(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $remedy,)*
                 }
             }
 
@@ -66,100 +78,156 @@ macro_rules! checks {
 
 checks! {
     /// The queried node cannot reach a quorum of the voters.
-    Quorum = "quorum", Critical;
+    Quorum = "quorum", Critical,
+        "Start the stopped nodes, or repair the network between them. Use `hearth recover` only if a majority is lost for good.";
     /// Too few voters store new entries, so nothing is committed. It names each node and its cause,
     /// within 15 seconds even in an idle cluster.
-    Progress = "progress", Critical;
+    Progress = "progress", Critical,
+        "Repair the disk or the network of the named nodes. Restart a node that is stuck.";
     /// The state checksums of the nodes differ.
-    Divergence = "divergence", Critical;
+    Divergence = "divergence", Critical,
+        "Keep all data directories, run `hearth cluster report`, and replace the node whose checksum differs.";
     /// A node of another cluster runs at the address of a seed or a member, or has this node among its
     /// own. The finding says which cluster is the successor, and ends within 20 seconds of the conflict.
-    ForeignCluster = "foreign_cluster", Critical;
+    ForeignCluster = "foreign_cluster", Critical,
+        "Keep all data directories. Stop the nodes of the cluster that should not serve, and check `cluster.seeds`.";
     /// A voter is unreachable. The finding is critical if one more failure would lose the quorum,
     /// and a warning for a learner. A node in planned maintenance is reported by `drained` instead.
-    Members = "members", Degraded;
+    Members = "members", Degraded,
+        "Start the node or repair its network. If it is lost for good, run `hearth cluster remove NODE` and add a new one.";
+    /// The cluster has two voters, or has shrunk to one although `cluster.bootstrap_expect` asks for
+    /// more, so it cannot survive a failure. A new installation has 10 minutes to get its third voter.
+    Redundancy = "redundancy", Warning,
+        "Add nodes until there are three voters. To run a single node on purpose, remove the others, also from `cluster.seeds`, and set `cluster.bootstrap_expect` to 1.";
+    /// A node has restarted after an unclean exit three times within an hour, for example after
+    /// out-of-memory kills. Requested shutdowns do not count.
+    Crashes = "crashes", Warning,
+        "Read the node's log before each restart, and the kernel log for out-of-memory kills.";
+    /// The leader has changed more than five times within 15 minutes. Changes during planned
+    /// maintenance do not count.
+    Elections = "elections", Warning,
+        "Check the network between the nodes, their disk latency and their CPU load.";
+    /// More than 5% of a node's API requests in the last 5 minutes got a 5xx status, and errors occurred
+    /// in at least three of those minutes. Health probes and the time without a quorum do not count.
+    ServerErrors = "server_errors", Warning,
+        "Look up the failed requests in the node's log, and check the node's load.";
+    /// The last complete backup is more than two days old, the last `hearth backup` failed, or an
+    /// installation that is more than a week old has never had one.
+    Backup = "backup", Warning,
+        "Run `hearth backup`, and check the timer or CronJob that should run it every night.";
     /// A running node gets no answer from another, or has no contact with the leader. IQ requests
     /// between their clients get `service-unavailable`, and chat states are lost.
-    Connectivity = "connectivity", Degraded;
+    Connectivity = "connectivity", Degraded,
+        "Check the firewall and the routes between the nodes' cluster ports, in both directions.";
     /// A sync of a node's log takes 5 seconds or more; an idle node tries one every 3 seconds. Its
     /// severity is that of `members`. A leader hands over if the other voters have a quorum.
-    DiskStall = "disk_stall", Degraded;
+    DiskStall = "disk_stall", Degraded,
+        "Check the node's disk and what else writes to it, or replace the node.";
     /// A node is far behind in replicating the log, has acknowledged no new entry for 8 seconds, or
     /// was down and has not caught up yet.
-    ReplicationLag = "replication_lag", Degraded;
+    ReplicationLag = "replication_lag", Degraded,
+        "Wait while the lag shrinks. Otherwise check the node's disk, CPU and network.";
     /// Uploaded files are still being fetched or are under-replicated. The finding is critical if a
     /// file is on no reachable node, and a warning if files do not fit on one node's disk.
-    FileReplication = "file_replication", Degraded;
+    FileReplication = "file_replication", Degraded,
+        "Bring back absent nodes and free disk space. `hearth file list --unavailable` lists the files that no node has.";
     /// Records on a node's disk are damaged, missing or outdated, and no other node has repaired them
     /// yet. The finding is critical if no node has them.
-    Damage = "damage", Degraded;
+    Damage = "damage", Degraded,
+        "Keep all nodes running, and check the disk. `hearth cluster losses` lists the records that no node has.";
     /// A node's tables are being migrated, wait for their turn, or cannot be migrated.
-    Migration = "migration", Warning;
+    Migration = "migration", Warning,
+        "Wait for the migration. If it cannot run, remove the cause that the finding names.";
     /// A node cannot answer archive queries because its index is being rebuilt or is far behind.
     /// The finding is raised within 10 seconds.
-    ArchiveIndex = "archive_index", Warning;
+    ArchiveIndex = "archive_index", Warning,
+        "Wait for the index, and send archive queries to another node meanwhile.";
     /// Less than 10% of a data disk's space or inodes is free. The finding is critical when that is
     /// less than both 1% and 1 GiB or 1,000 inodes, or when the cluster refuses new data.
-    DiskSpace = "disk_space", Warning;
+    DiskSpace = "disk_space", Warning,
+        "Enlarge the disk, or free space outside the data directory.";
     /// Uploaded files take 80% of `xmpp.upload.total.max`.
-    UploadSpace = "upload_space", Warning;
+    UploadSpace = "upload_space", Warning,
+        "Raise `xmpp.upload.total.max`, or delete uploaded files.";
     /// The archive has 80% of `xmpp.archive_messages`, beyond which messages are deleted before
     /// their retention ends.
-    ArchiveSize = "archive_size", Warning;
+    ArchiveSize = "archive_size", Warning,
+        "Raise `xmpp.archive_messages` on all nodes, or shorten the retention.";
     /// A node's `xmpp.archive_days` or `xmpp.archive_messages` is not the cluster's limit, a shorter
     /// limit awaits confirmation after a restore or a recovery, or a member's values are unknown.
-    ArchiveRetention = "archive_retention", Warning;
+    ArchiveRetention = "archive_retention", Warning,
+        "Configure the same limits on all nodes. `hearth cluster retention` shows those that apply or await confirmation.";
     /// A node uses 80% of the memory that its machine or container allows, or a part of its memory
     /// budget has been 80% full for 10 seconds.
-    Memory = "memory", Warning;
+    Memory = "memory", Warning,
+        "Give the node more memory, raise `limits.memory_bytes` if the budget is full, or spread the clients over more nodes.";
     /// A clock is more than 2 seconds off.
-    Clock = "clock", Warning;
+    Clock = "clock", Warning,
+        "Run an NTP client on every machine.";
     /// The XMPP or HTTPS certificate has less than a quarter of its lifetime and less than 30 days
     /// left, or the XMPP certificate does not match the domain or, with federation, `conference.`
     /// before it. The finding is critical if the certificate has expired or is not valid yet.
-    Certificate = "certificate", Warning;
+    Certificate = "certificate", Warning,
+        "Renew or replace the certificate. Hearth loads it without a restart.";
     /// The last LDAP sync failed, or is held until you confirm it, whether it was scheduled or
     /// manual. The node that ran it retries about every minute.
-    LdapSync = "ldap_sync", Warning;
+    LdapSync = "ldap_sync", Warning,
+        "Correct the LDAP settings or the server, or review and confirm the held sync.";
     /// Passwords go to an LDAP server without TLS.
-    LdapTls = "ldap_tls", Warning;
+    LdapTls = "ldap_tls", Warning,
+        "Enable TLS or StartTLS in the LDAP settings.";
     /// A node's last attempt to fetch the keys of an identity provider failed. It retries every 10
     /// seconds.
-    IdentityProvider = "identity_provider", Warning;
+    IdentityProvider = "identity_provider", Warning,
+        "Check the issuer URL, and that the node can reach the provider and trusts its certificate.";
     /// A webhook is disabled, suspended, or more than 10 minutes behind, or delivers messages and
     /// has no recorded owner.
-    Webhooks = "webhooks", Warning;
+    Webhooks = "webhooks", Warning,
+        "Repair the receiver or the owner, and enable the webhook again. `hearth webhook list` shows its last error.";
     /// A port for XMPP clients, browsers, components or other servers is at its connection limit,
     /// or the node has run out of file descriptors.
-    Listeners = "listeners", Warning;
+    Listeners = "listeners", Warning,
+        "Raise the connection limit or the limit of open files, or add a node.";
     /// Messages have waited for an external component for more than a minute.
-    Components = "components", Warning;
+    Components = "components", Warning,
+        "Start the component, and check its address and secret.";
     /// Stanzas have waited for another server for more than a minute.
-    Federation = "federation", Warning;
+    Federation = "federation", Warning,
+        "Run `hearth federation check DOMAIN` to find the step that fails.";
     /// The group of a communication rule has been deleted, so the rule has no effect.
-    CommunicationRules = "communication_rules", Warning;
+    CommunicationRules = "communication_rules", Warning,
+        "Give the rule an existing group, or delete the rule.";
     /// A push service has been unreachable or failing for more than a minute.
-    Push = "push", Warning;
+    Push = "push", Warning,
+        "Run `hearth federation check DOMAIN` for the push service, or start its component.";
     /// A background task has been failing for 10 seconds or more.
-    Workers = "workers", Warning;
+    Workers = "workers", Warning,
+        "Remove the cause of the error; the task retries by itself. `hearth cluster workers` shows its last run.";
     /// None of a node's seeds is a member, so a node with an empty data directory could not join.
-    Seeds = "seeds", Warning;
+    Seeds = "seeds", Warning,
+        "List the addresses of current members in `cluster.seeds`.";
     /// The nodes differ in a configuration key that one of them applies for the whole cluster, so
     /// a failover would change the cluster's behaviour.
-    Configuration = "configuration", Warning;
+    Configuration = "configuration", Warning,
+        "Set the same value on all nodes, and restart them one at a time.";
     /// One of three or more zones has too many of the voters, only some nodes have a zone, a zone
     /// looks mistyped, no node is in `cluster.leaderZone`, or zones wait for store format 5.
-    Zones = "zones", Warning;
+    Zones = "zones", Warning,
+        "Check each node's `cluster.zone` and the property `cluster.leaderZone`, and spread the nodes evenly over the zones.";
     /// A node is in planned maintenance: drained, away, or starting again. After its deadline the
     /// finding is degraded, or critical if the node is away and one more failure would lose the quorum.
-    Drained = "drained", Warning;
+    Drained = "drained", Warning,
+        "Finish the maintenance and start the node, or cancel it with `hearth cluster undrain`.";
     /// No node is ready, because all that could serve are drained. Load balancers refuse every request.
-    Readiness = "readiness", Critical;
+    Readiness = "readiness", Critical,
+        "Return a node to service, and drain only one at a time.";
     /// The nodes report different version numbers.
-    Versions = "versions", Warning;
+    Versions = "versions", Warning,
+        "Finish the rolling upgrade. `hearth cluster next` names the node that can be restarted.";
     /// A property has changed that Openfire reads only at its start. It has no effect in Hearth,
     /// but a liveness check of the Openfire API fails until a restart.
-    PendingRestart = "pending_restart", Warning;
+    PendingRestart = "pending_restart", Warning,
+        "Restart the nodes one at a time.";
 }
 
 /// The numbers are the values of the metric, and what nodes send to each other.
@@ -225,26 +293,34 @@ impl Finding {
         self.check == check.name()
     }
 
+    /// What to do about it; `None` if only a newer release knows its check.
+    pub fn remedy(&self) -> Option<&'static str> {
+        Check::named(&self.check).map(Check::remedy)
+    }
+
     /// Whether it concerns the whole cluster, although one node reports it.
     pub fn is_cluster_wide(&self) -> bool {
         is_cluster_wide(&self.check)
     }
 }
 
-/// Whether one node, usually the leader, runs the check of this name for the whole cluster.
+/// Whether the check of this name is about the whole cluster. Usually only the leader runs it.
 pub fn is_cluster_wide(check: &str) -> bool {
     use Check::{
-        ArchiveSize, Components, Divergence, Federation, LdapSync, PendingRestart, Push,
-        UploadSpace, Webhooks,
+        ArchiveSize, Backup, Components, Divergence, Elections, Federation, LdapSync,
+        PendingRestart, Push, Redundancy, UploadSpace, Webhooks,
     };
     let shared = [
         ArchiveSize,
+        Backup,
         Components,
         Divergence,
+        Elections,
         Federation,
         LdapSync,
         PendingRestart,
         Push,
+        Redundancy,
         UploadSpace,
         Webhooks,
     ];

@@ -312,12 +312,14 @@ impl Node {
         self.service.cluster.deadlocked().is_some()
     }
 
-    /// Waits until the node has to stop, and returns the reason.
+    /// Waits until the node has to stop, and returns the reason. That shutdown counts as a crash.
     pub(crate) async fn stopped(&self) -> String {
-        tokio::select! {
+        let reason = tokio::select! {
             reason = self.raft.stopped() => reason,
             reason = self.cluster.stopped() => reason,
-        }
+        };
+        self.cluster.record_fatal_error();
+        reason
     }
 
     /// Transfers leadership, finishes the requests in progress, records the shutdown in the Raft

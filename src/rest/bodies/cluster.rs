@@ -41,6 +41,8 @@ pub(crate) struct ClusterStatus {
     pub leader_zone: Option<String>,
     pub nodes: ClusterMembers,
     pub health: ClusterHealth,
+    /// The active silences, which do not affect `health`.
+    pub silences: Vec<super::silences::Silence>,
     /// The background tasks of all nodes that responded.
     pub workers: Vec<Worker>,
 }
@@ -109,7 +111,7 @@ pub(crate) struct ClusterMember {
     pub leader: bool,
     /// Whether it is the senior member.
     pub senior: bool,
-    /// Whether the cluster counts it as running.
+    /// Whether the cluster counts it as running. Without a quorum, it must also be reachable.
     pub up: bool,
     /// Whether it responded to this request.
     pub reachable: bool,
@@ -129,6 +131,20 @@ pub(crate) struct ClusterMember {
     pub formats: Option<[u32; 2]>,
     /// The checksum of its state; null without `checksum=true`.
     pub checksum: Option<StateChecksum>,
+    /// The results of its pings to the other members. A link that has not been measured is left out.
+    pub links: Option<Vec<NodeLink>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub(crate) struct NodeLink {
+    /// The id of the other member.
+    pub node: u64,
+    /// Whether that member answers.
+    pub reachable: bool,
+    /// The median of the last five pings; null if the member does not answer.
+    pub round_trip_seconds: Option<f64>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -192,6 +208,8 @@ pub(crate) struct HealthFinding {
     pub node: Option<u64>,
     /// What is wrong.
     pub message: String,
+    /// What to do about it; null if only a newer release knows the check.
+    pub remedy: Option<&'static str>,
 }
 
 /// A background task of a node. Dates are in milliseconds since 1970.

@@ -25,3 +25,9 @@ pub(crate) async fn record(call: Call) -> Result<Response> {
     call.service.backup.record_backup(&call.caller).await?;
     Ok(DONE)
 }
+
+/// `POST /hearth/v1/backup/failure`
+pub(crate) async fn record_failure(call: Call) -> Result<Response> {
+    call.service.backup.record_failure();
+    Ok(DONE)
+}

@@ -13,8 +13,9 @@ use hearth_service::retention::RetentionPlan;
 
 use crate::bodies::cluster::{
     ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, ClusterZone,
-    Compaction, FormatUpgrade, HealthFinding, LeadershipTransfer, NodeDrain, NodeMaintenance,
-    NotificationRecipient, NotificationTest, SetAside, StateChecksum, UpgradeBlocker, Worker,
+    Compaction, FormatUpgrade, HealthFinding, LeadershipTransfer, NodeDrain, NodeLink,
+    NodeMaintenance, NotificationRecipient, NotificationTest, SetAside, StateChecksum,
+    UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -25,7 +26,7 @@ pub(crate) async fn overview(call: Call) -> Result<Response> {
     let verdict = call.service.cluster.verdict(&overview);
     Ok(Response::json(
         StatusCode::OK,
-        &cluster_status(&overview, &verdict),
+        &cluster_status(&call, &overview, &verdict),
     ))
 }
 
@@ -175,7 +176,7 @@ pub(super) fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>
         .transpose()?)
 }
 
-fn cluster_status(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
+fn cluster_status(call: &Call, overview: &Overview, verdict: &Verdict) -> ClusterStatus {
     let voters = |voter: bool| {
         overview
             .members
@@ -213,6 +214,7 @@ fn cluster_status(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
         leader_zone: overview.leader_zone.clone(),
         nodes: members(overview),
         health: health(verdict),
+        silences: super::silences::active(call, &call.service.local()),
         workers: workers(overview),
     }
 }
@@ -235,6 +237,7 @@ fn health(verdict: &Verdict) -> ClusterHealth {
             _ => None,
         },
         message: problem.text(),
+        remedy: problem.finding.remedy(),
     };
     ClusterHealth {
         status: verdict.severity().map_or("ok", Severity::name),
@@ -320,5 +323,21 @@ fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
             index: *index,
             value: HEXLOWER.encode(sum),
         }),
+        links: links(member),
     }
+}
+
+fn links(member: &MemberStatus) -> Option<Vec<NodeLink>> {
+    let report = member.report.as_ref()?;
+    let working = report
+        .round_trips
+        .iter()
+        .map(|(node, time)| (*node, Some(time.as_secs_f64())));
+    let broken = report.unreachable.iter().map(|node| (*node, None));
+    let link = |(node, seconds): (u64, Option<f64>)| NodeLink {
+        node,
+        reachable: seconds.is_some(),
+        round_trip_seconds: seconds,
+    };
+    Some(working.chain(broken).map(link).collect())
 }

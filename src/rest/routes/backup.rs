@@ -30,6 +30,16 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         ],
     },
     Route {
+        path: "/backup/failure",
+        endpoints: &[post(
+            BACKUP,
+            "Record that a backup has failed",
+            handler!(backup::record_failure),
+        )
+        .success(200)
+        .without_dry_run()],
+    },
+    Route {
         path: "/export",
         endpoints: &[get(
             BACKUP,

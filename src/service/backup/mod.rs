@@ -5,12 +5,13 @@ mod inspection;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY, Timestamp};
 use hearth_raft::backup::{BackupHeader, Record};
 pub use hearth_raft::backup::{BackupReader, RestoreError, restore};
 use hearth_state::nodes::Command as Nodes;
@@ -24,6 +25,8 @@ use crate::files::FileManager;
 
 /// The file extension of backups.
 pub const EXTENSION: &str = "backup";
+/// A backup is overdue when the last one is this old, so one night may be missed.
+pub const MAX_BACKUP_AGE: Duration = DAY.saturating_mul(2);
 
 /// A file that is streamed to a client.
 pub struct Download {
@@ -114,6 +117,11 @@ impl BackupManager {
                 chunks: chunks.boxed(),
             })
         })
+    }
+
+    /// Raises the `backup` finding until the next complete backup.
+    pub fn record_failure(&self) {
+        self.backend.cluster.record_backup_failure();
     }
 
     /// Records that a client has stored a complete backup, which only the client can know.

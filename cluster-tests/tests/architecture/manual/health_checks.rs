@@ -8,6 +8,10 @@ use super::page;
 /// are not in the declarations, so that moving a page rebuilds no crate.
 fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
     Some(match check {
+        Check::Quorum | Check::ForeignCluster => ("Quorum loss", "operations/quorum-loss.md"),
+        Check::Members | Check::Redundancy => ("Membership", "operations/membership.md"),
+        Check::Crashes => ("Troubleshooting", "operations/troubleshooting.md"),
+        Check::Backup => ("Backups", "operations/backup.md"),
         Check::Divergence => ("Diverged nodes", "operations/divergence.md"),
         Check::FileReplication => ("Uploaded files", "operations/files.md"),
         Check::Damage => ("Damage and repair", "operations/repair.md"),
@@ -43,10 +47,11 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
 fn section(check: Check) -> String {
     let see = further_reading(check).map(|(title, path)| format!(" See [{title}](../{path})."));
     format!(
-        "## `{}`\n\n**{}.** {}{}\n\n",
+        "## `{}`\n\n**{}.** {}\n\n{}{}\n\n",
         check.name(),
         check.usual_severity().label(),
         check.description(),
+        check.remedy(),
         see.unwrap_or_default()
     )
 }

@@ -2,10 +2,10 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
-use hearth_base::clock::{DAY_MS, Timestamp};
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
-use hearth_service::backup::Download;
+use hearth_service::backup::{Download, MAX_BACKUP_AGE};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
@@ -15,15 +15,12 @@ use crate::ui::content::PageContent;
 use crate::ui::format::{span, time};
 use crate::ui::layout::error_page;
 
-/// The age at which the shipped alert rule fires too.
-const OVERDUE_MS: i64 = 2 * DAY_MS;
-
 /// When `hearth backup` last completed.
 pub(crate) fn status(call: &Call) -> Markup {
     let now = Timestamp::now();
     html! {
         @match call.state.nodes.backed_up() {
-            Some(at) if now.0 - at.0 > OVERDUE_MS => { (time(at)) " " span.tag.warn { (span(at, now)) " ago" } },
+            Some(at) if at.later(MAX_BACKUP_AGE) < now => { (time(at)) " " span.tag.warn { (span(at, now)) " ago" } },
             Some(at) => { (time(at)) " " span.tag.good { "Recent" } },
             None => span.tag.warn { "None yet" },
         }

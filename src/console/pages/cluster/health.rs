@@ -1,7 +1,7 @@
 //! How the console shows the result of the health checks, and which node can be restarted next.
 
 use hearth_base::telemetry::health::{Check, Severity};
-use hearth_service::cluster::health_report::Problem;
+use hearth_service::cluster::health_report::{Problem, Verdict};
 use hearth_service::cluster::restart::{self, Candidate, RestartBlocker};
 use hearth_service::cluster::{MemberStatus, Overview};
 use maud::{Markup, html};
@@ -10,7 +10,7 @@ use crate::context::call::Call;
 use crate::state::overview::display_name;
 use crate::ui::format::prose;
 
-/// The headline, and below it every finding with a link to the page that helps with it.
+/// The headline, every finding with its remedy and a link to the page for it, and the passing checks.
 pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
     let verdict = call.service().cluster.verdict(overview);
     html! {
@@ -26,6 +26,22 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
                 (notice(problem, Some(details(problem)).filter(|link| call.may_open(link))))
             }
         }))
+        // Outside the live block, so that an update does not close it.
+        details.checks {
+            summary { "Passing checks" }
+            (call.block("passing", passing(&verdict)))
+        }
+    }
+}
+
+fn passing(verdict: &Verdict) -> Markup {
+    if verdict.has(Check::Quorum) {
+        return html! { p { "Most checks cannot run without a quorum." } };
+    }
+    let checks = Vec::from_iter(Check::ALL.iter().filter(|check| !verdict.has(**check)));
+    html! {
+        p { (checks.len()) " of " (Check::ALL.len()) " checks pass on the reachable nodes." }
+        ul { @for check in checks { li.tag.good { (check.name()) } } }
     }
 }
 
@@ -34,6 +50,7 @@ pub(super) fn notice(problem: &Problem, link: Option<String>) -> Markup {
     html! {
         p.notice.bad[severity == Severity::Critical] { span {
             b { (severity.label()) ":" } " " (prose(&problem.text())) ". "
+            @if let Some(remedy) = problem.finding.remedy() { (prose(remedy)) " " }
             @if let Some(link) = link { a href=(link) { "Details" } }
         } }
     }
@@ -51,23 +68,54 @@ fn class(severity: Option<Severity>) -> &'static str {
     }
 }
 
-/// The page that helps with a problem.
+/// The page where a problem is remedied, or else the one that shows its cause.
 pub(super) fn details(problem: &Problem) -> String {
-    let is = |check| problem.finding.is(check);
-    match problem.subjects().first() {
-        _ if is(Check::Webhooks) => "webhooks".into(),
-        _ if is(Check::Components) => "components".into(),
-        _ if is(Check::Federation) || is(Check::Push) => "federation".into(),
-        _ if is(Check::LdapSync) || is(Check::LdapTls) => "directory".into(),
-        _ if is(Check::Certificate) => "certificates".into(),
-        _ if is(Check::CommunicationRules) => "rules".into(),
-        _ if is(Check::IdentityProvider) => "topic?name=sso".into(),
-        _ if is(Check::ArchiveSize) || is(Check::ArchiveRetention) => "topic?name=messages".into(),
-        _ if is(Check::UploadSpace) => "topic?name=files".into(),
-        _ if is(Check::PendingRestart) => "settings".into(),
-        _ if is(Check::Members) => "cluster".into(),
-        Some((id, _)) => format!("node?id={id}"),
-        None => "cluster".into(),
+    let Some(check) = Check::named(&problem.finding.check) else {
+        return "cluster".into();
+    };
+    let of_node = |prefix: &str| match problem.subjects()[..] {
+        [(id, _)] => format!("{prefix}{id}"),
+        _ => "cluster".to_owned(),
+    };
+    match check {
+        Check::Backup => "backup".into(),
+        Check::Webhooks => "webhooks".into(),
+        Check::Components => "components".into(),
+        Check::Federation | Check::Push => "federation".into(),
+        Check::LdapSync | Check::LdapTls => "directory".into(),
+        Check::Certificate => "certificates".into(),
+        Check::CommunicationRules => "rules".into(),
+        Check::IdentityProvider => "topic?name=sso".into(),
+        Check::ArchiveSize | Check::ArchiveRetention => "topic?name=messages".into(),
+        Check::UploadSpace => "topic?name=files".into(),
+        Check::PendingRestart => "settings".into(),
+        Check::Elections => "history".into(),
+        Check::Crashes => of_node("history?node="),
+        Check::ServerErrors => of_node("logs?node="),
+        Check::Quorum
+        | Check::Divergence
+        | Check::Redundancy
+        | Check::Connectivity
+        | Check::Configuration
+        | Check::Zones
+        | Check::Readiness
+        | Check::Versions => "cluster".into(),
+        Check::Progress
+        | Check::ForeignCluster
+        | Check::Members
+        | Check::DiskStall
+        | Check::ReplicationLag
+        | Check::FileReplication
+        | Check::Damage
+        | Check::Migration
+        | Check::ArchiveIndex
+        | Check::DiskSpace
+        | Check::Memory
+        | Check::Clock
+        | Check::Listeners
+        | Check::Workers
+        | Check::Seeds
+        | Check::Drained => of_node("node?id="),
     }
 }
 

@@ -26,6 +26,7 @@ fn covered() -> Vec<Target> {
         .chain([
             backup::DOWNLOAD_TARGET,
             backup::RECORD_TARGET,
+            backup::FAILURE_TARGET,
             backup::undelete::TARGET,
             export::EXPORT_TARGET,
             import::IMPORT_TARGET,

@@ -17,7 +17,9 @@ use rustix::process::setpriority_process;
 use serde_json::Value;
 use target::OutputFile;
 
+use crate::cli::client::Client;
 use crate::cli::connect_options::ConnectOptions;
+use crate::cli::failure::Refusal;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
 use crate::cli::request::{build_request, path};
@@ -29,6 +31,7 @@ const NICENESS: i32 = 19;
 
 pub(crate) const DOWNLOAD_TARGET: Endpoint = get("/backup").own();
 pub(crate) const RECORD_TARGET: Endpoint = post("/backup").own();
+pub(crate) const FAILURE_TARGET: Endpoint = post("/backup/failure").own();
 
 /// Back up a running cluster.
 ///
@@ -134,7 +137,35 @@ impl Backup {
         let client = self.connection.client()?;
         // Lower the priority, since the node may be serving clients on the same machine.
         let _ = setpriority_process(None, NICENESS);
-        let out = encryption::Output::new(OutputFile::open(file)?, &recipients)?;
+        let stored = self.store(&client, file, &recipients);
+        let (written, mut summary) = stored.inspect_err(|error| report_failure(&client, error))?;
+        let recorded = client.send(&build_request(
+            RECORD_TARGET,
+            &path(RECORD_TARGET, |_| None)?,
+        )?);
+        if let Err(error) = recorded.and_then(crate::cli::client::ApiResponse::success) {
+            eprintln!(
+                "hearth: the backup is complete, but the cluster could not record it: {error}"
+            );
+        }
+        let Some(written) = written else {
+            return Ok(());
+        };
+        if let Some(count) = self.keep {
+            target::keep_newest(&written, count.try_into()?)?;
+        }
+        summary.insert(0, ("file", written.to_string_lossy().into()));
+        show(&self.output, summary)
+    }
+
+    /// Downloads and verifies a complete backup. Returns its path, if it has one, and its summary.
+    fn store(
+        &self,
+        client: &Client,
+        file: &Path,
+        recipients: &[age::x25519::Recipient],
+    ) -> Result<(Option<PathBuf>, Fields), Failure> {
+        let out = encryption::Output::new(OutputFile::open(file)?, recipients)?;
         let response = client.send(&build_request(
             DOWNLOAD_TARGET,
             &path(DOWNLOAD_TARGET, |_| None)?,
@@ -155,23 +186,17 @@ impl Backup {
             }
             return Err(failure);
         }
-        let recorded = client.send(&build_request(
-            RECORD_TARGET,
-            &path(RECORD_TARGET, |_| None)?,
-        )?);
-        if let Err(error) = recorded.and_then(crate::cli::client::ApiResponse::success) {
-            eprintln!(
-                "hearth: the backup is complete, but the cluster could not record it: {error}"
-            );
-        }
-        let Some(written) = written else {
-            return Ok(());
-        };
-        if let Some(count) = self.keep {
-            target::keep_newest(&written, count.try_into()?)?;
-        }
-        summary.insert(0, ("file", written.to_string_lossy().into()));
-        show(&self.output, summary)
+        Ok((written, summary))
+    }
+}
+
+/// Tells the cluster, so that it warns its operators, unless it is unavailable or has refused the credentials.
+fn report_failure(client: &Client, error: &Failure) {
+    let status = error.downcast_ref::<Refusal>().map(|one| one.status);
+    if matches!(status, None | Some(Status::Failed | Status::Unhealthy)) {
+        // The first error is the one to show, and older releases lack the endpoint.
+        let _ = path(FAILURE_TARGET, |_| None)
+            .and_then(|path| client.send(&build_request(FAILURE_TARGET, &path)?));
     }
 }
 
