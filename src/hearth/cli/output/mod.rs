@@ -14,6 +14,7 @@ use clap::Args;
 use items::{each_item, fields_of};
 use pretty::Pretty;
 use serde_json::Value;
+pub(crate) use table::aligned_lines;
 use table::{Destination, Table};
 
 use super::Failure;

@@ -75,6 +75,12 @@ impl<W: Write> Table<W> {
     }
 }
 
+/// The rows as a terminal shows them, without colours.
+pub(crate) fn aligned_lines(rows: &[Vec<String>]) -> Vec<String> {
+    let widths = widths(rows);
+    rows.iter().map(|row| aligned(row, &widths)).collect()
+}
+
 fn widths(rows: &[Vec<String>]) -> Vec<usize> {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| {

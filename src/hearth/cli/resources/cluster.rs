@@ -3,7 +3,7 @@
 use clap::ArgMatches;
 use serde_json::Value;
 
-use super::{Resource, drain, integrity, next, report, status};
+use super::{Resource, drain, integrity, next, node_table, report, status};
 use crate::cli::output::{Column, text};
 use crate::cli::request;
 use crate::cli::shell::CommandContext;
@@ -27,6 +27,7 @@ static VERBS: &[Verb] = &[
     )
     .also(&[get("/clustering/status")])
     .columns(NODES)
+    .more(status::arguments)
     .run(status::run),
     verb(
         "workers",
@@ -37,12 +38,25 @@ static VERBS: &[Verb] = &[
     .run(status::workers),
     super::history::VERB,
     verb(
+        "incidents",
+        "List current and past incidents, oldest first",
+        get("/cluster/incidents").own(),
+    )
+    .columns(&[
+        ("ID", "id"),
+        ("SEVERITY", "severity"),
+        ("START", "startDate"),
+        ("END", "endDate"),
+        ("FINDING", "message"),
+    ]),
+    verb(
         "nodes",
         "Show the members in order of seniority",
         get("/cluster/nodes").own(),
     )
     .also(&[get("/clustering/nodes"), get("/clustering/nodes/{nodeId}")])
-    .columns(NODES),
+    .columns(NODES)
+    .run(node_table::run),
     verb(
         "next",
         "Show which node can be restarted next without downtime",
@@ -61,6 +75,9 @@ static VERBS: &[Verb] = &[
     verb("test-notification", "Send a test notification to the recipients that the node has in its configuration", post("/cluster/notifications/test").own())
     .columns(&[("RECIPIENT", "recipient"), ("ERROR", "error")])
     .run(test_notification),
+    super::silences::ADD,
+    super::silences::LIST,
+    super::silences::END,
     verb(
         "transfer",
         "Transfer leadership to another voter, which keeps it until it fails, restarts or is drained",

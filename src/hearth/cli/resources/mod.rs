@@ -20,6 +20,7 @@ mod keys;
 mod login_tokens;
 mod messages;
 mod next;
+mod node_table;
 mod oidc;
 mod permissions;
 mod personal;
@@ -33,7 +34,9 @@ mod rosters;
 mod services;
 mod sessions;
 mod shared_bookmarks;
+mod silences;
 mod status;
+mod status_watch;
 #[cfg(test)]
 mod tests;
 mod users;

@@ -1,20 +1,43 @@
 //! `hearth cluster status`: the result of the health checks, in one line and in detail.
 
-use clap::ArgMatches;
+use clap::{Arg, ArgAction, ArgMatches};
 use hearth_cluster::checksums::{Comparison, compare};
 use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use serde_json::Value;
 
 use super::cluster::node_name;
+use super::{node_table, silences, status_watch};
+use crate::cli::arguments::query_id;
 use crate::cli::output::{Column, text};
 use crate::cli::request::{build_request, path};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal};
 
-pub(crate) fn run(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
-    let path = path(verb.target, |_| None)? + "?checksum=true";
-    let response = shell.client.execute(&build_request(verb.target, &path)?)?;
+const WATCH: &str = "watch";
+/// The column at which the text of a finding begins.
+pub(super) const INDENT: usize = 11;
+
+pub(crate) fn arguments() -> Vec<Arg> {
+    let watch = Arg::new(WATCH)
+        .long("watch")
+        .short('w')
+        .action(ArgAction::SetTrue)
+        .conflicts_with(query_id("checksum"))
+        .help("Show a live view, refreshed every 2 seconds, without comparing checksums");
+    vec![watch]
+}
+
+pub(crate) fn run(
+    shell: &CommandContext,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(), Failure> {
+    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    if matches.get_flag(WATCH) {
+        return status_watch::run(shell, &request);
+    }
+    let response = shell.client.execute(&request.with("checksum=true"))?;
     let response = response.text()?;
     let overview = serde_json::from_str(&response)?;
     let (is_healthy, summary) = health(&overview);
@@ -62,8 +85,8 @@ pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Re
         .list(workers.to_string().as_bytes(), verb.columns)
 }
 
-/// Whether the cluster is healthy, and the headline with one line for each finding.
-fn health(overview: &Value) -> (bool, String) {
+/// Whether the cluster is healthy, and the headline with each finding and its remedy.
+pub(super) fn health(overview: &Value) -> (bool, String) {
     let Some(health) = overview.get("health") else {
         let verdict = verdict_for_older_release(overview);
         return (verdict.is_healthy(), verdict.headline());
@@ -72,9 +95,15 @@ fn health(overview: &Value) -> (bool, String) {
     let findings = findings.map(|finding| {
         let [severity, check, message] =
             ["severity", "check", "message"].map(|field| text("", &finding[field]));
-        format!("\n{severity:<10} [{check}] {message}")
+        let remedy = match text("", &finding["remedy"]) {
+            remedy if remedy.is_empty() => remedy,
+            remedy => format!("\n{:INDENT$}{remedy}", ""),
+        };
+        format!("\n{severity:<INDENT$}[{check}] {message}{remedy}")
     });
-    let summary = text("", &health["summary"]) + &findings.collect::<String>();
+    let muted = overview["silences"].as_array().into_iter().flatten();
+    let muted = muted.map(|one| format!("\n{:INDENT$}{}", "silenced", silences::describe(one)));
+    let summary = text("", &health["summary"]) + &findings.chain(muted).collect::<String>();
     (health["healthy"] == true, summary)
 }
 
@@ -118,7 +147,8 @@ fn show(
             .collect::<Vec<_>>()
             .join(", ")
     };
-    let leader = format!("{} in term {}", names(&overview["leader"]), field("term"));
+    let leader = name_of(overview, &overview["leader"]).unwrap_or_else(|| "none".to_owned());
+    let leader = format!("{leader} in term {}", field("term"));
     let lines = [
         ("cluster", field("clusterId")),
         ("leader", leader),
@@ -132,9 +162,7 @@ fn show(
         lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
     let output_text = format!("{summary}\n{}{}", lines.concat(), zone_lines(overview));
     shell.output.copy(output_text.as_bytes())?;
-    shell
-        .output
-        .list(overview["nodes"].to_string().as_bytes(), verb.columns)
+    node_table::print(shell, verb, &overview["nodes"].to_string())
 }
 
 /// Whether a zone may fail, and the nodes of each zone. Empty in a cluster without zones.
