@@ -161,7 +161,11 @@ pub struct HeartbeatResponse {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PingRequest {}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct PingResponse {}
+pub struct PingResponse {
+    /// How long the response was delayed. Releases before format 5 do not say.
+    #[prost(uint64, optional, tag = "1")]
+    pub delay_micros: ::core::option::Option<u64>,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SuspectsRequest {
     #[prost(uint64, tag = "1")]
@@ -186,6 +190,9 @@ pub struct StatusRequest {
     /// The caller's own status, if the callee has reported that it cannot reach the caller.
     #[prost(message, optional, tag = "4")]
     pub caller: ::core::option::Option<StatusResponse>,
+    /// Also return the incident records, unless they have this digest. Releases before format 5 ignore it.
+    #[prost(fixed32, optional, tag = "5")]
+    pub incidents_digest: ::core::option::Option<u32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatusResponse {
@@ -281,6 +288,23 @@ pub struct StatusResponse {
     /// The zone in its configuration. Releases before format 5 send none.
     #[prost(string, optional, tag = "36")]
     pub zone: ::core::option::Option<::prost::alloc::string::String>,
+    /// See `incidents_digest` in the request.
+    #[prost(message, repeated, tag = "37")]
+    pub incidents: ::prost::alloc::vec::Vec<IncidentRecord>,
+    /// The ids of the alerts whose findings its last health checks have raised. Releases before format 5 send none.
+    #[prost(string, repeated, tag = "38")]
+    pub observed: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The members that answer its pings. Releases before format 5 send none.
+    #[prost(message, repeated, tag = "40")]
+    pub round_trips: ::prost::alloc::vec::Vec<RoundTrip>,
+}
+/// The median duration of the last pings.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RoundTrip {
+    #[prost(uint64, tag = "1")]
+    pub node: u64,
+    #[prost(uint64, tag = "2")]
+    pub micros: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct MemoryPart {
@@ -315,6 +339,29 @@ pub struct MemberHost {
     pub node: u64,
     #[prost(string, tag = "2")]
     pub host: ::prost::alloc::string::String,
+}
+/// Times are in milliseconds since 1970.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IncidentRecord {
+    /// The check, its highest severity, and the message of that.
+    #[prost(message, optional, tag = "1")]
+    pub finding: ::core::option::Option<HealthFinding>,
+    /// The node that it is about, or 0.
+    #[prost(uint64, tag = "2")]
+    pub node: u64,
+    #[prost(string, tag = "3")]
+    pub node_name: ::prost::alloc::string::String,
+    #[prost(sint64, tag = "4")]
+    pub start: i64,
+    /// Increases with each change of the phase.
+    #[prost(sint64, tag = "5")]
+    pub changed: i64,
+    /// 0 while it is open, 1 when it has ended, 2 when the end has held for the notification delay.
+    #[prost(uint32, tag = "6")]
+    pub phase: u32,
+    /// What operators are to be told, once it has lasted for the notification delay.
+    #[prost(message, optional, tag = "7")]
+    pub alarm: ::core::option::Option<HealthFinding>,
 }
 /// The last notification about an incident.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

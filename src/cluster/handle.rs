@@ -33,6 +33,7 @@ use super::files::{
     ChunkStream, FetchError, FileGauges, FileReplicator, Inventory, StoreFileError,
 };
 use super::history::History;
+use super::incidents::IncidentStore;
 use super::liveness::announcement::Announcer;
 use super::liveness::failover::{FastFailover, Suspicion};
 use super::liveness::heartbeat::HeartbeatSender;
@@ -45,7 +46,6 @@ use super::membership::foreign::ForeignNodes;
 use super::membership::heartbeats::HeartbeatTable;
 use super::membership::plan::Timeouts;
 use super::membership::reconciler::Reconciler;
-use super::monitor::announcements::Announcements;
 use super::monitor::peers::Peers;
 use super::openraft_group::OpenraftGroup;
 use super::raft_group::{RaftCallError, RaftClient, RaftMember};
@@ -81,7 +81,7 @@ pub struct Cluster {
     pub(super) storage: Arc<Storage>,
     pub(super) foreign_nodes: ForeignNodes,
     pub(super) peers: Arc<Peers>,
-    pub(super) announcements: Arc<Announcements>,
+    pub(super) incident_store: Arc<IncidentStore>,
     incarnation: watch::Sender<Option<u64>>,
     stopped: watch::Sender<Option<String>>,
     tasks: Arc<Mutex<Vec<JoinHandle<()>>>>,
@@ -126,6 +126,7 @@ impl Cluster {
             .with_loaded_state(&views.load_full(), own.formats.1);
         Self {
             history: Arc::new(history),
+            incident_store: Arc::new(IncidentStore::open(&own.data_dir)),
             file_guard: FileGuard::new(group.clone(), views.clone()),
             replicator: FileReplicator::new(group.clone()),
             calls: Calls::new(group.clone()),
@@ -144,7 +145,6 @@ impl Cluster {
             storage: Arc::default(),
             foreign_nodes: ForeignNodes::default(),
             peers,
-            announcements: Arc::default(),
             suspicion: Suspicion::default(),
             incarnation,
             stopped,

@@ -22,7 +22,7 @@
 //! scheduling       runs work that requests share, and lets batches grow while the CPU is busy
 //! status, gauges   the cluster's status for operators and for metrics
 //! health_report    health checks for the whole cluster
-//! incidents        follows each finding from its start to its end
+//! incidents        a record of each finding from its start to its end, and what is announced of it
 //! history          each node's metrics and events of the last 30 days
 //! monitor          watches the peers, records the history, and shares what operators have been told
 //! checksums        compares the state checksums of the nodes
@@ -74,7 +74,7 @@ pub use handle::Cluster;
 pub use lease::MajorityLease;
 pub use local_node::LocalNode;
 pub use membership::admin::AdminError;
-pub use monitor::announcements::{Announcement, Announcements, Medium};
+pub use monitor::lifecycle::Lifecycle;
 pub use openraft_group::OpenraftGroup;
 pub(crate) use raft_group::RaftCallError;
 pub use rate_limit::Quota;

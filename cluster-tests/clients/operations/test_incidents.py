@@ -117,6 +117,24 @@ def test_another_node_announces_what_the_first_cannot_deliver(cleanup, receiver)
     assert eventually(lambda: notified(receiver, "drained"), "the notification")[0]["sender"] == node_name(second)
 
 
+def incidents(node):
+    return node.api("GET", "/cluster/incidents", own=True).json()["incidents"]
+
+
+def test_an_alarm_gets_its_end_after_a_crash(cleanup, receiver):
+    node = Node(notifying(receiver)).serving()
+    cleanup.callback(node.kill)
+    run_cli(node, "cluster", "drain", check=True)
+    alarm = eventually(lambda: notified(receiver, "drained"), "the alarm")[0]
+    node.halt()
+    node.resume()
+    eventually(lambda: notified(receiver, "drained")[-1]["status"] == "resolved", "its end")
+    assert {one["id"] for one in notified(receiver, "drained")} == {alarm["id"]}
+    [record] = [one for one in incidents(node) if one["check"] == "drained"]
+    assert record["id"] == f"{alarm['id']}-{record['startDate']}" and record["startDate"] < alarm["eventDate"] < record["endDate"]
+    assert record["id"] in run_cli(node, "cluster", "incidents", "--range", "1h", check=True).stdout
+
+
 def test_a_rejected_notification_holds_back_no_other(cleanup, receiver):
     node = Node(notifying(receiver) + "[xmpp]\narchive_messages = 10\n").serving()
     cleanup.callback(node.kill)
@@ -147,6 +165,10 @@ def test_the_history_has_the_outage_of_each_node_once(cleanup):
         expect(first, "members", None)
     outages = [text.split()[2] for text in events(first, "finding") if text.endswith("is unreachable")]
     assert outages == names
+    for node in others:
+        node.halt()
+    eventually(lambda: any(one["check"] == "quorum" and not one["endDate"] for one in incidents(first)), "the record of the lost quorum")
+    assert {one["subjects"][0]["name"] for one in incidents(first) if one["check"] == "members"} == set(names)
 
 
 def test_every_node_reports_a_link_that_fails_in_one_direction_and_requests_over_it_get_errors(cleanup):

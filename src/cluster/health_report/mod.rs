@@ -4,6 +4,7 @@
 //! metric. It has the findings that nodes report themselves (see `telemetry::health`), and those that
 //! follow from the statuses of all members.
 
+mod duplicates;
 mod maintenance;
 
 use std::cmp::Reverse;
@@ -30,6 +31,7 @@ const DISK_LOW_PERCENT: u64 = 10;
 const DISK_CRITICAL: (u64, u64) = (1, 1 << 30);
 /// The same for its inodes.
 const INODES_CRITICAL: (u64, u64) = (1, 1000);
+const NON_VOTING: &str = " (non-voting)";
 
 /// A finding and the node that it is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,6 +84,8 @@ pub struct Verdict {
     pub zones: Option<ZoneReport>,
     /// The problems that planned maintenance explains, which are not reported.
     expected: Vec<Problem>,
+    /// For problems that name several nodes, the message about each of them alone.
+    individual: BTreeMap<IncidentKey, String>,
     /// The number of members, and how many of them are reachable.
     members: usize,
     reachable: usize,
@@ -184,6 +188,7 @@ impl Verdict {
             });
             verdict.problems.extend(problems);
         }
+        verdict.merge_duplicates();
         if overview.is_out_of_space() {
             let message =
                 "too few voters have disk space left, so writes that add data are refused";
@@ -233,6 +238,7 @@ impl Verdict {
             problems: Vec::new(),
             zones: None,
             expected: Vec::new(),
+            individual: members.iter().filter_map(individual_message).collect(),
             members: members.len(),
             reachable: matching(|member| member.reachable).len(),
             tolerated_failures: current.saturating_sub(quorum),
@@ -300,12 +306,12 @@ impl Verdict {
         }
         let lost_learners = matching(|member| !member.voter && member.has_failed());
         if !lost_learners.is_empty() {
-            let message = describe_absent(&lost_learners, " (non-voting)");
+            let message = describe_absent(&lost_learners, NON_VOTING);
             add(Check::Members, Severity::Warning, message, &lost_learners);
         }
         let lagging = matching(|member| member.lag > MAX_LAG);
         if !lagging.is_empty() && members.len() > 1 {
-            let message = describe_nodes(&lagging, &format!("more than {MAX_LAG} entries behind"));
+            let message = describe_lagging(&lagging);
             add(Check::ReplicationLag, Severity::Degraded, message, &lagging);
         }
         verdict.sorted()
@@ -367,6 +373,11 @@ impl Verdict {
                     check: problem.finding.check.clone(),
                     node,
                 };
+                let own = self
+                    .individual
+                    .get(&key)
+                    .filter(|_| problem.named.len() > 1);
+                let message = own.unwrap_or(&message);
                 incidents
                     .entry(key)
                     .or_insert_with(|| (problem.finding.severity, message.clone()));
@@ -417,6 +428,22 @@ impl Verdict {
     }
 }
 
+fn individual_message(member: &MemberView) -> Option<(IncidentKey, String)> {
+    let (check, message) = if member.has_failed() {
+        let suffix = if member.voter { "" } else { NON_VOTING };
+        (Check::Members, describe_absent(&[member], suffix))
+    } else if member.lag > MAX_LAG {
+        (Check::ReplicationLag, describe_lagging(&[member]))
+    } else {
+        return None;
+    };
+    Some((IncidentKey::new(check, Some(member.id)), message))
+}
+
+fn describe_lagging(members: &[&MemberView]) -> String {
+    describe_nodes(members, &format!("more than {MAX_LAG} entries behind"))
+}
+
 /// Says why members have no status.
 fn describe_absent(members: &[&MemberView], suffix: &str) -> String {
     let mut by_reason = BTreeMap::<_, Vec<_>>::new();
@@ -434,6 +461,18 @@ fn describe_nodes(members: &[&MemberView], what: &str) -> String {
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let verb = if names.len() == 1 { "is" } else { "are" };
     format!("{} {verb} {what}", names.join(", "))
+}
+
+/// Whether after the failure of any voter, another one still reaches enough voters to lead.
+fn links_tolerate_a_failure(members: &[MemberStatus]) -> bool {
+    let voters = || members.iter().filter(|member| member.voter);
+    voters().all(|failed| {
+        let left = || voters().filter(|one| one.id != failed.id && one.report.is_some());
+        left().flat_map(|one| &one.report).any(|leader| {
+            let reached = left().filter(|one| !leader.unreachable.contains(&one.id));
+            reached.count() * 2 > voters().count()
+        })
+    })
 }
 
 /// The pairs of members that run, but of which one does not get answers from the other.
@@ -460,9 +499,12 @@ fn cut_links(members: &[MemberStatus], views: &[MemberView]) -> Vec<Problem> {
             } else {
                 one_view
             };
+            let severity = match one.voter && other.voter && !links_tolerate_a_failure(members) {
+                true => Severity::Critical,
+                false => Severity::Degraded,
+            };
             problems.push(
-                Problem::of_cluster(Check::Connectivity, Severity::Degraded, message)
-                    .naming(&[subject]),
+                Problem::of_cluster(Check::Connectivity, severity, message).naming(&[subject]),
             );
         }
     }

@@ -5,7 +5,6 @@ use hearth_base::worker::WorkerStatus;
 use uuid::Uuid;
 
 use super::*;
-use crate::incidents::Incidents;
 
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
@@ -142,27 +141,16 @@ fn a_stuck_component_is_critical_and_names_its_node() {
 }
 
 #[test]
-fn a_finding_of_the_leader_lasts_until_the_next_leader_has_had_time_to_check() {
-    let start = std::time::Instant::now();
-    let mut incidents = Incidents::new(Duration::ZERO, start);
-    let mut observe = |seconds, leader, change: Change| {
-        let overview = Overview {
-            leader: Some(leader),
-            ..overview(3, change)
-        };
-        let (verdict, now) = (
-            Verdict::of(&overview, true, NOW),
-            start + Duration::from_secs(seconds),
-        );
-        let transitions = incidents.observe(&overview, &verdict, now);
-        Vec::from_iter(transitions.into_iter().map(|one| one.severity))
+fn broken_links_are_critical_if_the_quorum_depends_on_one_node() {
+    let severity = |count, change| verdict(count, change).severity();
+    let one_way: Change = |all| second(all).unreachable = vec![3];
+    let both_ways: Change = |all| {
+        second(all).unreachable = vec![3];
+        all[2].report.as_mut().unwrap().unreachable = vec![2];
     };
-    let full: Change = |all| {
-        second(all).findings = vec![Finding::new(Check::UploadSpace, Severity::Warning, "full")]
-    };
-    assert_eq!(observe(0, 2, full), [Some(Severity::Warning)]);
-    assert_eq!(observe(5, 3, |_| ()), []);
-    assert_eq!(observe(40, 3, |_| ()), [None]);
+    assert_eq!(severity(3, one_way), Some(Severity::Degraded));
+    assert_eq!(severity(5, both_ways), Some(Severity::Degraded));
+    assert_eq!(severity(3, both_ways), Some(Severity::Critical));
 }
 
 #[test]

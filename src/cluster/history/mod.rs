@@ -58,12 +58,17 @@ impl Event {
     pub const UPGRADE: &str = "upgrade";
     /// The node has replaced damaged data.
     pub const REPAIR: &str = "repair";
-    /// A health check has raised a finding, or changed its severity.
+    /// An incident has begun. Only release 0.4 stored this kind and the next; now they derive from the incident records.
     pub const FINDING: &str = "finding";
-    /// A finding has ended.
+    /// An incident has ended.
     pub const CLEARED: &str = "cleared";
     /// A part of the history was lost.
     pub const DAMAGE: &str = "damage";
+    /// A client has reported a failed backup.
+    pub const BACKUP: &str = "backup";
+
+    /// The text of a restart after an unclean exit. It is stored, and identifies such an event.
+    pub(crate) const CRASH_TEXT: &str = "Restarted after a crash or power loss";
 }
 
 /// The values of one series, one for each point of a [`Window`]; `None` where nothing was recorded.
@@ -119,6 +124,8 @@ pub(crate) struct History {
     is_recording: AtomicBool,
     /// Only starts and stops are recorded, and nothing is served.
     is_turned_off: AtomicBool,
+    /// The process is stopping because of a fatal error.
+    has_failed: AtomicBool,
     /// A release without a history has written the data directory.
     has_older_data: bool,
 }
@@ -138,6 +145,7 @@ impl History {
             file: Mutex::new(loaded.file),
             is_recording: AtomicBool::new(false),
             is_turned_off: AtomicBool::new(false),
+            has_failed: AtomicBool::new(false),
             has_older_data: false,
         }
     }
@@ -168,6 +176,10 @@ impl History {
         self.is_recording.store(true, Ordering::Relaxed);
     }
 
+    pub(crate) fn mark_failed(&self) {
+        self.has_failed.store(true, Ordering::Relaxed);
+    }
+
     pub(crate) fn turn_off(&self) {
         self.is_turned_off.store(true, Ordering::Relaxed);
     }
@@ -196,7 +208,9 @@ impl History {
         if !self.is_recording.swap(false, Ordering::Relaxed) {
             return Ok(());
         }
-        self.store().end_run();
+        if !self.has_failed.load(Ordering::Relaxed) {
+            self.store().end_run();
+        }
         self.write(&mut file)
     }
 

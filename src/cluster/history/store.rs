@@ -19,7 +19,7 @@ use super::window::{TIERS, Window};
 use super::{Event, Points, Recording};
 
 const RUN_SLOT: usize = 0;
-/// Separate from the elections, findings and quorum events, so that a series of those does not displace the restarts.
+/// Separate from the elections and quorum events, so that a series of those does not displace the restarts.
 const LIFECYCLE_SLOTS: Range<usize> = 1..129;
 const ELECTION_SLOTS: Range<usize> = 129..513;
 pub(crate) const SLOTS: usize = tier_slots(TIERS.len() - 1).end;
@@ -102,7 +102,7 @@ impl Store {
         let previous = self.run().cloned();
         let text = match &previous {
             None => format!("Started version {version}"),
-            Some(run) if run.is_running => "Restarted after a crash or power loss".to_owned(),
+            Some(run) if run.is_running => Event::CRASH_TEXT.to_owned(),
             Some(_) => "Restarted after a clean shutdown".to_owned(),
         };
         self.add_event(time, Event::RESTART, text);
@@ -166,7 +166,7 @@ impl Store {
 
     pub(crate) fn add_event(&mut self, time: Timestamp, kind: &str, text: String) {
         let slots = match kind {
-            Event::ELECTION | Event::QUORUM | Event::FINDING | Event::CLEARED => ELECTION_SLOTS,
+            Event::ELECTION | Event::QUORUM => ELECTION_SLOTS,
             _ => LIFECYCLE_SLOTS,
         };
         let last = self.events(slots.clone()).map(|(number, _)| number).max();
@@ -202,6 +202,11 @@ impl Store {
             series: Series::ALL.iter().zip(columns).map(points).collect(),
             events: events.into_iter().map(|(_, event)| event.clone()).collect(),
         }
+    }
+
+    /// Restarts, upgrades and the other rare events, in no particular order.
+    pub(crate) fn lifecycle_events(&self) -> impl Iterator<Item = &Event> {
+        self.events(LIFECYCLE_SLOTS).map(|(_, event)| event)
     }
 
     pub(crate) fn records(&self) -> &[Record] {

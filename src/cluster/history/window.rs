@@ -70,6 +70,27 @@ pub struct Period<'a> {
     pub step: Option<&'a str>,
 }
 
+impl Period<'_> {
+    /// Its start and its end.
+    ///
+    /// # Errors
+    /// See [`WindowError`].
+    pub fn bounds(self, now: Timestamp) -> Result<(Timestamp, Timestamp), WindowError> {
+        let end = self.end.unwrap_or(now).0;
+        let start = match (self.range, self.start) {
+            (Some(_), Some(_)) => return Err(WindowError::RangeAndStart),
+            (Some(range), None) => end.saturating_sub(duration("range", range)?),
+            (None, Some(start)) => start.0,
+            (None, None) => end.saturating_sub(HOUR_MS),
+        };
+        match self.end {
+            None if start > end => Err(WindowError::Future),
+            Some(_) if start > end => Err(WindowError::Times),
+            _ => Ok((Timestamp(start), Timestamp(end))),
+        }
+    }
+}
+
 /// A bounded number of points of equal length. Each starts at a multiple of that length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Window {
@@ -84,16 +105,7 @@ impl Window {
     /// # Errors
     /// See [`WindowError`].
     pub fn of(period: Period<'_>, now: Timestamp) -> Result<Self, WindowError> {
-        let end = period.end.unwrap_or(now).0;
-        let start = match (period.range, period.start) {
-            (Some(_), Some(_)) => return Err(WindowError::RangeAndStart),
-            (Some(range), None) => end.saturating_sub(duration("range", range)?),
-            (None, Some(start)) => start.0,
-            (None, None) => end.saturating_sub(HOUR_MS),
-        };
-        if period.end.is_none() && start > now.0 {
-            return Err(WindowError::Future);
-        }
+        let (Timestamp(start), Timestamp(end)) = period.bounds(now)?;
         let [.., coarsest] = TIERS;
         if end.saturating_sub(start) > coarsest.retention + SLACK_MS {
             return Err(WindowError::TooLong);
@@ -104,6 +116,13 @@ impl Window {
         let resolution = finest.unwrap_or(coarsest).step;
         let step = period.step.map(|step| duration("step", step)).transpose()?;
         Self::covering(start, end, step.unwrap_or(resolution), resolution)
+    }
+
+    /// The same period with longer steps, so that it has about `max_points` points at most.
+    #[must_use]
+    pub fn coarsened(self, max_points: u16) -> Self {
+        let factor = (self.points - 1) / i64::from(max_points.max(1)) + 1;
+        Self::covering(self.start, self.end().0, self.step * factor, self.step).unwrap_or(self)
     }
 
     /// The window that another node asks for.

@@ -8,14 +8,13 @@ use hearth_raft::NodeId;
 use hearth_transport::cluster::{HistoryEvent, HistoryRequest, HistoryResponse, HistorySeries};
 use tonic::{Code, Status};
 
-use crate::history::{Event, NodeHistory, Points, Recording, Series, Window};
+use crate::history::{Event, NodeHistory, Period, Points, Recording, Series, Window};
+use crate::incidents::{Incident, legacy};
 use crate::raft_group::{RaftClient, RaftMember};
 use crate::{Cluster, MemberStatus};
 
 /// How long a node may take to respond.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
-/// How far apart two nodes notice the same finding.
-const MAX_FINDING_SKEW_MS: u64 = 15_000;
 const TURNED_OFF: &str = "has its history turned off (telemetry.history)";
 
 impl Cluster {
@@ -40,6 +39,8 @@ impl Cluster {
                 .flat_map(|history| &mut history.recording)
                 .collect();
             remove_repeated_findings(&mut recordings);
+            let incidents = self.incident_store.records().list();
+            add_incident_events(&mut recordings, &incidents, window);
             for event in recordings
                 .into_iter()
                 .flat_map(|recording| &mut recording.events)
@@ -49,6 +50,29 @@ impl Cluster {
                 }
             }
             histories
+        })
+    }
+
+    /// The incidents that overlap a period, oldest first.
+    pub fn incidents(&self, start: Timestamp, end: Timestamp) -> BoxFuture<'_, Vec<Incident>> {
+        Box::pin(async move {
+            let whole_history = Period {
+                range: Some("30d"),
+                step: Some("24h"),
+                ..Period::default()
+            };
+            let (members, mut histories) = (self.members(), Vec::new());
+            if let Ok(window) = Window::of(whole_history, Timestamp::now()) {
+                for member in &members {
+                    histories.push(self.member_history(member, window));
+                }
+            }
+            let histories = join_all(histories).await;
+            let mut all = self.incident_store.records().list();
+            all.extend(legacy::incidents(&histories, &all));
+            all.retain(|incident| incident.overlaps(start, end));
+            all.sort_by_key(|incident| incident.start);
+            all
         })
     }
 
@@ -98,11 +122,25 @@ impl Cluster {
     }
 }
 
-/// Every node records a finding, so that the record survives any of them. Only the first node's event is kept.
+/// Lists the starts and ends of incidents once, with the events of the first node.
+fn add_incident_events(recordings: &mut [&mut Recording], incidents: &[Incident], window: Window) {
+    for recording in recordings.iter_mut() {
+        let events = &mut recording.events;
+        events.retain(|event| !legacy::is_recorded(event, incidents));
+    }
+    if let Some(first) = recordings.first_mut() {
+        let events = incidents.iter().flat_map(Incident::events);
+        let inside = events.filter(|event| window.point_at(event.time).is_some());
+        first.events.extend(inside);
+        first.events.sort_by_key(|event| event.time);
+    }
+}
+
+/// In release 0.4, every node stored an event for each finding. Only the first node's event is kept.
 fn remove_repeated_findings(recordings: &mut [&mut Recording]) {
     let is_same = |one: &Event, other: &Event| {
         without_figures(&one.text).eq(without_figures(&other.text))
-            && one.time.0.abs_diff(other.time.0) <= MAX_FINDING_SKEW_MS
+            && Duration::from_millis(one.time.0.abs_diff(other.time.0)) <= legacy::MAX_FINDING_SKEW
     };
     let mut kept: Vec<Event> = Vec::new();
     for recording in recordings {

@@ -9,8 +9,7 @@ use hearth_base::version;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use tokio::task::spawn_blocking;
 
-use crate::history::{Event, Series, Summary, TIERS};
-use crate::incidents::Transition;
+use crate::history::{Series, Summary, TIERS};
 use crate::raft_group::{RaftCandidate, RaftClient};
 use crate::{Cluster, Gauges};
 
@@ -21,7 +20,7 @@ const SAMPLE_OFFSET_MS: i64 = 50;
 const MIN_RATE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The current value of the metric behind a series.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 enum Reading {
     Unknown,
     Gauge(f64),
@@ -29,23 +28,50 @@ enum Reading {
     Counter(f64),
     /// The total seconds and the number of some operations. The series is their mean duration.
     Timer(f64, u64),
+    /// The upper bounds and cumulative counts of a histogram. The series is its 99th percentile.
+    Buckets(Vec<(f64, u64)>),
 }
 
 impl Reading {
     /// The sample for the time since an earlier reading, which was taken so many seconds ago.
-    fn since(self, earlier: Self, seconds: f64) -> Summary {
+    fn since(&self, earlier: &Self, seconds: f64) -> Summary {
         match (self, earlier) {
-            (Self::Gauge(value), _) => Summary::of(value, 1.0),
+            (Self::Gauge(value), _) => Summary::of(*value, 1.0),
             (Self::Counter(total), Self::Counter(before)) => {
                 Summary::of((total - before).max(0.0) / seconds, seconds)
             }
             (Self::Timer(total, count), Self::Timer(before, count_before)) => {
-                let count = count.saturating_sub(count_before) as f64;
+                let count = count.saturating_sub(*count_before) as f64;
                 Summary::of((total - before).max(0.0) / count, count)
+            }
+            (Self::Buckets(buckets), Self::Buckets(before)) => {
+                let added = buckets
+                    .iter()
+                    .zip(before)
+                    .map(|((bound, count), (_, before))| {
+                        (*bound, count.saturating_sub(*before) as f64)
+                    });
+                quantile(0.99, &added.collect::<Vec<_>>())
             }
             _ => Summary::default(),
         }
     }
+}
+
+/// Interpolates within cumulative buckets, like Prometheus's `histogram_quantile`.
+fn quantile(share: f64, buckets: &[(f64, f64)]) -> Summary {
+    let total = buckets.last().map_or(0.0, |(_, count)| *count);
+    let (rank, mut lower, mut below) = (share * total, 0.0, 0.0);
+    for &(upper, count) in buckets.iter().filter(|(upper, _)| upper.is_finite()) {
+        if count >= rank {
+            return Summary::of(
+                lower + (upper - lower) * (rank - below) / (count - below),
+                total,
+            );
+        }
+        (lower, below) = (upper, count);
+    }
+    Summary::of(lower, total)
 }
 
 struct Recorder {
@@ -62,7 +88,6 @@ impl Cluster {
     pub fn start_history(&self, gauges: Gauges) {
         self.history
             .start(Timestamp::now(), &version::with_commit());
-        requests::start_counting();
         let recorder = Recorder {
             cluster: self.clone(),
             gauges,
@@ -77,21 +102,6 @@ impl Cluster {
     /// Logs something that has happened to this node, and adds it to its history.
     pub(crate) fn record_event(&self, kind: &str, text: String) {
         tracing::warn!(event = kind, "{text}");
-        self.history.store().add_event(Timestamp::now(), kind, text);
-    }
-
-    /// Logs that a finding was raised or cleared, and adds that to the history.
-    pub fn record_transition(&self, transition: &Transition) {
-        let (check, text) = (&transition.key.check, transition.text());
-        let kind = transition
-            .severity
-            .map_or(Event::CLEARED, |_| Event::FINDING);
-        match transition.severity {
-            Some(severity) => {
-                tracing::warn!(event = kind, check, severity = severity.name(), "{text}")
-            }
-            None => tracing::info!(event = kind, check, "{text}"),
-        }
         self.history.store().add_event(Timestamp::now(), kind, text);
     }
 
@@ -123,7 +133,9 @@ impl Cluster {
             Series::Writes => counter(state.index),
             Series::Requests => counter(requests::COMPLETED.get()),
             Series::Errors => counter(requests::SERVER_ERRORS.get()),
-            Series::RequestLatency => timer(requests::latency()),
+            Series::RequestLatency => timer(requests::LATENCY.totals()),
+            Series::RequestLatencyP99 => Reading::Buckets(requests::LATENCY.buckets()),
+            Series::FsyncTimeP99 => Reading::Buckets(FLUSH_TIME.buckets()),
             Series::FsyncTime => timer(FLUSH_TIME.totals()),
             // Without a leader, nobody knows how far behind this node is.
             Series::ReplicationLag if raft.leader.is_none() => Reading::Unknown,
@@ -173,8 +185,8 @@ impl Recorder {
         let baseline = self.baseline.as_ref();
         let usable = baseline.filter(|(taken, _)| taken.elapsed() >= MIN_RATE_INTERVAL);
         let summarize = |(index, reading): (usize, &Reading)| match usable {
-            Some((taken, earlier)) => reading.since(earlier[index], taken.elapsed().as_secs_f64()),
-            None => reading.since(Reading::Unknown, 0.0),
+            Some((taken, earlier)) => reading.since(&earlier[index], taken.elapsed().as_secs_f64()),
+            None => reading.since(&Reading::Unknown, 0.0),
         };
         let sample: Vec<_> = readings.iter().enumerate().map(summarize).collect();
         self.cluster.history.store().add_sample(now, &sample);
@@ -223,14 +235,25 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_percentile_covers_only_the_operations_since_the_last_sample() {
+        let reading = |counts: [u64; 3]| {
+            Reading::Buckets([1.0, 3.0, f64::INFINITY].into_iter().zip(counts).collect())
+        };
+        let p99 = |counts| reading(counts).since(&reading([0, 0, 50]), 5.0).mean();
+        assert_eq!(p99([98, 100, 150]), Some(2.0));
+        assert_eq!(p99([0, 0, 51]), Some(3.0));
+        assert_eq!(p99([0, 0, 50]), None);
+    }
+
+    #[test]
     fn rates_and_latencies_are_weighted() {
-        let rate = Reading::Counter(30.0).since(Reading::Counter(10.0), 5.0);
+        let rate = Reading::Counter(30.0).since(&Reading::Counter(10.0), 5.0);
         assert_eq!(rate.mean(), Some(4.0));
-        let first = Reading::Counter(30.0).since(Reading::Unknown, 0.0);
-        let idle = Reading::Timer(1.0, 3).since(Reading::Timer(1.0, 3), 5.0);
+        let first = Reading::Counter(30.0).since(&Reading::Unknown, 0.0);
+        let idle = Reading::Timer(1.0, 3).since(&Reading::Timer(1.0, 3), 5.0);
         assert_eq!((first.mean(), idle.mean()), (None, None));
-        let mut latency = Reading::Timer(3.0, 3).since(Reading::Timer(0.0, 0), 5.0);
-        latency.merge(Reading::Timer(8.0, 4).since(Reading::Timer(3.0, 3), 5.0));
+        let mut latency = Reading::Timer(3.0, 3).since(&Reading::Timer(0.0, 0), 5.0);
+        latency.merge(Reading::Timer(8.0, 4).since(&Reading::Timer(3.0, 3), 5.0));
         assert_eq!((latency.mean(), latency.max()), (Some(2.0), Some(5.0)));
     }
 }

@@ -249,8 +249,11 @@ impl Calls for ClusterService {
 
     async fn ping(&self, request: Request<PingRequest>) -> RpcResult<PingResponse> {
         let (cluster, _) = self.for_member(&request)?;
+        let received = cluster.group.now();
         handle_ping(&cluster.group).await;
-        Ok(Response::new(PingResponse {}))
+        let delay = cluster.group.now().saturating_sub(received);
+        let delay_micros = delay.as_micros().try_into().ok();
+        Ok(Response::new(PingResponse { delay_micros }))
     }
 
     async fn suspects(&self, request: Request<SuspectsRequest>) -> RpcResult<SuspectsResponse> {
@@ -347,6 +350,7 @@ impl Calls for ClusterService {
             warnings,
             relay_to,
             caller,
+            incidents_digest,
         } = request.into_inner();
         if let Some(status) =
             caller.filter(|status| cluster.unreachable_members().contains(&status.node))
@@ -358,7 +362,11 @@ impl Calls for ClusterService {
                 .insert(status, group.now(), group.applied());
         }
         if let Some(node) = relay_to {
-            let status = cluster.request_status(node, StatusRequest::default()).await;
+            let request = StatusRequest {
+                incidents_digest,
+                ..StatusRequest::default()
+            };
+            let status = cluster.request_status(node, request).await;
             return status
                 .map(Response::new)
                 .ok_or_else(|| Status::unavailable("the node does not answer"));
@@ -368,6 +376,10 @@ impl Calls for ClusterService {
             .await;
         if warnings {
             status.warnings = recent::warnings();
+        }
+        let records = cluster.incident_store.records();
+        if incidents_digest.is_some_and(|digest| digest != records.digest()) {
+            status.incidents = records.encode();
         }
         Ok(Response::new(status))
     }

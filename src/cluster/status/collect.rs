@@ -80,6 +80,7 @@ impl Cluster {
             .all()
             .into_iter()
             .map(|(node, host)| wire::MemberHost { node, host });
+        let announcements = self.incident_store.records().encode_announcements();
         let metrics = self.group.node().raft().metrics();
         let metrics = metrics.borrow_watched();
         let identity = self.group.node().identity();
@@ -120,9 +121,12 @@ impl Cluster {
                 .try_into()
                 .unwrap_or(u64::MAX),
             unreachable,
+            round_trips: self.peers.round_trips(),
             not_acknowledging,
             hosts: hosts.collect(),
-            announcements: self.announcements.encode(),
+            announcements,
+            incidents: Vec::new(),
+            observed: self.incident_store.observed(),
             config: self.own.config.clone(),
             inodes_free,
             inodes_total,
@@ -153,8 +157,7 @@ impl Cluster {
             let retention = self.views.load().nodes.retention();
             let mut responses = self.collect_statuses(pinned_index).await;
             for response in responses.values_mut() {
-                self.announcements
-                    .merge(std::mem::take(&mut response.announcements));
+                self.incident_store.records().merge_status(response);
                 for known in std::mem::take(&mut response.hosts) {
                     self.group.hosts().learn(known.node, known.host);
                 }
@@ -281,7 +284,10 @@ impl Cluster {
     async fn collect_statuses(&self, checksum_at: Option<u64>) -> BTreeMap<NodeId, StatusResponse> {
         let members = self.group.members();
         let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
-        let plain = members.iter().map(|member| self.exchange_statuses(member));
+        let incidents_digest = Some(self.incident_store.records().digest());
+        let plain = members
+            .iter()
+            .map(|member| self.exchange_statuses(member, incidents_digest));
         let direct: Vec<_> = join_all(plain.collect::<Vec<_>>())
             .await
             .into_iter()
@@ -301,6 +307,7 @@ impl Cluster {
                     id,
                     StatusRequest {
                         checksum_at,
+                        incidents_digest,
                         ..StatusRequest::default()
                     },
                 ));
@@ -309,6 +316,7 @@ impl Cluster {
                     via.node,
                     StatusRequest {
                         relay_to: Some(id),
+                        incidents_digest,
                         ..StatusRequest::default()
                     },
                 ));
@@ -324,14 +332,23 @@ impl Cluster {
         all.map(|response| (response.node, response)).collect()
     }
 
-    async fn exchange_statuses(&self, member: &GroupMember) -> Option<StatusResponse> {
-        let mut request = StatusRequest::default();
+    async fn exchange_statuses(
+        &self,
+        member: &GroupMember,
+        incidents_digest: Option<u32>,
+    ) -> Option<StatusResponse> {
+        let mut request = StatusRequest {
+            incidents_digest,
+            ..StatusRequest::default()
+        };
         if member
             .address
             .as_ref()
             .is_some_and(|at| self.peers.is_failing_caller(at.uuid))
         {
-            request.caller = Some(self.own_status(None, STATUS_TIMEOUT).await);
+            let mut own = self.own_status(None, STATUS_TIMEOUT).await;
+            own.incidents = self.incident_store.records().encode();
+            request.caller = Some(own);
         }
         self.request_status(member.id, request).await
     }
@@ -431,8 +448,14 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         in_contact: own.in_contact,
         flush_delay: Duration::from_millis(own.flush_delay_ms),
         unreachable: own.unreachable,
+        round_trips: own
+            .round_trips
+            .iter()
+            .map(|trip| (trip.node, Duration::from_micros(trip.micros)))
+            .collect(),
         not_acknowledging: own.not_acknowledging,
         config: own.config,
+        observed: own.observed,
         inodes: [own.inodes_free, own.inodes_total],
     }
 }

@@ -3,6 +3,7 @@
 mod collect;
 pub(crate) mod names;
 pub(crate) mod pushed;
+mod unconfirmed;
 pub(crate) mod waiting;
 pub(crate) mod zones;
 
@@ -92,8 +93,12 @@ pub struct NodeReport {
     pub flush_delay: Duration,
     /// The members that do not answer its pings.
     pub unreachable: Vec<NodeId>,
+    /// The round-trip time to each member that answers. Releases before 0.5 send none.
+    pub round_trips: Vec<(NodeId, Duration)>,
     /// From the leader: the members that have long acknowledged none of the entries that they lack.
     pub not_acknowledging: Vec<NodeId>,
+    /// The [ids](crate::incidents::IncidentKey::id) of what its last health checks have found.
+    pub observed: Vec<String>,
     /// `None` from releases before 0.5.
     pub config: Option<SharedConfig>,
     /// The free and the total inodes of the disk with its data. The total is 0 if it is unlimited or not known.
@@ -101,6 +106,11 @@ pub struct NodeReport {
 }
 
 impl NodeReport {
+    pub fn round_trip(&self, to: NodeId) -> Option<Duration> {
+        let found = self.round_trips.iter().find(|(node, _)| *node == to);
+        found.map(|(_, time)| *time)
+    }
+
     pub fn is_stalled(&self) -> bool {
         self.flush_delay >= STALL_TIMEOUT
     }

@@ -17,6 +17,7 @@ pub(crate) mod diagnostics;
 pub(crate) mod directory;
 pub(crate) mod federation;
 pub(crate) mod history;
+pub(crate) mod incidents;
 pub(crate) mod import;
 pub(crate) mod integrity;
 pub(crate) mod jobs;
@@ -28,6 +29,7 @@ pub(crate) mod permissions;
 pub(crate) mod privacy;
 pub(crate) mod push;
 pub(crate) mod shared_bookmarks;
+pub(crate) mod silences;
 pub(crate) mod webhooks;
 
 pub(crate) use hearth_service::DateTime;

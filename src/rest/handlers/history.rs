@@ -57,7 +57,7 @@ fn check_parameters(call: &Call) -> Result<()> {
     }
 }
 
-fn time_parameter(call: &Call, name: &str) -> Result<Option<Timestamp>> {
+pub(super) fn time_parameter(call: &Call, name: &str) -> Result<Option<Timestamp>> {
     let Some(text) = call.query.get(name) else {
         return Ok(None);
     };

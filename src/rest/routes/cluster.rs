@@ -4,7 +4,7 @@ use hearth_base::scopes::Area;
 
 use super::endpoint::{Parameter, boolean, delete, get, handler, integer, post, section, string};
 use super::{Route, Section};
-use crate::handlers::{cluster, history, integrity, nodes};
+use crate::handlers::{cluster, history, incidents, integrity, nodes, silences};
 use crate::{bodies, entities};
 
 const CLUSTERING: Section = section("Clustering", Area::Cluster);
@@ -70,6 +70,30 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         )
         .gives_json::<bodies::cluster::ClusterMembers>()
         .query(&[CHECKSUM])
+        .keyed_by("id")],
+    },
+    Route {
+        path: "/cluster/incidents",
+        endpoints: &[get(
+            CLUSTERING,
+            "List current and past incidents",
+            handler!(incidents::list),
+        )
+        .gives_json::<bodies::incidents::ClusterIncidents>()
+        .query(&[
+            string(
+                "range",
+                "The length of the period, such as `90m` or `24h`; the default is 30 days",
+            ),
+            integer(
+                "startTime",
+                "The start of the period in Unix seconds, instead of `range`",
+            ),
+            integer(
+                "endTime",
+                "The end of the period in Unix seconds; the default is now",
+            ),
+        ])
         .keyed_by("id")],
     },
     Route {
@@ -195,6 +219,26 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         .without_dry_run()
         .success(200)
         .gives_json::<bodies::cluster::NotificationTest>()],
+    },
+    Route {
+        path: "/cluster/silences",
+        endpoints: &[
+            get(CLUSTERING, "List the silences", handler!(silences::list))
+                .gives_json::<bodies::silences::Silences>()
+                .keyed_by("id"),
+            post(
+                CLUSTERING,
+                "Mute the notifications about a check or a node",
+                handler!(silences::add),
+            )
+            .takes_json::<bodies::silences::NewSilence>()
+            .gives_json::<bodies::silences::Silence>()
+            .refusals(&[409]),
+        ],
+    },
+    Route {
+        path: "/cluster/silences/{silence}",
+        endpoints: &[delete(CLUSTERING, "End a silence", handler!(silences::end)).refusals(&[404])],
     },
     Route {
         path: "/cluster/drain",

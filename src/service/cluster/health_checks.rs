@@ -1,4 +1,4 @@
-//! Runs the health checks for operators. Their result goes to the log, the history, the notifications and the metrics page.
+//! Runs the health checks for operators. Their result goes to the log, the incident records, the notifications and the metrics page.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -8,9 +8,9 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::{Page, catalog};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
-use hearth_cluster::incidents::Incidents;
-use hearth_cluster::{Medium, Overview};
+use hearth_cluster::incidents::{Round, Tracker};
 
 use super::ClusterManager;
 use super::limits::LimitChecks;
@@ -22,24 +22,33 @@ const STARTUP_DELAY: Duration = Duration::from_secs(1);
 
 struct HealthChecks {
     manager: Arc<ClusterManager>,
-    incidents: Incidents,
+    tracker: Tracker,
 }
 
 impl Task for HealthChecks {
     async fn run(&mut self) -> RunResult {
-        let manager = &self.manager;
+        let (manager, began) = (&self.manager, Instant::now());
         let overview = manager.overview(false).await;
         let verdict = manager.verdict(&overview);
-        for transition in self.incidents.observe(&overview, &verdict, Instant::now()) {
-            manager.backend.cluster.record_transition(&transition);
-        }
-        for medium in Medium::ALL {
-            manager
-                .notifier
-                .announce(medium, &self.incidents, &overview, &verdict);
-        }
+        let store = manager.backend.cluster.incident_store();
+        store.set_observed(&verdict);
+        let due = {
+            let round = Round {
+                overview: &overview,
+                verdict: &verdict,
+                instant: began,
+                time: Timestamp::now(),
+                is_wanted: &|key, severity| manager.notifier.is_wanted(key, severity),
+            };
+            self.tracker.observe(&mut store.records(), &round);
+            manager.notifier.find_due(&self.tracker, &round)
+        };
         *manager.last_verdict() = verdict;
+        // An alarm is stored before it is sent, so that it gets its end even after a crash.
+        let saved = store.save().await;
+        manager.notifier.announce(due);
         manager.check_archive_index().await;
+        saved?;
         Ok(Next::Idle)
     }
 }
@@ -58,7 +67,7 @@ impl ClusterManager {
         );
         let checks = HealthChecks {
             manager: Arc::clone(self),
-            incidents: Incidents::new(Duration::from_secs(delay), Instant::now()),
+            tracker: Tracker::new(Duration::from_secs(delay), Instant::now()),
         };
         workers.spawn(
             Worker::per_node("health-checks")

@@ -5,11 +5,12 @@
 //! diagnostics     what a bug report needs, without secrets
 //! health          liveness and readiness probes
 //! health_checks   health checks for operators
-//! incident_log    past incidents, from the histories of the nodes
 //! integrity       scrubs, and accepted losses
 //! limits          health checks for limits that an installation reaches with age
 //! maintenance     drains nodes, one at a time if asked, and notices their return
 //! notifications   tells operators about incidents
+//! silences        mutes the notifications about a check or a node
+//! reliability     health checks for crashes, elections, server errors, backups and redundancy
 //! metrics         Prometheus metrics
 //! nodes           cluster status in the terms of Openfire's API
 //! ```
@@ -18,7 +19,6 @@ pub mod diagnostics;
 mod disk_gauges;
 pub mod health;
 mod health_checks;
-pub mod incident_log;
 mod integrity;
 mod limits;
 pub mod listeners;
@@ -26,16 +26,19 @@ pub mod maintenance;
 mod metrics;
 pub mod nodes;
 pub mod notifications;
+mod reliability;
+pub mod silences;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
 use hearth_cluster::AdminError;
 // Protocol crates do not depend on the crates below the service layer.
 use hearth_cluster::Compaction;
 pub use hearth_cluster::{
     MemberStatus, Overview, RelayError, Unavailable, Upgrade, ZoneReport, ZoneStatus, checksums,
-    health_report, history, restart,
+    health_report, history, incidents, restart,
 };
 pub use hearth_raft::{Damage, NodeId};
 use hearth_state::Command;
@@ -98,7 +101,8 @@ impl ClusterManager {
     /// log index.
     pub async fn overview(&self, checksums: bool) -> Overview {
         self.check_pending_restart();
-        self.backend.cluster.overview(checksums).await
+        let overview = self.backend.cluster.overview(checksums).await;
+        overview.without_stale_roles()
     }
 
     /// The member with this id, name, address or UUID. Any number counts as an id.
@@ -160,6 +164,11 @@ impl ClusterManager {
     /// The metrics history of one member or of all. Empty if there is no such member.
     pub async fn history(&self, window: Window, node: Option<NodeId>) -> Vec<NodeHistory> {
         self.backend.cluster.history(window, node).await
+    }
+
+    /// The incidents that overlap a period, oldest first. It needs no quorum.
+    pub async fn incidents(&self, start: Timestamp, end: Timestamp) -> Vec<incidents::Incident> {
+        self.backend.cluster.incidents(start, end).await
     }
 
     /// The metrics history of this node, from memory. `None` if it is turned off.

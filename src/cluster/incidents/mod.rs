@@ -1,0 +1,92 @@
+//! Incidents: one record for each period in which a health check fails for a node or for the cluster.
+//!
+//! Every node keeps all records. They are exchanged with the statuses and not through the log, because
+//! they are needed most when there is no quorum.
+//!
+//! ```text
+//! records    the set of records, and how two sets merge
+//! tracker    opens and ends records as the verdicts change
+//! alerts     what operators have yet to be told, and by which node
+//! listing    the records as users see them
+//! legacy     reads incidents from the history of release 0.4
+//! exchange   the records in the nodes' statuses
+//! store      the records in memory and on disk
+//! ```
+
+mod alerts;
+mod exchange;
+pub(crate) mod legacy;
+mod listing;
+mod records;
+mod store;
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests;
+mod tracker;
+
+use hearth_base::telemetry::health::{Check, Severity};
+use hearth_raft::NodeId;
+use serde::{Deserialize, Serialize};
+
+pub use self::alerts::{Alert, Medium};
+pub use self::listing::{Incident, Subject};
+pub use self::records::Records;
+pub use self::store::IncidentStore;
+pub use self::tracker::{Round, Tracker};
+
+/// The checks that fail together when a node, a disk or a link does. They follow directly from the statuses.
+const OUTAGE_CHECKS: [Check; 8] = [
+    Check::Quorum,
+    Check::Progress,
+    Check::Members,
+    Check::Connectivity,
+    Check::DiskStall,
+    Check::ReplicationLag,
+    Check::Readiness,
+    Check::Drained,
+];
+
+/// A check and its subject. At most one incident with a given key is open.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct IncidentKey {
+    pub check: String,
+    /// `None` if it is about the whole cluster.
+    pub node: Option<NodeId>,
+}
+
+impl IncidentKey {
+    pub fn new(check: Check, node: Option<NodeId>) -> Self {
+        let check = check.name().to_owned();
+        Self { check, node }
+    }
+
+    /// The id of its notifications, such as `members-3`.
+    pub fn id(&self) -> String {
+        match self.node {
+            Some(node) => format!("{}-{node}", self.check),
+            None => self.check.clone(),
+        }
+    }
+
+    /// Incidents with the same cause are announced together.
+    pub fn cause(&self) -> &str {
+        match self.is_outage() || self.is(Check::FileReplication) {
+            true => "outage",
+            false => &self.check,
+        }
+    }
+
+    fn is(&self, check: Check) -> bool {
+        self.check == check.name()
+    }
+
+    fn is_outage(&self) -> bool {
+        OUTAGE_CHECKS.iter().any(|check| self.is(*check))
+    }
+}
+
+/// Such as `Critical: [quorum] no quorum`. An end has no severity.
+fn describe(severity: Option<Severity>, check: &str, message: &str) -> String {
+    let label = severity.map_or("Cleared", Severity::label);
+    format!("{label}: [{check}] {message}")
+}

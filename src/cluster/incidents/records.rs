@@ -1,0 +1,172 @@
+//! The set of incident records. Nodes that have merged each other's sets hold the same one.
+//!
+//! The order of the fields and variants in this file is the format of the file `incidents`.
+
+use std::collections::BTreeMap;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::Severity;
+use serde::{Deserialize, Serialize};
+
+use super::{IncidentKey, Medium};
+
+/// The limit for the records, and again for the announcements.
+pub(super) const MAX_BYTES: usize = 127 << 10;
+/// More than the encoded size of an entry without its texts.
+const ENTRY_BYTES: usize = 56;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Phase {
+    Open,
+    /// It opens again if its finding returns.
+    Ended,
+    /// The end has held for the notification delay. A further finding is a new incident.
+    Closed,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Record {
+    pub key: IncidentKey,
+    pub start: Timestamp,
+    pub node_name: Option<String>,
+    /// When it last opened or ended. It increases even if the nodes' clocks differ.
+    pub changed: Timestamp,
+    pub phase: Phase,
+    /// The highest severity, and its message.
+    pub worst: (Severity, String),
+    /// What operators are to be told, once it has lasted for the notification delay.
+    pub alarm: Option<(Severity, String)>,
+}
+
+impl Record {
+    pub(super) fn end(&self) -> Option<Timestamp> {
+        (self.phase != Phase::Open).then_some(self.changed)
+    }
+
+    pub(super) fn enter(&mut self, phase: Phase, now: Timestamp) {
+        if self.phase != phase {
+            (self.phase, self.changed) = (phase, after(Some(self.changed), now));
+        }
+    }
+
+    /// Takes in a record that began no earlier, if it describes the same incident.
+    fn absorb(&mut self, later: &Self) -> bool {
+        let is_same =
+            self.key == later.key && (self.phase != Phase::Closed || later.start <= self.changed);
+        if is_same {
+            (self.changed, self.phase) =
+                (self.changed, self.phase).max((later.changed, later.phase));
+            self.worst = (&self.worst).max(&later.worst).clone();
+            self.alarm = self.alarm.take().max(later.alarm.clone());
+        }
+        is_same
+    }
+
+    fn bytes(&self) -> usize {
+        let alarm = self.alarm.as_ref().map_or(0, |(_, message)| message.len());
+        let name = self.node_name.as_ref().map_or(0, String::len);
+        ENTRY_BYTES + self.key.check.len() + name + self.worst.1.len() + alarm
+    }
+}
+
+/// The last delivered notification with one id, which is what the receiver now believes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Announcement {
+    pub time: Timestamp,
+    /// `None` if it announced the end.
+    pub alarm: Option<(Severity, String)>,
+}
+
+/// The incidents that a node knows of, and what has been announced of them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Records {
+    /// By key and start. Only the last one of a key can be unclosed.
+    pub(super) all: Vec<Record>,
+    pub(super) announced: BTreeMap<(Medium, IncidentKey), Announcement>,
+}
+
+impl Records {
+    /// The records with this key, newest first.
+    pub(super) fn of(&self, key: &IncidentKey) -> impl Iterator<Item = &Record> {
+        self.all.iter().rev().filter(move |one| one.key == *key)
+    }
+
+    pub(super) fn unclosed(&mut self, key: &IncidentKey) -> Option<&mut Record> {
+        let mut all = self.all.iter_mut();
+        all.find(|one| one.key == *key && one.phase != Phase::Closed)
+    }
+
+    pub(super) fn announcement(&self, medium: Medium, key: &IncidentKey) -> Option<&Announcement> {
+        self.announced.get(&(medium, key.clone()))
+    }
+
+    /// Opens an incident, or continues the one that is not closed yet.
+    pub(super) fn open(
+        &mut self,
+        key: &IncidentKey,
+        node_name: Option<String>,
+        finding: &(Severity, String),
+        now: Timestamp,
+    ) {
+        if let Some(record) = self.unclosed(key) {
+            record.enter(Phase::Open, now);
+            if finding.0 > record.worst.0 {
+                record.worst = finding.clone();
+            }
+            return;
+        }
+        let told = Medium::ALL.map(|medium| self.announcement(medium, key));
+        let times = told.into_iter().flatten().map(|last| last.time);
+        let start = after(times.chain(self.of(key).map(|one| one.changed)).max(), now);
+        self.merge([Record {
+            key: key.clone(),
+            start,
+            node_name,
+            changed: start,
+            phase: Phase::Open,
+            worst: finding.clone(),
+            alarm: None,
+        }]);
+    }
+
+    pub(super) fn merge(&mut self, others: impl IntoIterator<Item = Record>) {
+        self.all.extend(others);
+        self.all.sort();
+        self.all.dedup_by(|later, earlier| earlier.absorb(later));
+        self.evict_records();
+    }
+
+    /// Drops the closed records that ended first, until the rest is within the limit.
+    pub(super) fn evict_records(&mut self) {
+        if self.all.iter().map(Record::bytes).sum::<usize>() > MAX_BYTES {
+            let (all, mut bytes) = (&mut self.all, 0);
+            all.sort_by_key(|one| (one.phase, std::cmp::Reverse(one.changed)));
+            all.retain(|one| {
+                bytes += one.bytes();
+                bytes <= MAX_BYTES
+            });
+            all.sort();
+        }
+    }
+
+    /// Keeps the later announcement.
+    pub(super) fn announce(&mut self, medium: Medium, key: IncidentKey, new: Announcement) {
+        if self.announcement(medium, &key) >= Some(&new) {
+            return;
+        }
+        self.announced.insert((medium, key), new);
+        let bytes = |((_, key), last): (&(Medium, IncidentKey), &Announcement)| {
+            ENTRY_BYTES + key.check.len() + last.alarm.as_ref().map_or(0, |(_, text)| text.len())
+        };
+        let rank = |last: &Announcement| (last.alarm.is_some(), last.time);
+        while self.announced.iter().map(bytes).sum::<usize>() > MAX_BYTES {
+            let oldest = self.announced.values().map(rank).min();
+            self.announced.retain(|_, last| Some(rank(last)) != oldest);
+        }
+    }
+}
+
+/// The current time, unless a node with a faster clock has recorded a later one.
+pub(super) fn after(earlier: Option<Timestamp>, now: Timestamp) -> Timestamp {
+    earlier.map_or(now, |time| now.max(Timestamp(time.0.saturating_add(1))))
+}

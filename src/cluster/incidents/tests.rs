@@ -1,0 +1,287 @@
+//! Nodes that run their health checks, exchange their records and notify one receiver.
+
+use std::time::{Duration, Instant};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::Finding;
+use hearth_transport::cluster::{Announcement, StatusResponse};
+
+use super::records::Phase;
+use super::*;
+use crate::health_report::Verdict;
+use crate::health_report::tests::overview;
+use crate::history::{Event, NodeHistory, Recording};
+use crate::status::{MemberStatus, NodeReport};
+
+const ROUND: Duration = Duration::from_secs(5);
+const DELAY: Duration = Duration::from_secs(10);
+const NOTHING: [&str; 0] = [];
+
+type Change = fn(&mut Vec<MemberStatus>);
+const HEALTHY: Change = |_| ();
+const DOWN: Change = |all| all[4].report = None;
+const ALARM: &str = "members-5 Degraded: [members] n5 is unreachable";
+const END: &str = "members-5 Cleared: [members] n5 is unreachable";
+
+/// The first of five members.
+struct Node {
+    records: Records,
+    tracker: Tracker,
+    instant: Instant,
+    time: Timestamp,
+    leader: NodeId,
+    can_deliver: bool,
+}
+
+impl Node {
+    fn new() -> Self {
+        Self {
+            records: Records::default(),
+            tracker: Tracker::new(DELAY, Instant::now()),
+            instant: Instant::now(),
+            time: Timestamp(1_800_000_000_000),
+            leader: 2,
+            can_deliver: true,
+        }
+    }
+
+    /// Returns what it delivers in so many rounds.
+    fn run(&mut self, rounds: usize, change: Change) -> Vec<String> {
+        let (mut overview, mut sent) = (overview(5, change), Vec::new());
+        overview.leader = Some(self.leader);
+        for _ in 0..rounds {
+            (self.instant, self.time) = (self.instant + ROUND, self.time.later(ROUND));
+            let round = Round {
+                overview: &overview,
+                verdict: &Verdict::of(&overview, true, self.time),
+                instant: self.instant,
+                time: self.time,
+                is_wanted: &|_, _| true,
+            };
+            let records = &mut self.records;
+            self.tracker.observe(records, &round);
+            let due = records.pending(Medium::Webhook, &self.tracker, &round);
+            for alert in due.iter().filter(|_| self.can_deliver) {
+                assert_eq!(alert.node, alert.key.node.map(|id| format!("n{id}")));
+                records.mark_delivered(Medium::Webhook, alert, self.time);
+                sent.push(format!("{} {}", alert.key.id(), alert.text()));
+            }
+        }
+        sent
+    }
+
+    fn learn(&mut self, other: &Self) {
+        self.records.merge_status(&mut StatusResponse {
+            incidents: other.records.encode(),
+            announcements: other.records.encode_announcements(),
+            ..StatusResponse::default()
+        });
+    }
+}
+
+fn report(all: &mut [MemberStatus], at: usize) -> &mut NodeReport {
+    all[at].report.as_mut().unwrap()
+}
+
+fn warn(all: &mut [MemberStatus], check: Check) {
+    report(all, 4).findings = vec![Finding::new(check, Severity::Warning, "full")];
+}
+
+#[test]
+fn the_return_of_one_node_does_not_clear_another() {
+    let mut node = Node::new();
+    assert_eq!(
+        node.run(9, |all| (all[3].report, all[4].report) = (None, None)),
+        [4, 5].map(|id| format!("members-{id} Critical: [members] n{id} is unreachable"))
+    );
+    assert_eq!(node.run(9, DOWN), [END.replace('5', "4")]);
+    assert_eq!(node.run(9, HEALTHY), [END]);
+}
+
+#[test]
+fn neither_a_short_outage_nor_a_short_recovery_is_announced() {
+    let mut node = Node::new();
+    let steps = [(2, DOWN), (9, HEALTHY), (9, DOWN), (2, HEALTHY), (9, DOWN)];
+    let sent = steps.map(|(rounds, change)| node.run(rounds, change));
+    assert_eq!(sent.concat(), [ALARM]);
+    assert_eq!(node.records.list().len(), 2);
+}
+
+#[test]
+fn a_removed_node_leaves_no_alarm_open() {
+    let mut node = Node::new();
+    node.run(9, DOWN);
+    let sent = node.run(9, |all| all.truncate(4));
+    assert_eq!((sent.len(), sent[0].as_str()), (2, END));
+    assert!(sent[1].starts_with("quorum-5 Cleared: "), "{sent:?}");
+}
+
+#[test]
+fn another_node_delivers_what_was_missed_even_if_its_clock_is_behind() {
+    let (mut first, mut second) = (Node::new(), Node::new());
+    first.can_deliver = false;
+    first.run(99, DOWN);
+    first.run(9, HEALTHY);
+    second.learn(&first);
+    assert_eq!(second.run(9, HEALTHY), [ALARM, END]);
+    first.learn(&second);
+    first.can_deliver = true;
+    assert_eq!(first.run(9, HEALTHY), NOTHING);
+    assert_eq!(second.run(9, DOWN), [ALARM]);
+}
+
+#[test]
+fn a_stale_copy_neither_repeats_nor_reopens_an_incident() {
+    let (mut current, mut stale) = (Node::new(), Node::new());
+    stale.run(1, HEALTHY);
+    stale.run(3, DOWN);
+    for change in [DOWN, HEALTHY, DOWN, HEALTHY] {
+        current.run(9, change);
+    }
+    let before = current.records.clone();
+    current.learn(&stale);
+    stale.learn(&current);
+    assert_eq!([&current.records, &stale.records], [&before; 2]);
+}
+
+#[test]
+fn an_incident_does_not_end_while_its_end_cannot_be_seen() {
+    let obstacles: [Change; 4] = [
+        DOWN,
+        |all| all[1..4].iter_mut().for_each(|one| one.report = None),
+        |all| report(all, 1).observed = vec!["memory-5".to_owned()],
+        |all| all[4].incarnation = Some(99),
+    ];
+    let has_end = |sent: Vec<String>| sent.iter().any(|one| one.starts_with("memory-5 Cleared"));
+    for obstacle in obstacles {
+        let mut node = Node::new();
+        node.run(9, |all| warn(all, Check::Memory));
+        assert!(!has_end(node.run(6, obstacle)));
+        assert!(has_end(node.run(9, HEALTHY)));
+    }
+}
+
+#[test]
+fn a_finding_of_the_leader_lasts_until_the_next_leader_has_had_time_to_check() {
+    let mut node = Node::new();
+    node.run(9, |all| warn(all, Check::UploadSpace));
+    node.leader = 3;
+    assert_eq!(node.run(6, HEALTHY), NOTHING);
+    assert_eq!(node.run(3, HEALTHY).len(), 1);
+}
+
+#[test]
+fn a_consequence_is_announced_with_its_cause() {
+    let mut node = Node::new();
+    let both: Change = |all| (all[4].report, report(all, 3).lag) = (None, 1 << 20);
+    let sent = [DOWN, both, both].map(|change| node.run(1, change).len());
+    assert_eq!(sent, [0, 0, 2]);
+}
+
+#[test]
+fn a_rolling_restart_is_one_entry() {
+    let mut node = Node::new();
+    node.run(2, |all| report(all, 1).draining = true);
+    node.run(9, HEALTHY);
+    node.run(2, |all| report(all, 2).draining = true);
+    node.run(99, HEALTHY);
+    node.run(2, |all| report(all, 3).draining = true);
+    let listed = node.records.list();
+    assert_eq!(listed[0].message, "planned maintenance of n2, n3");
+    assert_eq!((listed.len(), listed[1].end), (2, None));
+}
+
+#[test]
+fn an_alarm_of_release_0_4_is_ended_and_not_repeated() {
+    for rounds in [0, 9] {
+        let mut node = Node::new();
+        node.records.merge_status(&mut StatusResponse {
+            announcements: vec![Announcement {
+                check: "members".to_owned(),
+                node: 5,
+                severity: 2,
+                message: "n5 is unreachable".to_owned(),
+                time: node.time.0,
+                by_webhook: true,
+            }],
+            ..StatusResponse::default()
+        });
+        assert_eq!(node.run(rounds, DOWN), NOTHING);
+        assert_eq!(node.run(9, HEALTHY), [END]);
+    }
+}
+
+#[tokio::test]
+async fn a_full_set_keeps_open_incidents_and_survives_a_restart_and_a_torn_write() {
+    let (dir, mut node) = (tempfile::tempdir().unwrap(), Node::new());
+    let (store, path) = (
+        IncidentStore::open(dir.path()),
+        dir.path().join(store::FILE_NAME),
+    );
+    node.run(9, DOWN);
+    let (records, finding) = (&mut node.records, (Severity::Warning, "x".repeat(4000)));
+    for id in 0..100 {
+        let key = IncidentKey::new(Check::Memory, Some(id));
+        records.open(&key, None, &finding, node.time);
+        records.unclosed(&key).unwrap().phase = Phase::Closed;
+    }
+    for version in [records.clone(), Records::default()] {
+        *store.records() = version.clone();
+        store.flush().await.unwrap();
+        assert_eq!(*IncidentStore::open(dir.path()).records(), version);
+    }
+    let mut bytes = std::fs::read(&path).unwrap();
+    bytes[store::SLOT_BYTES + 5] ^= 2;
+    std::fs::write(&path, bytes).unwrap();
+    let mut restarted = Node::new();
+    restarted.records = IncidentStore::open(dir.path()).records().clone();
+    assert_eq!(restarted.records.list()[0].end, None);
+    assert_eq!(restarted.run(9, DOWN), NOTHING);
+    assert_eq!(restarted.run(9, HEALTHY), [END]);
+}
+
+#[test]
+fn the_events_of_release_0_4_make_one_incident_for_each_subject() {
+    let history = |id: NodeId, events: &[(i64, &str, &str)]| {
+        let events = events.iter().map(|&(time, kind, text)| Event {
+            time: Timestamp(time),
+            kind: kind.to_owned(),
+            text: text.to_owned(),
+        });
+        NodeHistory {
+            id,
+            name: format!("n{id}"),
+            host: None,
+            recording: Ok(Recording {
+                series: Vec::new(),
+                events: events.collect(),
+            }),
+        }
+    };
+    let first = [
+        (1, Event::CLEARED, "Cleared: [push] failing"),
+        (2, Event::FINDING, "Warning: [memory] n1: 80 %"),
+        (4, Event::FINDING, "Warning: [memory] n2: 85 %"),
+        (5, Event::RESTART, "Restarted"),
+    ];
+    let second = [
+        (3, Event::FINDING, "Critical: [memory] n1: 99 %"),
+        (6, Event::CLEARED, "Cleared: [memory] n1: 81 %"),
+        (7, Event::FINDING, "Warning: [memory] n1: 82 %"),
+    ];
+    let histories = [history(1, &first), history(2, &second)];
+    let all = legacy::incidents(&histories, &[]);
+    let found = all
+        .iter()
+        .map(|one| (&*one.message, one.start.0, one.end.map(Timestamp::millis)));
+    assert_eq!(
+        found.collect::<Vec<_>>(),
+        [
+            ("failing", 1, Some(1)),
+            ("n1: 99 %", 2, Some(6)),
+            ("n2: 85 %", 4, Some(5)),
+            ("n1: 82 %", 7, None),
+        ]
+    );
+    assert_eq!(legacy::incidents(&histories, &all[1..]), all[..1]);
+}

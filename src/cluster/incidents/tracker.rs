@@ -1,0 +1,238 @@
+//! Opens and ends incident records as this node's verdicts change.
+//!
+//! Durations are measured on this node's monotonic clock, so a wrong clock neither hastens nor delays a notification.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::{Check, Severity, is_cluster_wide};
+use hearth_raft::NodeId;
+
+use super::records::{Phase, Records};
+use super::{IncidentKey, describe};
+use crate::health_report::Verdict;
+use crate::history::Event;
+use crate::{MemberStatus, Overview};
+
+/// How long a new process or a new leader may need to raise a finding again.
+const WARM_UP: Duration = Duration::from_secs(30);
+/// How long a new process may need to find the leader.
+const STARTUP_TIME: Duration = Duration::from_secs(10);
+
+type Findings = BTreeMap<IncidentKey, (Severity, String)>;
+
+/// The result of one round of health checks.
+pub struct Round<'a> {
+    pub overview: &'a Overview,
+    pub verdict: &'a Verdict,
+    /// When it began.
+    pub instant: Instant,
+    pub time: Timestamp,
+    /// Whether operators want to be told of such a finding.
+    pub is_wanted: &'a dyn Fn(&IncidentKey, Severity) -> bool,
+}
+
+impl Round<'_> {
+    pub(super) fn subject(&self, key: &IncidentKey) -> Option<&MemberStatus> {
+        let mut members = self.overview.members.iter();
+        members.find(|member| Some(member.id) == key.node)
+    }
+
+    /// Whether the absence of a finding proves its end. It does not if the nodes that could raise it are silent, or if
+    /// another node still has it.
+    pub(super) fn shows_end(&self, key: &IncidentKey) -> bool {
+        let (members, id) = (&self.overview.members, key.id());
+        let others = members
+            .iter()
+            .filter(|member| member.id != self.overview.queried_node);
+        let mut reports = others.flat_map(|member| &member.report);
+        if self.verdict.has(Check::Quorum) || reports.any(|own| own.observed.contains(&id)) {
+            return false;
+        }
+        match self.subject(key).map(|member| &member.report) {
+            Some(Some(own)) if key.is(Check::Quorum) => own.in_contact != Some(false),
+            Some(Some(own)) if key.is(Check::Connectivity) => own.unreachable.is_empty(),
+            Some(report) => report.is_some(),
+            None if key.is(Check::Versions) || key.is(Check::Configuration) => {
+                members.iter().all(|member| member.report.is_some())
+            }
+            None => true,
+        }
+    }
+}
+
+/// This node's timers for an incident that is not closed, or whose end has not been announced.
+#[derive(Default)]
+struct Timers {
+    first_seen: Option<Instant>,
+    /// Since when this node has not had the finding.
+    unseen_since: Option<Instant>,
+    /// Since when it is known to be over.
+    gone_since: Option<Instant>,
+    warm_up_end: Option<Instant>,
+    logged: Option<(Severity, String)>,
+}
+
+pub struct Tracker {
+    /// How long an incident must last, or be over, to count as such for notifications.
+    delay: Duration,
+    timers: BTreeMap<IncidentKey, Timers>,
+    /// `None` once this process has found the leader.
+    startup_end: Option<Instant>,
+    incarnations: BTreeMap<NodeId, Option<u64>>,
+    leader: Option<NodeId>,
+}
+
+impl Tracker {
+    pub fn new(delay: Duration, now: Instant) -> Self {
+        Self {
+            delay,
+            timers: BTreeMap::new(),
+            startup_end: Some(now + STARTUP_TIME),
+            incarnations: BTreeMap::new(),
+            leader: None,
+        }
+    }
+
+    /// Brings the records up to date, and logs what has changed.
+    pub fn observe(&mut self, records: &mut Records, round: &Round<'_>) {
+        let is_starting = |end: &Instant| round.instant < *end && round.verdict.has(Check::Quorum);
+        self.startup_end = self.startup_end.filter(is_starting);
+        if self.startup_end.is_some() {
+            return;
+        }
+        self.follow(records);
+        self.note_restarts(round.overview, round.instant);
+        let findings = round.verdict.incidents();
+        for (key, finding) in &findings {
+            self.open(records, round, key, finding);
+        }
+        self.raise_alarms(records, round, &findings);
+        self.end_absent(records, round, &findings);
+        records.evict_records();
+    }
+
+    /// Whether this node has seen for the whole delay that an incident is over.
+    pub(super) fn is_over(&self, key: &IncidentKey, now: Instant) -> bool {
+        let since = self.timers.get(key).and_then(|timers| timers.gone_since);
+        since.is_some_and(|since| now - since >= self.delay)
+    }
+
+    /// Keeps timers for the incidents that need them, whichever node has opened these.
+    fn follow(&mut self, records: &Records) {
+        let unclosed = records.all.iter().filter(|one| one.phase != Phase::Closed);
+        let mut keys: BTreeSet<_> = unclosed.map(|one| &one.key).collect();
+        for (key, timers) in &mut self.timers {
+            if !keys.contains(key) {
+                timers.first_seen = None;
+                log_end(key, timers);
+            }
+        }
+        let announced = records.announced.iter();
+        keys.extend(announced.filter_map(|((_, key), last)| last.alarm.is_some().then_some(key)));
+        self.timers.retain(|key, _| keys.contains(key));
+        for key in keys {
+            self.timers.entry(key.clone()).or_default();
+        }
+    }
+
+    fn note_restarts(&mut self, overview: &Overview, now: Instant) {
+        let members = overview.members.iter();
+        let current = members.map(|one| (one.id, one.incarnation)).collect();
+        let before = std::mem::replace(&mut self.incarnations, current);
+        let has_new_leader = std::mem::replace(&mut self.leader, overview.leader) != self.leader;
+        for (key, timers) in &mut self.timers {
+            let has_new_reporter = match key.node {
+                Some(node) => before.get(&node) != self.incarnations.get(&node),
+                None => has_new_leader && is_cluster_wide(&key.check),
+            };
+            if has_new_reporter && !key.is_outage() {
+                timers.warm_up_end = Some(now + WARM_UP);
+            }
+        }
+    }
+
+    fn open(
+        &mut self,
+        records: &mut Records,
+        round: &Round<'_>,
+        key: &IncidentKey,
+        finding: &(Severity, String),
+    ) {
+        let name = round.subject(key).map(|member| member.name.clone());
+        records.open(key, name, finding, round.time);
+        let timers = self.timers.entry(key.clone()).or_default();
+        let unseen = timers.unseen_since.take();
+        if unseen.is_some_and(|since| round.instant - since > self.delay) {
+            timers.first_seen = None;
+        }
+        timers.first_seen.get_or_insert(round.instant);
+        (timers.gone_since, timers.warm_up_end) = (None, None);
+        let (check, (severity, message)) = (&key.check, finding);
+        let logged = timers.logged.replace(finding.clone());
+        if logged.is_none_or(|(before, _)| before != *severity) {
+            let (text, severity) = (describe(Some(*severity), check, message), severity.name());
+            tracing::warn!(event = Event::FINDING, check, severity, "{text}");
+        }
+    }
+
+    fn raise_alarms(&self, records: &mut Records, round: &Round<'_>, findings: &Findings) {
+        let has_lasted = |key: &IncidentKey, duration| {
+            let since = self.timers.get(key).and_then(|timers| timers.first_seen);
+            // A process that keeps crashing would never get to the end of the delay.
+            key.is(Check::Crashes) || since.is_some_and(|since| round.instant - since >= duration)
+        };
+        let mut due = findings.clone();
+        due.retain(|key, (severity, _)| {
+            // Lesser findings are mostly consequences of the lost quorum. They wait for its return.
+            let is_inhibited = round.verdict.has(Check::Quorum) && *severity < Severity::Critical;
+            let alarm = records.unclosed(key).and_then(|one| one.alarm.as_ref());
+            alarm.is_none_or(|(before, _)| *before < *severity)
+                && !is_inhibited
+                && (round.is_wanted)(key, *severity)
+        });
+        let lasting = due.keys().filter(|key| has_lasted(key, self.delay));
+        let causes: BTreeSet<_> = lasting.map(IncidentKey::cause).collect();
+        for (key, finding) in &due {
+            // The checks notice the effects of one failure a few seconds apart.
+            if causes.contains(key.cause())
+                && has_lasted(key, self.delay / 2)
+                && let Some(record) = records.unclosed(key)
+            {
+                record.alarm = Some(finding.clone());
+            }
+        }
+    }
+
+    fn end_absent(&mut self, records: &mut Records, round: &Round<'_>, findings: &Findings) {
+        for (key, timers) in &mut self.timers {
+            if !findings.contains_key(key) {
+                timers.unseen_since.get_or_insert(round.instant);
+            }
+            let is_warming_up = timers.warm_up_end.is_some_and(|end| round.instant < end);
+            if findings.contains_key(key) || is_warming_up || !round.shows_end(key) {
+                timers.gone_since = None;
+                continue;
+            }
+            log_end(key, timers);
+            let since = timers.gone_since.get_or_insert(round.instant);
+            if let Some(record) = records.unclosed(key) {
+                if record.phase == Phase::Open {
+                    *since = round.instant;
+                    record.enter(Phase::Ended, round.time);
+                }
+                if round.instant - *since >= self.delay {
+                    record.phase = Phase::Closed;
+                }
+            }
+        }
+    }
+}
+
+fn log_end(key: &IncidentKey, timers: &mut Timers) {
+    if let Some((_, message)) = timers.logged.take() {
+        let (check, text) = (&key.check, describe(None, &key.check, &message));
+        tracing::info!(event = Event::CLEARED, check, "{text}");
+    }
+}
