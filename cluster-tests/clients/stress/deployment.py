@@ -43,6 +43,7 @@ class Member(Node):
         config = "".join(f'[{name}]\nlisten = "127.0.0.1:{ports[name]}"\n' for name in ("files", "components"))
         config += f'[web]\nlisten = "127.0.0.1:{ports["http"]}"\nallow_plain = true\n'
         config += f'[federation]\nlisten = "{self.address}:{STARTTLS_PORT}"\nallow = ["{RANGE}"]\nca = "{site.internet.ca}"\n'
+        config += f'[notifications]\nwebhook_url = "{site.pager.url}"\nwebhook_ca = "{site.pager.certificate}"\ndelay_s = 3\n'
         config += f"[xmpp]\n{site.certificate.config()}{allowing(site.receiver)}"
         seeds = [f"{address}:{CLUSTER_PORT}" for address in site.addresses]
         cluster = ["--cluster-listen", seeds[index], "--cluster-seeds", ",".join(seeds), "--cluster-bootstrap-expect", str(len(seeds))]
@@ -93,11 +94,13 @@ class Member(Node):
 
 
 class Deployment:
-    """The company's nodes, its partner's server and its webhook receiver. Logs go to `folder`."""
+    """The company's nodes, its partner's server and its webhook receivers. Logs go to `folder`."""
 
     def __init__(self, history: History, folder: pathlib.Path, scratch: pathlib.Path, binary: str, cleanup: contextlib.ExitStack) -> None:
         self.history, self.folder, self.cleanup = history, folder, cleanup
         self.internet, self.clock, self.receiver = OwnInternet(scratch), Clock(), Receiver(scratch)
+        (scratch / "pager").mkdir()
+        self.pager = Receiver(scratch / "pager")
         self.addresses = [self.internet.address() for _ in range(history.nodes)]
         self.certificate = self.internet.authority.certify(DOMAIN)
         self.internet.publish(DOMAIN, self.addresses)

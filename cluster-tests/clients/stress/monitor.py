@@ -2,12 +2,14 @@
 
 import asyncio
 import contextlib
+import json
 from collections.abc import Callable
 
 from harness.faults import MIB, memory_usage
 from harness.metrics import memory_parts
 from stress import views
 from stress.api import HEARTH, OPENFIRE, request
+from stress.checkers import notifications
 from stress.company import Company
 from stress.deployment import Member
 
@@ -66,6 +68,30 @@ async def watch_memory(company: Company, node: Member) -> None:
                 if page := await request(node, "GET", "/metrics", headers={"Accept": "text/plain"}, timeout=METRICS_TIMEOUT):
                     sample.parts = {part: round(size / MIB, 1) for part, size in memory_parts(page.text).items()}
         await asyncio.sleep(1)
+
+
+async def record_notifications(company: Company) -> None:
+    def index(name: str | None) -> int | None:
+        """Members that share a host and a port are named by their addresses."""
+        return next((node.index for node in company.nodes if name and (len(company.nodes) == 1 or name.startswith(f"{node.address}:"))), None)
+
+    while True:
+        while company.site.pager.deliveries:
+            body = json.loads(company.site.pager.deliveries.pop(0)[1])
+            fields = {name: body.get(name) for name in ("id", "status", "check", "message")}
+            company.history.record("notification", node=index(body["node"]), sender=index(body["sender"]), **fields)
+        await asyncio.sleep(0.5)
+
+
+async def await_all_clear(company: Company) -> None:
+    """Waits for the end of each alarm whose finding is gone. Some warnings, such as that of crashes, outlast the run."""
+    deadline = company.history.now() + CONVERGENCE_TIMEOUT
+    while True:
+        checks = [one["check"] for one in (await company.api.get(f"{HEARTH}/cluster"))["health"]["findings"]]
+        if not notifications.left_open(company.history, checks) or company.history.now() > deadline:
+            break
+        await asyncio.sleep(1)
+    company.history.record("final findings", checks=checks)
 
 
 async def recovers(company: Company) -> bool:

@@ -38,6 +38,7 @@ async def run(options: Options, history: History, folder: pathlib.Path) -> None:
 async def conduct(company: Company, plan: schedule.Schedule) -> None:
     for node in company.nodes:
         company.spawn(node.supervise())
+    company.spawn(monitor.record_notifications(company))
     workloads = {name: module.Workload(company) for name, module in modules("workloads").items()}
     company.history.announce(f"setting up {company.options.users} users{' on the last release' if plan.upgrades else ''}")
     async with asyncio.timeout(SETUP_TIMEOUT):
@@ -71,6 +72,7 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
         await monitor.inspect_replicas(company)
         for workload in workloads.values():
             await workload.inspect()
+        await monitor.await_all_clear(company)
 
 
 async def inject(company: Company, plan: schedule.Schedule) -> bool:

@@ -28,7 +28,9 @@ class Step:
         event = company.history.record("fault", name=self.name, nodes=self.nodes, ends_process=fault.ends_process)
         async with fault.inject(company, [company.nodes[at] for at in self.nodes], random.Random(self.seed)) as event.detail:
             company.history.announce(f"{self.name} {self.nodes} for {self.duration} s: {event.detail}")
+            began = company.history.now()
             await asyncio.sleep(self.duration)
+            event.active = began, company.history.now()
 
 
 @dataclasses.dataclass(frozen=True)

@@ -24,6 +24,7 @@ BOOKMARKS = {"kind": "bookmarks", "protocol": "XEP-0402", "own": {"tea": "Mine"}
 RETRACTED = {"retracted": True}
 LOST = {"kind": "resumption", "client": "bob", "hours": 36, "nodes": [1, 0], "is_resumed": False}
 MEMORY = {"kind": "memory", "node": 0, "is_old": False, "mib": 400, "peak_mib": 710, "mapped_mib": 800, "parts": {}}
+NOTIFICATION = {"kind": "notification", "id": "members-3", "check": "members", "node": 2, "sender": 0, "message": ""}
 CORRECT = {
     "first sent": MESSAGE | {"at": 1, "text": "one"},
     "first acknowledged": {"kind": "acknowledged", "at": 2, "text": "one"},
@@ -42,6 +43,11 @@ CORRECT = {
     "registers": {"kind": "registers", "is_linearizable": True, "output": "a stale read"},
     "fault": {"kind": "fault", "at": 100, "until": 110, "name": "io_error", "nodes": [1], "ends_process": True},
     "exit": {"kind": "exit", "at": 105, "node": 1, "status": 1, "last_line": ""},
+    "lasting outage": {"kind": "fault", "at": -200, "active": (-200, -160), "until": -155, "name": "freeze", "nodes": [2], "ends_process": False},
+    "alarm": NOTIFICATION | {"at": -185, "status": "firing"},
+    "all-clear": NOTIFICATION | {"at": -150, "status": "resolved"},
+    "lasting warning": NOTIFICATION | {"at": -140, "status": "firing", "id": "backup", "check": "backup", "node": None},
+    "final findings": {"kind": "final findings", "checks": ["backup"]},
     "later fault": {"kind": "fault", "at": 135, "until": 136, "name": "kill", "nodes": [2], "ends_process": True},
     "silence": {"kind": "disconnected", "at": 150, "client": "eve", "node": 1, "reason": "TimeoutError()"},
     "disconnection": {"kind": "disconnected", "at": 105, "client": "bob", "node": 1, "reason": ""},
@@ -189,6 +195,11 @@ MISTAKES = [
     ("unread", "last count", {"unread": 0}),
     ("unread", "last count", {"unread": 3}),
     ("unread", "last count", {"total": 4}),
+    ("notifications", "alarm", {"kind": "lost"}),
+    ("notifications", "alarm", {"node": 1}),
+    ("notifications", "all-clear", {"at": -170}),
+    ("notifications", "all-clear", {"id": "members-2"}),
+    ("notifications", "final findings", {"checks": []}),
     ("updates", "draft in the feed", {"content": {"body": "draft"}}),
     ("updates", "question in the feed", {"kind": "lost"}),
     ("updates", "edit in the feed", {"kind": "lost"}),
