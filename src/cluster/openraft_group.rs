@@ -390,7 +390,7 @@ impl RaftMember for OpenraftGroup {
         let (Ok(peer_client), Some(address)) = (self.peer_client(), self.address_of(node)) else {
             return Err(io::ErrorKind::NotFound);
         };
-        let response = peer_client.ping(node, &address).await;
+        let response = peer_client.ping(node, &address).await.map(drop);
         response.map_err(|status| io_error(&status))
     }
 

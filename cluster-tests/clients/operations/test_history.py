@@ -64,7 +64,7 @@ def test_any_node_returns_thirty_days_of_all_nodes(nodes):
     assert answer["stepSeconds"] == 1800 and points in (1440, 1441)
     assert [node["id"] for node in answer["nodes"]] == sorted(map(node_id, nodes))
     for node in answer["nodes"]:
-        assert node["error"] is None and len(node["series"]) == 14
+        assert node["error"] is None and len(node["series"]) == 16
         assert all(len(series["mean"]) == len(series["max"]) == points and series["mean"][0] is None for series in node["series"])
         assert next(series["unit"] for series in node["series"] if series["name"] == "memory") == "bytes"
 
@@ -72,7 +72,8 @@ def test_any_node_returns_thirty_days_of_all_nodes(nodes):
 def test_requests_and_writes_are_recorded(nodes):
     def recorded():
         nodes[0].api("POST", "/system/properties", json={"key": "test.history", "value": os.urandom(4).hex()})
-        return all(any(samples(nodes[0], name).values()) for name in ("requests", "request_latency", "writes", "fsync_time", "cpu", "disk_free"))
+        latencies = ("request_latency", "request_latency_p99", "fsync_time", "fsync_time_p99")
+        return all(any(samples(nodes[0], name).values()) for name in ("requests", "writes", "cpu", "disk_free", *latencies))
 
     eventually(recorded, "a value in every series")
 

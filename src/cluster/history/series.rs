@@ -74,6 +74,8 @@ series! {
     Cpu "cpu" Cores "CPU",
     Memory "memory" Bytes "Memory",
     DiskFree "disk_free" Bytes "Free disk space",
+    RequestLatencyP99 "request_latency_p99" Seconds "API request latency, 99th percentile",
+    FsyncTimeP99 "fsync_time_p99" Seconds "Log fsync time, 99th percentile",
 }
 
 impl Series {

@@ -1,6 +1,6 @@
 //! Watches whether the other members answer and store entries, and makes a leader with a stalled disk hand over.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -8,7 +8,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_raft::NodeId;
+use hearth_transport::cluster::RoundTrip;
 use openraft::async_runtime::WatchReceiver;
+use tonic::Status;
 use uuid::Uuid;
 
 use crate::Cluster;
@@ -20,6 +22,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
 /// A single ping also fails when this process is paused.
 const MAX_FAILED_PINGS: u32 = 2;
+/// A round-trip time is the median of this many pings, because one may include a handshake or a pause.
+const ROUND_TRIP_SAMPLES: usize = 5;
 /// Longer than [`STALL_TIMEOUT`], so that a stalled disk is reported as one.
 const ACKNOWLEDGEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -34,6 +38,8 @@ pub(crate) struct Peers {
 struct Observations {
     /// The consecutive failed pings of each node, and the incarnation that has missed them.
     failed_pings: HashMap<Uuid, (Option<u64>, u32)>,
+    /// The durations of the pings that each member has answered since its last failure, newest first.
+    round_trips: BTreeMap<NodeId, VecDeque<Duration>>,
     /// On the leader: the last acknowledged index of each member that lacks entries, and since when.
     waiting: BTreeMap<NodeId, (Option<u64>, Duration)>,
     /// The members that have last reported that they cannot reach this node.
@@ -54,6 +60,30 @@ impl Peers {
             .iter()
             .filter(|(_, (_, since))| now.saturating_sub(*since) >= ACKNOWLEDGEMENT_TIMEOUT);
         late.map(|(id, _)| *id).collect()
+    }
+
+    pub(crate) fn round_trips(&self) -> Vec<RoundTrip> {
+        let median = |(node, samples): (&NodeId, &VecDeque<Duration>)| {
+            let mut sorted: Vec<_> = samples.iter().collect();
+            sorted.sort_unstable();
+            let micros = sorted.get(sorted.len() / 2)?.as_micros().try_into().ok()?;
+            Some(RoundTrip {
+                node: *node,
+                micros,
+            })
+        };
+        self.lock().round_trips.iter().filter_map(median).collect()
+    }
+
+    /// `time` is `None` if the ping has failed or could not be timed.
+    fn record_round_trip(&self, node: NodeId, time: Option<Duration>) {
+        let mut observations = self.lock();
+        let samples = observations.round_trips.entry(node).or_default();
+        match time {
+            Some(time) => samples.push_front(time),
+            None => samples.clear(),
+        }
+        samples.truncate(ROUND_TRIP_SAMPLES);
     }
 
     pub(crate) fn set_failing_callers(&self, nodes: Vec<Uuid>) {
@@ -117,19 +147,25 @@ impl Cluster {
             .lock()
             .failed_pings
             .retain(|node, _| others.iter().any(|(_, uuid, _)| uuid == node));
+        self.peers
+            .lock()
+            .round_trips
+            .retain(|node, _| others.iter().any(|(id, ..)| id == node));
         let cluster = &self;
         let pings = others
             .into_iter()
             .map(|(id, uuid, incarnation)| async move {
                 let answer = cluster
                     .group
-                    .within(PING_TIMEOUT, cluster.group.ping(id))
+                    .within(PING_TIMEOUT, cluster.timed_ping(id))
                     .await;
+                let answer = answer.and_then(Result::ok);
+                cluster.peers.record_round_trip(id, answer.flatten());
                 let failed = &mut cluster.peers.lock().failed_pings;
                 let before = failed
                     .remove(&uuid)
                     .filter(|(pinged, _)| *pinged == incarnation);
-                if answer != Some(Ok(())) {
+                if answer.is_none() {
                     failed.insert(
                         uuid,
                         (
@@ -141,6 +177,18 @@ impl Cluster {
             });
         join_all(pings.collect::<Vec<_>>()).await;
         Ok(Next::Idle)
+    }
+
+    /// The round-trip time, without the delay that the node adds. Releases before 0.5 do not report that delay.
+    async fn timed_ping(&self, node: NodeId) -> Result<Option<Duration>, Status> {
+        let (Ok(client), Some(address)) = (self.group.peer_client(), self.group.address_of(node))
+        else {
+            return Err(Status::not_found("the node has no address"));
+        };
+        let sent = self.group.now();
+        let delay = client.ping(node, &address).await?;
+        let elapsed = self.group.now().saturating_sub(sent);
+        Ok(delay.map(|delay| elapsed.saturating_sub(delay)))
     }
 
     fn check_acknowledgements(&self) {

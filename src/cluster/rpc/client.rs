@@ -179,10 +179,15 @@ impl PeerClient {
             .ok_or_else(|| Status::unavailable("the node cannot confirm its leadership"))
     }
 
-    /// Waits for the response without a timeout.
-    pub async fn ping(&self, node: NodeId, address: &MemberAddress) -> Result<(), Status> {
+    /// Waits for the response without a timeout. Returns how long the node has delayed it, if it says so.
+    pub async fn ping(
+        &self,
+        node: NodeId,
+        address: &MemberAddress,
+    ) -> Result<Option<Duration>, Status> {
         let mut client = self.connection(node, address).pings.clone();
-        client.ping(PingRequest {}).await.map(drop)
+        let response = client.ping(PingRequest {}).await?.into_inner();
+        Ok(response.delay_micros.map(Duration::from_micros))
     }
 
     /// Asks a voter whether it suspects the leader. No response counts as no.

@@ -62,6 +62,18 @@ impl<const LABELS: usize> Histogram<LABELS> {
         (values.get_sample_sum(), values.get_sample_count())
     }
 
+    /// Each upper bound with its cumulative count; the last bound is infinite.
+    pub fn buckets(&self) -> Vec<(f64, u64)> {
+        let snapshot = self.snapshot();
+        let values = snapshot.get_histogram();
+        values
+            .get_bucket()
+            .iter()
+            .map(|bucket| (bucket.upper_bound(), bucket.cumulative_count()))
+            .chain([(f64::INFINITY, values.get_sample_count())])
+            .collect()
+    }
+
     /// A consistent snapshot of the buckets, sum and count, without labels.
     pub(super) fn snapshot(&self) -> Metric {
         self.inner().map(|inner| inner.metric()).unwrap_or_default()
@@ -99,18 +111,6 @@ mod tests {
     use super::*;
     use crate::telemetry::metrics::catalog;
 
-    /// Each upper bound with its cumulative count; the last bound is infinite.
-    fn buckets(histogram: &Histogram) -> Vec<(f64, u64)> {
-        let snapshot = histogram.snapshot();
-        let values = snapshot.get_histogram();
-        values
-            .get_bucket()
-            .iter()
-            .map(|bucket| (bucket.upper_bound(), bucket.cumulative_count()))
-            .chain([(f64::INFINITY, values.get_sample_count())])
-            .collect()
-    }
-
     fn sum(histogram: &Histogram) -> f64 {
         histogram.snapshot().get_histogram().get_sample_sum()
     }
@@ -130,7 +130,7 @@ mod tests {
         for value in [0, 1, 2, 3, 40_000] {
             histogram.record(value);
         }
-        let buckets = buckets(&histogram);
+        let buckets = histogram.buckets();
         assert_eq!(buckets[..3], [(1.0, 2), (2.0, 3), (4.0, 4)]);
         assert_eq!(
             (buckets[15], buckets[16]),
@@ -144,7 +144,7 @@ mod tests {
         let histogram = Histogram::new(catalog::APPLY_SECONDS);
         histogram.record_duration(Duration::from_micros(100));
         histogram.record_duration(Duration::from_secs(3));
-        let buckets = buckets(&histogram);
+        let buckets = histogram.buckets();
         assert_eq!(
             (buckets[0], buckets[13], buckets[14]),
             ((0.0001, 1), (2.5, 1), (5.0, 2))

@@ -1,20 +1,19 @@
-//! Totals of the REST API over all endpoints, for the metrics history.
+//! Totals of the REST API over all endpoints, for the metrics history and the health checks.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::Counter;
+use super::{Counter, Histogram, catalog};
 
 static IS_COUNTING: AtomicBool = AtomicBool::new(false);
 
 pub static COMPLETED: Counter = Counter::new();
 /// Responses with a 5xx status.
 pub static SERVER_ERRORS: Counter = Counter::new();
-/// The requests that have a latency, and the sum of their latencies.
-static TIMED: Counter = Counter::new();
-static LATENCY_MICROS: Counter = Counter::new();
+/// Has the same buckets as the histogram of each endpoint, and is not exported.
+pub static LATENCY: Histogram<2> = Histogram::new(catalog::REST_REQUEST_SECONDS);
 
-/// Requests are counted only in a process that records a history.
+/// Requests are counted only once the node has started its workers.
 pub fn start_counting() {
     IS_COUNTING.store(true, Ordering::Relaxed);
 }
@@ -29,12 +28,6 @@ pub fn record(latency: Option<Duration>, is_server_error: bool) {
         SERVER_ERRORS.add(1);
     }
     if let Some(latency) = latency {
-        TIMED.add(1);
-        LATENCY_MICROS.add(u64::try_from(latency.as_micros()).unwrap_or(0));
+        LATENCY.record_duration(latency);
     }
-}
-
-/// The sum of all latencies in seconds, and their number.
-pub fn latency() -> (f64, u64) {
-    (LATENCY_MICROS.get() as f64 / 1e6, TIMED.get())
 }
