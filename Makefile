@@ -271,7 +271,7 @@ fuzz: ## Fuzz every parser of untrusted input (SECONDS_EACH, TARGETS)
 conformance: server ## Run the published XMPP conformance suite (Java, Maven, port 5222; ONLY=Class.method, OVER=bosh)
 	cluster-tests/conformance/run $(SERVER)
 
-pictures: server venv ## Take the console screenshots for the documentation (Chromium)
+pictures: server venv ## Take the console screenshots for the documentation (Chromium, pngquant)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/pictures.py docs/console
 
 venv: $(CLIENTS)/.installed

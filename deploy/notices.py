@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the third-party notices for the hearth binary: the licence texts of the linked crates and of Swagger UI.
+"""Prints the third-party notices for the hearth binary: the licence texts of the linked crates, Swagger UI and uPlot.
 
 Usage: deploy/notices.py [TARGET]
 
@@ -103,6 +103,7 @@ def notices(crates: list[Package], target: str) -> Iterator[tuple[str, str]]:
     yield "The Rust standard library (MIT OR Apache-2.0), copyright The Rust Project Contributors", MIT
     if "musl" in target:
         yield "musl libc (MIT), copyright Rich Felker, et al.", MIT
+    yield "uPlot 1.6.32 (MIT)", (ROOT / "src/console/assets/uplot/LICENSE").read_text(encoding="utf-8")
     for crate in crates:
         component = f"{crate['name']} {crate['version']} ({crate['license'] or 'see the text'})"
         files = licence_files(crate)

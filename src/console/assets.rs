@@ -20,7 +20,8 @@ pub(crate) struct Asset {
 pub(crate) static STYLE: LazyLock<Asset> = LazyLock::new(|| {
     let content = concat!(
         include_str!("assets/console.css"),
-        include_str!("assets/frame.css")
+        include_str!("assets/frame.css"),
+        include_str!("assets/topology.css")
     );
     Asset::new("console", "css", "text/css; charset=utf-8", content)
 });
@@ -29,8 +30,16 @@ pub(crate) static SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
     Asset::new("console", "js", "text/javascript; charset=utf-8", content)
 });
 pub(crate) static CHART_STYLE: LazyLock<Asset> = LazyLock::new(|| {
-    let content = include_str!("assets/charts.css");
+    let content = concat!(
+        include_str!("assets/uplot/uPlot.min.css"),
+        include_str!("assets/charts.css")
+    );
     Asset::new("charts", "css", "text/css; charset=utf-8", content)
+});
+/// `assets/uplot` has unmodified files of the npm package `uplot`. `deploy/notices.py` names its version.
+pub(crate) static CHART_LIBRARY: LazyLock<Asset> = LazyLock::new(|| {
+    let content = include_str!("assets/uplot/uPlot.iife.min.js");
+    Asset::new("uplot", "js", "text/javascript; charset=utf-8", content)
 });
 pub(crate) static CHART_SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
     let content = include_str!("assets/charts.js");
@@ -65,11 +74,12 @@ impl Asset {
     }
 
     pub(crate) fn find(name: &str) -> Option<&'static Self> {
-        let all: [&'static Self; 7] = [
+        let all: [&'static Self; 8] = [
             &STYLE,
             &SCRIPT,
             &DIRECTORY_SCRIPT,
             &CHART_STYLE,
+            &CHART_LIBRARY,
             &CHART_SCRIPT,
             &COMPLIANCE_SCRIPT,
             &ICON,

@@ -165,4 +165,5 @@ def test_the_console_of_a_lone_node_opens_and_only_reads(browser, nodes):
     log_in(browser, lone)
     browser.wait("return document.body.innerText.includes('has had no contact with a quorum')")
     browser.open(f"{lone.url}/console/user?name=ann")
+    browser.wait("return document.getElementById('critical').innerText.startsWith('Critical: no quorum')")
     assert browser.run("return [...document.querySelectorAll('form[action=user] button')].every((button) => button.disabled)")

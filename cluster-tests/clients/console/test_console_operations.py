@@ -82,7 +82,11 @@ def test_an_incident_that_all_nodes_saw_is_listed_once_and_logged_by_each(cluste
     for page in ("", "incidents", "history", "logs"):
         assert "`" not in console.get(page).text, page
     assert console.post("node", "undrain", node=drained).ok
-    eventually(lambda: listed() == [0, 1] and "no end recorded" not in console.get("incidents").text, "the end of the incident")
+    eventually(lambda: listed() == [0, 1] and "ongoing" not in console.get("incidents").text, "the end of the incident")
+    links = re.search('<code>drained</code>.*?href="(history[^"]*)".*?href="(logs[^"]*)"', console.get("incidents").text)
+    charts, logs = (console.get(link.replace("&amp;", "&")) for link in links.groups())
+    assert re.search('class="shade maintenance" data-from="[0-9]+" data-to=', charts.text) and "[drained]" in text(logs)
+    assert "No line matches" in text(console.get("logs", to="2020-01-01"))
 
 
 def test_the_navigation_and_the_search_offer_only_what_the_viewer_may_open(cluster, tmp_path):

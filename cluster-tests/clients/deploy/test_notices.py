@@ -23,9 +23,9 @@ def output(*command: str | Path, **variables: str) -> bytes:
 def test_the_notices_cover_linked_crates_and_swagger_ui() -> None:
     notices = output(ROOT / "deploy/notices.py").decode()
     # openraft ships no licence file, and fxhash is an indirect dependency.
-    for component in ("sled", "openraft", "fxhash", "Swagger UI"):
+    for component in ("sled", "openraft", "fxhash", "Swagger UI", "uPlot"):
         assert f"\n{component} " in notices
-    for text in ("Apache License", "Mozilla Public License", "SmartBear"):
+    for text in ("Apache License", "Mozilla Public License", "SmartBear", "Leon Sorokin"):
         assert text in notices
     for not_linked in ("proptest", "serde_derive", "cc", "hearth-state"):
         assert f"\n{not_linked} " not in notices

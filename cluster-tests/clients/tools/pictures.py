@@ -1,6 +1,6 @@
-"""Takes the pictures of the console for the documentation: from three nodes, with people who talk.
+"""Takes the pictures of the console for the documentation: from three nodes with people who talk, and from six that suffer failures.
 
-make pictures          (MINUTES: how long the cluster runs first, to fill the history; default 30)
+make pictures          (MINUTES: how long the cluster runs first, to fill the history; default 15. ONLY: pages or failures)
 """
 
 import asyncio
@@ -8,19 +8,21 @@ import contextlib
 import math
 import os
 import pathlib
+import subprocess
 import sys
 import tempfile
 import time
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
 
 from harness.browser import WebBrowser
 from harness.certificates import Authority
 from harness.cli import cli_output
+from harness.cluster import start_cluster
 from harness.console import Console, log_in
+from harness.metrics import is_leader
+from harness.network import Network
 from harness.node import DOMAIN, Node
-from harness.ports import free_ports
-from harness.rest import create_user, node_id
-from harness.waiting import eventually
+from harness.rest import create_user
 from harness.xmpp.client import Client
 
 PEOPLE = {
@@ -30,6 +32,8 @@ PEOPLE = {
 ROOMS = {"tea": "Tea kitchen", "incident-412": "Incident 412: slow logins", "night-shift": "Night shift", "design": "Design"}
 WORDS = ["The logins are fast again.", "Who looks at the second node?", "I do.", "Thanks!", "The kettle is on."]
 PRESENCE = [("", ""), ("away", ""), ("", "in a call"), ("dnd", "at lunch"), ("xa", "")]
+WARM_UP_SECONDS = 60 * float(os.environ.get("MINUTES", "15"))
+ZONES = ["berlin", "berlin", "dublin", "dublin", "paris", "paris"]
 
 # The name of the file, the page, the colours, and the width.
 PICTURES = [
@@ -41,34 +45,30 @@ PICTURES = [
     ("settings-topic", "topic?name=login", "light", 1280),
     ("ldap", "directory-settings", "light", 1280),
     ("certificates", "certificates", "light", 1280),
-    ("incidents", "incidents", "light", 1280),
-    ("history", "history", "light", 1280),
 ]
 
 
-def named(name: str, folder: str) -> str:
-    """A program that runs Hearth on a machine that seems to have this name."""
-    file = pathlib.Path(folder) / name
-    file.write_text(
-        f'#!/bin/sh\nexec unshare --user --map-root-user --uts sh -c \'hostname {name} && exec "$0" "$@"\' {os.environ["HEARTH_BIN"]} "$@"\n'
-    )
-    file.chmod(0o755)
-    return str(file)
+class HostName:
+    """Runs a node on a machine that seems to have this name."""
+
+    def __init__(self, name: str):
+        self.environment = {}
+        self.launcher = ["unshare", "--user", "--map-root-user", "--uts", "sh", "-c", f'hostname {name} && exec "$0" "$@"']
 
 
-def start(folder: str) -> list[Node]:
-    addresses = [f"127.0.0.1:{port}" for port in free_ports(3)]
-    common = ["--cluster-seeds", ",".join(addresses), "--cluster-bootstrap-expect", "3"]
-    programs = [named(f"hearth-{number}", folder) for number in (1, 2, 3)]
-    nodes = []
-    for program, address in zip(programs, addresses, strict=True):
-        os.environ["HEARTH_BIN"] = program
-        node = Node(options=["--cluster-listen", address, *common], start=False)
-        nodes.append(node)
-    with ThreadPoolExecutor() as pool:
-        list(pool.map(Node.resume, nodes))
-    eventually(lambda: len(nodes[0].voters()) == 3, "the vote of every node")
-    return nodes
+@contextlib.contextmanager
+def running(size: int, **options) -> Iterator[list[Node]]:
+    nodes = start_cluster(size, faults=lambda index: [HostName(f"hearth-{index + 1}")], **options)
+    try:
+        yield nodes
+    finally:
+        for node in nodes:
+            node.kill()
+
+
+def save(browser: WebBrowser, file: pathlib.Path) -> None:
+    browser.picture(file, whole=False)
+    subprocess.run(["pngquant", "--force", "--nofs", "--strip", "--output", file, file], check=True)
 
 
 def furnish(node: Node):
@@ -103,6 +103,7 @@ async def talk(nodes: list[Node], pictures):
         number += 1
         room = "tea" if number % len(clients) % 2 else "incident-412"
         clients[number % len(clients)].send_message(f"{room}@conference.{DOMAIN}", WORDS[number % len(WORDS)], mtype="groupchat")
+        await asyncio.to_thread(nodes[number % 3].api, "GET", "/users")
         await asyncio.sleep(1.5 + math.sin(number / 40))
     await taking
 
@@ -115,29 +116,17 @@ def complete_setup(node: Node) -> None:
         cli_output(node, "backup", folder)
 
 
-def drain_briefly(node: Node) -> None:
-    """Leaves a past incident."""
-    for action, line in (("drain", "Warning: [drained]"), ("undrain", "Cleared: [drained]")):
-        Console(node).post("node", action, node=node_id(node), anyway="yes").raise_for_status()
-        eventually(lambda line=line: line in "".join(node.log), line)
-
-
 def take_first_steps(node: Node, folder: pathlib.Path) -> None:
     with contextlib.closing(WebBrowser()) as browser:
         browser.resize(1280, 800)
         log_in(browser, node)
-        browser.picture(folder / "first-steps.png", whole=False)
+        save(browser, folder / "first-steps.png")
 
 
-def take(nodes: list[Node], folder: pathlib.Path):
+def take_pages(nodes: list[Node], folder: pathlib.Path):
     url = nodes[0].url
-    seconds = 60 * float(os.environ.get("MINUTES", "30"))
     complete_setup(nodes[0])
-    time.sleep(seconds / 2)
-    for node in nodes[1:]:
-        drain_briefly(node)
-    eventually(lambda: nodes[0].api("POST", "/cluster/transfer", own=True).ok, "a transfer of leadership")
-    time.sleep(seconds / 2)
+    time.sleep(WARM_UP_SECONDS)
     browser = WebBrowser()
     log_in(browser, nodes[0])
     # The charts need a few of their moments.
@@ -147,20 +136,80 @@ def take(nodes: list[Node], folder: pathlib.Path):
         browser.click(f"footer button[value={theme}]")
         browser.wait("return document.documentElement.dataset.theme === arguments[0]", theme)
         browser.open(f"{url}/console/{page}")
-        browser.picture(folder / f"{name}.png", whole=width < 1000)
+        save(browser, folder / f"{name}.png")
     browser.close()
+
+
+def take_failures(nodes: list[Node], network: Network, folder: pathlib.Path) -> None:
+    """A healthy cluster, a broken link, a lost zone, their incidents, and the loss of the quorum."""
+
+    def take(name: str, page: str, last: str, widths: tuple[int, ...] = (1280,)) -> None:
+        """The picture ends below the element `last`."""
+        for width in widths:
+            browser.resize(width, 1200)
+            browser.open(f"{nodes[0].url}/console/{page}")
+            bottom = browser.wait("return document.querySelector(arguments[0])?.getBoundingClientRect().bottom", last)
+            browser.resize(width, int(bottom) + 14)
+            save(browser, folder / f"{name}{'-phone' if width < 600 else ''}.png")
+
+    def wait_for(condition: str) -> None:
+        browser.open(f"{nodes[0].url}/console/cluster")
+        browser.wait("return document.querySelector(arguments[0])", condition, timeout=120)
+
+    def take_cluster(name: str, condition: str) -> None:
+        wait_for(condition)
+        time.sleep(12)  # until the findings have settled
+        browser.wait("return document.querySelector(arguments[0])", condition)
+        take(f"cluster-{name}", "cluster", "#links", (1280, 390))
+
+    healthy = "main:has(.dot.good):not(:has(.broken, .absent))"
+    complete_setup(nodes[0])
+    with contextlib.closing(WebBrowser()) as browser:
+        log_in(browser, nodes[0])
+        time.sleep(WARM_UP_SECONDS)
+        take_cluster("healthy", healthy)
+        one, other = (next(at for at in zone if not is_leader(nodes[at])) for zone in ((2, 3), (4, 5)))
+        links = [network.link(one, other), network.link(other, one)]
+        for link in links:
+            link.clear()
+        take_cluster("broken-link", ".broken")
+        for link in links:
+            link.set()
+        wait_for(healthy)
+        for at in (4, 5):
+            network.cut(at)
+        take_cluster("lost-zone", ".zone.lost")
+        for at in (4, 5):
+            network.heal(at)
+        wait_for("main:not(:has(.broken, .absent))")
+        time.sleep(20)
+        take("history", f"history?range={int(WARM_UP_SECONDS) + 150}s", "#history-fsync_time_p99")
+        take("incidents", "incidents", "#past")
+        network.cut(0)
+        wait_for("#critical p")
+        take("critical", "users", "main:is(#critical:has(p) + *) tbody tr:nth-child(3)")
+
+
+def take_all_pages(output: pathlib.Path) -> None:
+    with running(3) as nodes:
+        take_first_steps(nodes[0], output)
+        furnish(nodes[0])
+        asyncio.run(talk(nodes, lambda: take_pages(nodes, output)))
+
+
+def take_all_failures(output: pathlib.Path) -> None:
+    network = Network(lambda caller, callee: 0 if ZONES[caller] == ZONES[callee] else 0.012 - 0.002 * (caller // 2 + callee // 2))
+    with running(len(ZONES), network=network, config=lambda index: f'[cluster]\nzone = "{ZONES[index]}"\n') as nodes:
+        furnish(nodes[0])
+        asyncio.run(talk(nodes, lambda: take_failures(nodes, network, output)))
 
 
 def main():
     output = pathlib.Path(sys.argv[1])
     output.mkdir(exist_ok=True)
-    with tempfile.TemporaryDirectory() as folder:
-        nodes = start(folder)
-        take_first_steps(nodes[0], output)
-        furnish(nodes[0])
-        asyncio.run(talk(nodes, lambda: take(nodes, output)))
-        for node in nodes:
-            node.stop()
+    parts = {"pages": take_all_pages, "failures": take_all_failures}
+    for name in os.environ.get("ONLY", "").split() or parts:
+        parts[name](output)
 
 
 main()

@@ -1,126 +1,220 @@
-// Adds to the server's charts: the values under the pointer or cursor, and local time on the axis.
+// Draws the charts with uPlot. The values are in each chart's legend; the period, incidents and events are in `#timeline`.
 "use strict";
 
 {
+  /** @typedef {import("./uplot/uPlot")} Plot */
+  /** @type {typeof import("./uplot/uPlot")} */
+  const Plot = Reflect.get(window, "uPlot");
   const DAY = 86400000;
-  const format = (options) => new Intl.DateTimeFormat("en-GB", options);
-  const clock = format({ hour: "2-digit", minute: "2-digit" });
+  // A shorter drag is a click.
+  const MIN_DRAG_PIXELS = 6;
+
+  /** @param {Intl.DateTimeFormatOptions} options */
+  const format = (options) => new Intl.DateTimeFormat("en-GB", options).format;
+  const minutes = format({ timeStyle: "short" });
+  const seconds = format({ timeStyle: "medium" });
   const date = format({ day: "numeric", month: "short" });
   const full = format({ day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", second: "2-digit", timeZoneName: "short" });
+  const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 }).format;
 
-  const element = (name, className, text = "") => Object.assign(document.createElement(name), { className, textContent: text });
-  const shape = (name, attributes) => {
-    const made = document.createElementNS("http://www.w3.org/2000/svg", name);
-    for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-    return made;
-  };
+  /** @type {(selector: string, parent?: ParentNode) => HTMLElement[]} */
+  const all = (selector, parent = document) => Array.from(parent.querySelectorAll(selector));
+  const div = (className = "", textContent = "") => Object.assign(document.createElement("div"), { className, textContent });
+  const numbers = (list = "") => list.split(",").map((value) => (value === "" ? null : Number(value)));
 
-  // Replaces the ticks at round UTC times with ticks at round local times.
-  function localise(plot) {
-    const [start, end, tick] = ["start", "end", "tick"].map((key) => Number(plot.dataset[key]));
-    const offset = (time) => new Date(time).getTimezoneOffset() * 60000;
-    const ticks = [];
-    for (let local = Math.ceil((start - offset(start)) / tick) * tick; ; local += tick) {
-      const time = local + offset(local + offset(local));
-      if (!(time <= end)) break;
-      const x = `${(100 * (time - start)) / (end - start)}%`;
-      const label = shape("text", { x, y: "100%", dy: 17 });
-      label.textContent = (tick < DAY ? clock : date).format(time);
-      ticks.push(shape("line", { class: "grid", x1: x, x2: x, y1: 0, y2: "100%" }), label);
-    }
-    plot.querySelector(".ticks").replaceChildren(...ticks);
-    plot.dataset.local = "";
-  }
-
-  const cursor = element("div", "chart-cursor");
-  const tip = element("div", "chart-tip");
+  const tip = div("chart-tip");
   // A chart is an image to screen readers, so they get the selected values from here.
-  const spoken = element("div", "unseen");
+  const spoken = div("unseen");
   spoken.setAttribute("aria-live", "polite");
-  document.querySelector("main").append(spoken);
-  // The selected point. `block` is the element whose content live updates replace.
-  let selected = null;
+  all("main")[0].append(spoken);
 
-  const linesOf = (plot) =>
-    [...plot.querySelectorAll("[data-mean]")].map((line) => ({
-      name: line.dataset.name,
-      style: line.getAttribute("class"),
-      mean: line.dataset.mean.split(","),
-      max: line.dataset.max.split(","),
-    }));
-  const pointsOf = (plot) => linesOf(plot)[0]?.mean.length ?? 0;
-
-  function hide() {
-    selected = null;
-    cursor.remove();
-    tip.remove();
+  function readTimeline() {
+    const { dataset } = all("#timeline > div")[0];
+    const [start, end, step] = [dataset.start, dataset.end, dataset.step].map(Number);
+    /** @param {HTMLElement} mark */
+    const read = (mark) => ({
+      from: Number(mark.dataset.from),
+      to: Number(mark.dataset.to ?? end),
+      text: mark.textContent ?? "",
+      style: getComputedStyle(mark),
+    });
+    const times = Array.from({ length: (end - start) / step }, (_, index) => start + (index + 0.5) * step);
+    const [incidents, events] = [".shade", ".event"].map((kind) => all(`#timeline > div > ${kind}`).map(read));
+    return { start, end, step, times, incidents, events, page: dataset.page ?? "" };
   }
+  let timeline = readTimeline();
 
-  function show(plot, wanted) {
-    const points = pointsOf(plot);
-    if (!points) return hide();
-    const index = Math.max(0, Math.min(points - 1, wanted));
-    selected = { block: plot.closest("[id]"), index };
-    const start = Number(plot.dataset.start);
-    const step = (Number(plot.dataset.end) - start) / points;
-    const time = start + index * step;
-    const rows = [element("div", "", full.format(time))];
-    for (const { name, style, mean, max } of linesOf(plot)) {
-      const [average, highest] = [mean[index], max[index]].map((value) => Number(value).toLocaleString("en"));
-      const value = mean[index] === "" ? "no data" : `${average} ${plot.dataset.unit} (max ${highest})`;
-      const row = element("div", "", `${name}: ${value}`);
-      const sample = shape("svg", { class: style });
-      sample.append(shape("path", { d: "M1 5H21" }));
-      row.prepend(sample);
-      rows.push(row);
+  /** Incidents go behind the grid and the lines, and events above the plot. @param {Plot} plot */
+  function drawTimeline(plot) {
+    const { ctx, bbox } = plot;
+    const pixel = devicePixelRatio;
+    /** @param {number} time */
+    const x = (time) => plot.valToPos(Math.max(timeline.start, Math.min(timeline.end, time)), "x", true);
+    ctx.save();
+    for (const { from, to, style } of timeline.incidents) {
+      const width = Math.max(x(to) - x(from), 3 * pixel);
+      ctx.fillStyle = style.backgroundColor;
+      ctx.fillRect(x(from), bbox.top, width, bbox.height);
+      ctx.fillStyle = style.color;
+      ctx.fillRect(x(from), bbox.top - 2 * pixel, width, 2 * pixel);
     }
-    for (const event of plot.querySelectorAll(".event")) {
-      const point = Math.floor((Number(event.dataset.time) - start) / step);
-      if (Math.abs(point - index) <= 1) rows.push(element("div", "", `${event.textContent} ${event.dataset.text}`));
+    for (const { from, style } of timeline.events) {
+      ctx.fillStyle = style.color;
+      ctx.fillRect(x(from) - pixel, bbox.top - 10 * pixel, 2 * pixel, 6 * pixel);
     }
-    tip.replaceChildren(...rows);
-    plot.append(cursor, tip);
-    const x = ((index + 0.5) / points) * plot.clientWidth;
-    cursor.style.left = `${x}px`;
-    tip.style.left = `${Math.max(0, Math.min(plot.clientWidth - tip.offsetWidth, x - tip.offsetWidth / 2))}px`;
+    ctx.restore();
   }
 
-  function showAndSpeak(plot, index) {
-    show(plot, index);
-    spoken.textContent = selected ? [...tip.children].map((row) => row.textContent).join(". ") : "";
+  /** @type {(plot: Plot, ticks: number[], axis: number, space: number, interval: number) => string[]} */
+  const timeLabels = (_plot, ticks, _axis, _space, interval) =>
+    ticks.map((time) => (interval < 60000 ? seconds : interval >= DAY || minutes(time) === "00:00" ? date : minutes)(time));
+
+  class Chart {
+    /** @param {HTMLElement} figure */
+    constructor(figure) {
+      this.figure = figure;
+      this.area = all(".plot", figure)[0];
+      this.lines = this.readLines();
+      this.plot = this.create();
+      new ResizeObserver(() => this.plot.setSize(this.size())).observe(this.area);
+      this.area.addEventListener("keydown", (event) => this.press(event));
+      this.area.addEventListener("focus", () => this.area.matches(":focus-visible") && this.select(Infinity));
+      this.area.addEventListener("blur", () => this.deselect());
+    }
+
+    size() {
+      return { width: this.area.clientWidth, height: this.area.clientHeight };
+    }
+
+    readLines() {
+      return all(".legend [data-mean]", this.figure).map((item) => ({
+        name: item.dataset.name,
+        sample: all("svg", item)[0],
+        mean: numbers(item.dataset.mean),
+        max: numbers(item.dataset.max),
+      }));
+    }
+
+    scale() {
+      return all(".legend", this.figure)[0].dataset;
+    }
+
+    /** @returns {import("./uplot/uPlot").AlignedData} */
+    data() {
+      return [timeline.times, ...this.lines.flatMap((line) => [line.max, line.mean])];
+    }
+
+    /** @returns {Plot} */
+    create() {
+      const style = getComputedStyle(this.area);
+      const axis = { stroke: style.color, font: `11px ${style.fontFamily}`, grid: { stroke: style.borderColor, width: 1 }, ticks: { show: false } };
+      /** A value between two gaps has no line, so it gets a dot. @type {(plot: Plot, series: number) => number[]} */
+      const isolated = ({ data }, series) =>
+        [...data[series]].flatMap((value, at, values) => (value !== null && (values[at - 1] ?? values[at + 1] ?? null) === null ? [at] : []));
+      const series = this.lines.flatMap(({ sample }) => {
+        const { color, strokeDasharray } = getComputedStyle(sample);
+        const dash = strokeDasharray.match(/\d+/g)?.map((length) => Number(length) * devicePixelRatio);
+        return [
+          { stroke: color, width: 1, alpha: 0.3, points: { show: false } },
+          { stroke: color, width: 1.75, dash, points: { show: false, filter: isolated, size: 4, fill: color } },
+        ];
+      });
+      /** @type {import("./uplot/uPlot").Options} */
+      const options = {
+        ...this.size(),
+        ms: 1,
+        padding: [16, 26, 0, 0],
+        legend: { show: false },
+        series: [{}, ...series],
+        scales: { x: { range: () => [timeline.start, timeline.end] }, y: { range: () => [0, Number(this.scale().top)] } },
+        axes: [
+          { ...axis, size: 26, space: 70, values: timeLabels },
+          { ...axis, size: 42, splits: (_plot, _axis, _min, top) => [0, top / 2, top], values: (_, ticks) => ticks.map((tick) => compact(tick)) },
+        ],
+        cursor: {
+          y: false,
+          points: { show: false },
+          drag: { setScale: false, dist: MIN_DRAG_PIXELS },
+          sync: { key: "history", filters: { pub: (type) => type === "mousemove" } },
+        },
+        hooks: { drawClear: [drawTimeline], setCursor: [(plot) => this.showValues(plot)], setSelect: [(plot) => this.zoom(plot)] },
+      };
+      return new Plot(options, this.data(), this.area);
+    }
+
+    /** Keeps the plot if it has the same lines, so that an update does not interrupt a drag. */
+    update() {
+      const names = () => this.lines.map((line) => line.name).join();
+      const before = names();
+      this.lines = this.readLines();
+      if (names() === before) this.plot.setData(this.data());
+      else this.recreate();
+    }
+
+    recreate() {
+      this.plot.destroy();
+      this.plot = this.create();
+    }
+
+    /** Loads the selected period, for which the server may have finer points. @param {Plot} plot */
+    zoom(plot) {
+      const { left, width } = plot.select;
+      if (width < MIN_DRAG_PIXELS) return;
+      const url = new URL(timeline.page, location.href);
+      url.searchParams.set("from", new Date(plot.posToVal(left, "x")).toISOString());
+      url.searchParams.set("to", new Date(plot.posToVal(left + width, "x")).toISOString());
+      if (scrollY > 0) url.hash = this.figure.id;
+      location.assign(url);
+    }
+
+    /** @param {Plot} plot */
+    showValues(plot) {
+      const { idx: index, left = -1 } = plot.cursor;
+      if (typeof index !== "number" || left < 0 || !this.area.matches(":hover, :focus-visible")) {
+        if (this.area.contains(tip)) tip.remove();
+        return;
+      }
+      const { start, step, incidents, events } = timeline;
+      const time = start + index * step;
+      const values = this.lines.map(({ name, sample, mean, max }) => {
+        const [average, highest] = [mean[index], max[index]].map((value) => value?.toLocaleString("en"));
+        const row = div("", `${name}: ${average ? `${average} ${this.scale().unit} (max ${highest})` : "no data"}`);
+        row.prepend(sample.cloneNode(true));
+        return row;
+      });
+      const nearby = [...incidents, ...events].filter(({ from, to }) => from < time + 2 * step && to >= time - step);
+      tip.replaceChildren(div("", full(time)), ...values, ...nearby.map(({ text }) => div("quiet", text)));
+      this.area.append(tip);
+      const centred = plot.over.offsetLeft + left - tip.offsetWidth / 2;
+      tip.style.left = `${Math.max(0, Math.min(this.area.clientWidth - tip.offsetWidth, centred))}px`;
+    }
+
+    /** @param {number} index */
+    select(index) {
+      const time = timeline.times[Math.max(0, Math.min(timeline.times.length - 1, index))];
+      this.plot.setCursor({ left: this.plot.valToPos(time, "x"), top: 0 });
+      spoken.textContent = all("div", tip).map((row) => row.textContent).join(". ");
+    }
+
+    deselect() {
+      this.plot.setCursor({ left: -10, top: -10 });
+    }
+
+    /** @param {KeyboardEvent} event */
+    press(event) {
+      if (event.key === "Escape") return this.deselect();
+      const move = { ArrowLeft: -1, ArrowRight: 1, PageUp: -10, PageDown: 10, Home: -Infinity, End: Infinity }[event.key];
+      if (!move || event.altKey || event.ctrlKey || event.metaKey) return;
+      event.preventDefault();
+      this.select((this.plot.cursor.idx ?? timeline.times.length) + move);
+    }
   }
 
-  function point(event) {
-    const plot = event.target.closest?.(".plot");
-    if (!plot) return hide();
-    const box = plot.getBoundingClientRect();
-    show(plot, Math.floor(((event.clientX - box.left) / box.width) * pointsOf(plot)));
-  }
-
-  document.addEventListener("pointermove", point);
-  document.addEventListener("pointerdown", point);
-  // Live updates skip an element that has the focus, so a click must not give it to a chart.
-  document.addEventListener("mousedown", (event) => event.target.closest?.(".plot") && event.preventDefault());
-  document.addEventListener("focusin", ({ target }) => (target.matches(".plot") ? showAndSpeak(target, Infinity) : hide()));
-  document.addEventListener("focusout", hide);
-  document.addEventListener("keydown", (event) => {
-    if (event.key === "Escape") return hide();
-    const plot = event.target;
-    if (!plot.matches?.(".plot") || event.altKey || event.ctrlKey || event.metaKey) return;
-    const index = selected?.block.contains(plot) ? selected.index : pointsOf(plot);
-    const next = { ArrowLeft: index - 1, ArrowRight: index + 1, PageUp: index - 10, PageDown: index + 10, Home: 0, End: Infinity }[event.key];
-    if (next === undefined) return;
-    event.preventDefault();
-    showAndSpeak(plot, next);
+  const charts = all(".chart").map((figure) => new Chart(figure));
+  const updates = new MutationObserver(() => {
+    timeline = readTimeline();
+    for (const chart of charts) chart.update();
   });
-
-  // Runs at the start, and after live updates have replaced charts.
-  function refresh() {
-    for (const plot of document.querySelectorAll(".plot:not([data-local])")) {
-      localise(plot);
-      if (selected?.block.contains(plot)) show(plot, selected.index);
-    }
-  }
-  for (const block of document.querySelectorAll(".charts > *")) new MutationObserver(refresh).observe(block, { childList: true });
-  refresh();
+  for (const block of all("#timeline, .chart > [id]")) updates.observe(block, { childList: true });
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => charts.forEach((chart) => chart.recreate()));
 }

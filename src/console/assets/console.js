@@ -41,7 +41,7 @@ function enhance(part) {
     if (isNaN(date)) continue;
     time.textContent = "seconds" in time.dataset ? `${shortDay(date)}, ${clockWithSeconds(date)}` : localTime(date, "day" in time.dataset);
   }
-  part.querySelectorAll("table").forEach(labelCells);
+  part.querySelectorAll("table:not(.matrix)").forEach(labelCells);
 }
 
 enhance(body);
@@ -56,6 +56,17 @@ for (const input of document.querySelectorAll("input[type=date][data-instant]"))
   input.form.addEventListener("submit", () => {
     const end = new Date(`${input.value}T00:00`);
     instant.value = input.value === savedDay ? saved : end.setHours(24, 0, 0, 0) || "";
+  });
+}
+
+// The ends of a period are entered in the viewer's zone and submitted in UTC.
+for (const input of document.querySelectorAll("input[data-bound]")) {
+  const isDay = input.type === "date";
+  const saved = new Date(input.dataset.bound);
+  if (!isNaN(saved)) input.value = new Date(saved - saved.getTimezoneOffset() * 60000).toISOString().slice(0, isDay ? 10 : 19);
+  input.form.addEventListener("formdata", ({ formData }) => {
+    const time = new Date(isDay ? `${input.value}T${input.name === "to" ? "23:59:59.999" : "00:00"}` : input.value);
+    if (!isNaN(time)) formData.set(input.name, time.toISOString());
   });
 }
 

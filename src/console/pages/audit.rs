@@ -11,6 +11,7 @@ use crate::http::fields::link;
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, number, time};
 use crate::ui::names::{self, shown};
+use crate::ui::period::Bounds;
 
 /// Entries per page.
 const PAGE_SIZE: usize = 50;
@@ -28,7 +29,10 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         let user = names::stored_user(call, typed).filter(|user| user.contains('\\') && !is_group);
         user.unwrap_or_else(|| typed.to_owned())
     };
+    let period = Bounds::read(&call.query)?;
     let wanted = Search {
+        from: period.from.map(|from| from.0),
+        to: period.to.map(|to| to.0),
         by: text("by"),
         about: text("about"),
         before: call.query.get("before").parse().unwrap_or(0),
@@ -47,19 +51,20 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     ];
     let main = html! {
         h1 { "Audit log " small { (call.value("last", format!("{} entries", number(count)))) } }
+        form.filters action="audit" role="search" aria-label="This list" {
+            div { label for="by" { "Actor" } input id="by" type="text" name="by" value=(call.query.get("by")) autocomplete="off" autocapitalize="none"; }
+            div { label for="about" { "User, room, group or setting" } input id="about" type="text" name="about" value=(call.query.get("about")) autocomplete="off" autocapitalize="none"; }
+            (period.date_fields())
+            button { "Search" }
+        }
         div.tools {
-            form action="audit" role="search" aria-label="This list" {
-                input type="text" name="by" value=(call.query.get("by")) aria-label="Actor" placeholder="Actor" autocomplete="off" autocapitalize="none";
-                input type="text" name="about" value=(call.query.get("about")) aria-label="Target" placeholder="User, room, group or setting" autocomplete="off" autocapitalize="none";
-                button { "Search" }
-            }
             @if is_first { button type="button" id="news" hidden data-spare="0" {} }
             span.end { (call.action_button("audit", "verify", &[], "Verify integrity")) }
         }
         @if entries.is_empty() { p.empty { "No matches among the entries searched." } } @else { (table(call, &entries)) }
         nav.more aria-label="More" {
-            @if !is_first { a href=(link("audit", &filters)) { "Newest" } }
-            @if end > call.state.audit.first() { a href=(link("audit", &[filters.as_slice(), &[("before", &next)]].concat())) rel="next" { "Older than entry " (number(end)) } }
+            @if !is_first { a href=(period.link("audit", &filters)) { "Newest" } }
+            @if end > call.state.audit.first() { a href=(period.link("audit", &[filters.as_slice(), &[("before", &next)]].concat())) rel="next" { "Older than entry " (number(end)) } }
         }
     };
     Ok(PageContent::new("Audit log", main))

@@ -128,7 +128,7 @@ pub(crate) async fn show(
     }
     html(
         response,
-        layout::page(&call, page.tab(&call), &path, shown, message),
+        layout::page(&call, page.tab(&call), &path, shown, message).await,
     )
 }
 
@@ -234,7 +234,7 @@ async fn respond(
                 .finish();
         }
         Ok(FormOutcome::Render(shown)) => {
-            let page = layout::page(&call, page.tab(&call), "", shown, None);
+            let page = layout::page(&call, page.tab(&call), "", shown, None).await;
             return html(response(StatusCode::OK), page);
         }
         Err(fault) => fault,
@@ -255,7 +255,7 @@ async fn respond(
     let message = Some(Message::Failed(fault.text));
     html(
         response(fault.status),
-        layout::page(&call, page.tab(&call), "", shown, message),
+        layout::page(&call, page.tab(&call), "", shown, message).await,
     )
 }
 

@@ -150,6 +150,7 @@ impl LiveStream {
                 has_next_page: Cell::new(false),
                 is_uncertain: Cell::new(false),
             };
+            layout::critical_banner(&call).await;
             layout::quorum_notice(&call);
             let started = Instant::now();
             let is_shown = self.page.show(&call).await.is_ok() && call.may_read_now();

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 
 use hearth_service::cluster::{MemberStatus, Overview};
 use hearth_state::State;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::Console;
@@ -14,6 +16,9 @@ use super::Console;
 const OVERVIEW_REFRESH_AGE: Duration = Duration::from_secs(1);
 /// A cached overview older than this is not used.
 const OVERVIEW_MAX_AGE: Duration = Duration::from_secs(5);
+/// How long the banner waits for a new overview, and how old a cached one may be after that.
+const BANNER_TIMEOUT: Duration = Duration::from_millis(250);
+const BANNER_MAX_AGE: Duration = Duration::from_secs(30);
 
 /// The last cluster overview, and when it was fetched.
 pub(super) type CachedOverview = Option<(Instant, Arc<Overview>)>;
@@ -28,13 +33,31 @@ impl Console {
         else {
             return self.fetch_overview().await;
         };
-        if since.elapsed() > OVERVIEW_REFRESH_AGE
-            && !self.is_refreshing.swap(true, Ordering::Relaxed)
-        {
-            let console = Arc::clone(self);
-            tokio::spawn(async move { console.fetch_overview().await });
+        if since.elapsed() > OVERVIEW_REFRESH_AGE {
+            self.fetch_in_background();
         }
         overview
+    }
+
+    /// The overview for the banner of every page, which must not wait for a node that hangs.
+    pub(crate) async fn banner_overview(self: &Arc<Self>) -> Option<Arc<Overview>> {
+        let younger_than = |age: Duration| {
+            let (since, overview) = self.cached_overview().clone()?;
+            (since.elapsed() < age).then_some(overview)
+        };
+        if younger_than(OVERVIEW_REFRESH_AGE).is_none()
+            && let Some(fetch) = self.fetch_in_background()
+        {
+            let _ = timeout(BANNER_TIMEOUT, fetch).await; // a live update brings a late result
+        }
+        younger_than(BANNER_MAX_AGE)
+    }
+
+    /// `None` if a fetch is already running.
+    fn fetch_in_background(self: &Arc<Self>) -> Option<JoinHandle<Arc<Overview>>> {
+        let console = Arc::clone(self);
+        let is_running = self.is_refreshing.swap(true, Ordering::Relaxed);
+        (!is_running).then(|| tokio::spawn(async move { console.fetch_overview().await }))
     }
 
     async fn fetch_overview(&self) -> Arc<Overview> {

@@ -46,7 +46,7 @@ pub(crate) fn size(bytes: u64) -> String {
     )
 }
 
-fn formatted(at: Timestamp, format: &str) -> String {
+pub(super) fn formatted(at: Timestamp, format: &str) -> String {
     let date = DateTime::from_timestamp_millis(at.0).unwrap_or_default();
     date.format(format).to_string()
 }

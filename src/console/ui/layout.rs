@@ -2,11 +2,12 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
+use hearth_base::telemetry::health::Severity;
 use hearth_service::oidc::SELF_SERVICE_PAGE;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::content::{PageContent, Undo};
-use super::format::{number, time};
+use super::format::{number, prose, time};
 use super::{menu, names};
 use crate::assets::{ICON, SCRIPT, STYLE};
 use crate::context::call::Call;
@@ -71,7 +72,7 @@ pub(crate) fn brand(home: &str) -> Markup {
 
 /// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
 /// to.
-pub(crate) fn page(
+pub(crate) async fn page(
     call: &Call,
     tab: &str,
     path: &str,
@@ -79,11 +80,13 @@ pub(crate) fn page(
     message: Option<Message>,
 ) -> String {
     let viewer = &call.viewer;
+    let banner = critical_banner(call).await;
     let body = html! {
         body.framed data-live=(path) data-index=(call.state.index) data-ends=(viewer.expires.0) {
             a.skip href="#main" { "Skip to content" }
             (bar(call))
             (menu::render(call, tab))
+            (banner)
             main id="main" tabindex="-1" {
                 (menu::breadcrumb(call, tab))
                 (quorum_notice(call))
@@ -109,6 +112,25 @@ fn bar(call: &Call) -> Markup {
             form method="post" action="logout" { (call.hidden_fields("logout")) button { "Log out" } }
         }
     }
+}
+
+/// A banner while the cluster is critical. Only viewers who may open the cluster page learn the cause.
+pub(crate) async fn critical_banner(call: &Call) -> Markup {
+    let overview = call.console.banner_overview().await;
+    let verdict = overview.map(|overview| call.service().cluster.verdict(&overview));
+    let critical = verdict.filter(|verdict| verdict.severity() == Some(Severity::Critical));
+    let banner = html! {
+        @if let Some(verdict) = critical {
+            p role="alert" {
+                @if call.may_open("cluster") {
+                    (prose(&verdict.headline())) " " a href="cluster" { "Cluster status" }
+                } @else {
+                    "Critical: the cluster needs an administrator's attention. Changes may fail."
+                }
+            }
+        }
+    };
+    call.block("critical", banner)
 }
 
 /// A notice if this node has lost its quorum or the login is read-only.

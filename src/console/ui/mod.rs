@@ -8,6 +8,7 @@
 //! edit_conflict        optimistic concurrency for forms
 //! permission_form      the fields that grant permissions
 //! listing              paginated lists
+//! period               the filter for a period of time
 //! live_values          elements that receive live updates
 //! ldap_managed         marks for the users and groups that the directory manages
 //! chart, format        charts and sparklines; numbers, sizes and times
@@ -27,4 +28,5 @@ mod live_values;
 pub(crate) mod menu;
 pub(crate) mod names;
 pub(crate) mod navigation;
+pub(crate) mod period;
 pub(crate) mod permission_form;

@@ -164,6 +164,10 @@ pub struct Search {
     pub about: String,
     /// Only entries before this id; 0 for all.
     pub before: u64,
+    /// The earliest time, in milliseconds since the epoch.
+    pub from: Option<i64>,
+    /// The latest time, in milliseconds since the epoch.
+    pub to: Option<i64>,
     /// Whether logins are left out.
     pub only_changes: bool,
 }
@@ -215,7 +219,14 @@ fn search(
     search: &Search,
     limit: usize,
 ) -> Result<(Vec<Entry>, u64), AuditError> {
-    let last = ids.end - 1;
+    let period = Query {
+        username: None,
+        from: search.from,
+        to: search.to,
+        offset: 0,
+        limit,
+    };
+    let last = newest(table, ids.clone(), period.to)?;
     let mut next = match search.before {
         0 => last,
         before => last.min(before - 1),
@@ -226,7 +237,10 @@ fn search(
         for mut entry in chunk(table, end + 1, std::mem::replace(&mut next, end))? {
             audit.reveal(&mut entry);
             next = entry.id - 1;
-            if search.matches(&entry) {
+            if period.is_before(&entry) {
+                return Ok((found, ids.start));
+            }
+            if period.matches(&entry) && search.matches(&entry) {
                 found.push(entry);
             }
             if found.len() >= limit {

@@ -1,33 +1,35 @@
 //! The incidents page: the current findings of the health checks, past ones, and who is notified.
 
 use actix_web::http::StatusCode;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{DAY_MS, Timestamp};
 use hearth_service::cluster::health_report::Problem;
-use hearth_service::cluster::history::{Period, Window};
-use hearth_service::cluster::incident_log::{End, RecordedIncident, incidents};
+use hearth_service::cluster::incidents::Incident;
 use maud::{Markup, html};
 
 use super::health::{details, severity_tag};
+use super::silences;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, prose, span, time};
+use crate::ui::period::Bounds;
 
 const PAGE: &str = "incidents";
+/// The longest period that the history covers.
+pub(super) const MAX_PERIOD_MS: i64 = 30 * DAY_MS;
+/// How much of the time before and after an incident its links include.
+const CONTEXT_MS: i64 = 5 * 60_000;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
-    let period = Period {
-        range: Some("30d"),
-        step: Some("24h"),
-        ..Period::default()
-    };
-    let window = Window::of(period, Timestamp::now())
-        .map_err(|error| PageError::invalid(format!("{error}.")))?;
+    let now = Timestamp::now();
     let cluster = &call.service().cluster;
-    let (overview, histories) =
-        futures_util::future::join(call.console.overview(), cluster.history(window, None)).await;
+    let (overview, incidents) = futures_util::future::join(
+        call.console.overview(),
+        cluster.incidents(Timestamp(now.0 - MAX_PERIOD_MS), now),
+    )
+    .await;
     let problems = cluster.verdict(&overview).problems;
-    let (open, ended): (Vec<_>, Vec<_>) = incidents(&histories)
+    let (open, ended): (Vec<_>, Vec<_>) = incidents
         .into_iter()
         .partition(|incident| problems.iter().any(|problem| incident.is_open_for(problem)));
     let main = html! {
@@ -37,57 +39,62 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         (call.block("current", current(call, &problems, &open)))
         h2 { "Last 30 days" a href="history?range=30d" { "Charts and events" } }
         (call.block("past", html! {
-            @for history in &histories {
-                @if let Err(reason) = &history.recording { p.notice { span { "The list may be incomplete: " (history.name) " " (prose(reason)) } } }
-            }
-            (past(&ended))
+            @if ended.is_empty() { p.empty { "No past incident is recorded." } } @else { (table(&ended)) }
         }))
-        p.hint { "Each node keeps a fixed number of events, so frequent incidents displace older ones." }
+        p.hint { "Each node keeps a fixed number of incidents, so frequent ones displace older ones." }
         h2 { "Notifications" }
         (notifications(call))
+        (silences::section(call, &overview))
     };
     Ok(PageContent::new("Incidents", main))
 }
 
-fn current(call: &Call, problems: &[Problem], open: &[RecordedIncident]) -> Markup {
+fn current(call: &Call, problems: &[Problem], open: &[Incident]) -> Markup {
     if problems.is_empty() {
         return html! { p.empty { "All health checks pass." } };
     }
     html! {
         div.scroll { table {
-            thead { tr { th { "Finding" } th { "Severity" } th { "Check" } th { "Since" } } }
+            thead { tr { th { "Finding" } th { "Severity" } th { "Check" } th { "Since" } th { span.unseen { "Links" } } } }
             tbody { @for problem in problems { tr {
                 @let link = details(problem);
                 td.rest { (prose(&problem.text())) @if call.may_open(&link) { ". " a href=(link) { "Details" } } }
                 td { (severity_tag(problem.finding.severity)) }
                 td.keep { code { (problem.finding.check) } }
-                td.time { @if let Some(began) = open.iter().find(|one| one.is_open_for(problem)).and_then(|one| one.began) { (time(began)) } }
+                @let incident = open.iter().find(|one| one.is_open_for(problem));
+                td.time { @if let Some(incident) = incident { (time(incident.start)) } }
+                td.keep { (links(incident)) }
             } } }
         } }
     }
 }
 
-fn past(incidents: &[RecordedIncident]) -> Markup {
-    if incidents.is_empty() {
-        return html! { p.empty { "No past incident is recorded." } };
-    }
+/// Lists incidents, newest first.
+pub(super) fn table(incidents: &[Incident]) -> Markup {
     html! {
         div.scroll { table {
-            thead { tr { th { "Finding" } th { "Severity" } th { "Check" } th { "Began" } th { "Lasted" } } }
+            thead { tr { th { "Incident" } th { "Severity" } th { "Check" } th { "Began" } th { "Lasted" } th { span.unseen { "Links" } } } }
             tbody { @for incident in incidents.iter().rev() { tr {
                 td.rest { (prose(&incident.message)) }
-                td { @if let Some(severity) = incident.severity { (severity_tag(severity)) } }
+                td { @if incident.is_maintenance() { span.tag { "Maintenance" } } @else { (severity_tag(incident.severity)) } }
                 td.keep { code { (incident.check) } }
-                td.time { @if let Some(began) = incident.began { (time(began)) } }
-                td.keep { @match (incident.began, incident.end) {
-                    (Some(began), Some(End::Cleared(end))) => { (span(began, end)) },
-                    (None, Some(End::Cleared(end))) => { "until " (time(end)) },
-                    (_, Some(End::Restart(end))) => { "until a restart, " (time(end)) },
-                    (_, None) => { "no end recorded" },
-                } }
+                td.time { (time(incident.start)) }
+                td.keep { @if let Some(end) = incident.end { (span(incident.start, end)) } @else { "ongoing" } }
+                td.keep { (links(Some(incident))) }
             } } }
         } }
     }
+}
+
+/// Links to the charts and logs around an incident, or to the latest ones if it is not recorded yet.
+fn links(incident: Option<&Incident>) -> Markup {
+    let period = incident.map_or_else(Bounds::default, |incident| {
+        let to = incident.end.map(|end| Timestamp(end.0 + CONTEXT_MS));
+        let earliest = to.unwrap_or_else(Timestamp::now).0 - MAX_PERIOD_MS + CONTEXT_MS;
+        let from = Some(Timestamp((incident.start.0 - CONTEXT_MS).max(earliest)));
+        Bounds { from, to }
+    });
+    html! { a href=(period.link("history", &[])) { "Charts" } " · " a href=(period.link("logs", &[])) { "Logs" } }
 }
 
 fn notifications(call: &Call) -> Markup {
@@ -111,9 +118,15 @@ fn notifications(call: &Call) -> Markup {
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
-    if call.form.get("do") != "test" {
-        return Err(PageError::unknown_form());
+    match call.form.get("do") {
+        "test" => send_test(call).await,
+        "silence" => silences::add(call).await,
+        "unsilence" => silences::end(call).await,
+        _ => Err(PageError::unknown_form()),
     }
+}
+
+async fn send_test(call: &Call) -> Result<FormOutcome> {
     let deliveries = call.service().cluster.test_notifications().await?;
     let failures = deliveries.iter().filter_map(|one| {
         Some(format!(

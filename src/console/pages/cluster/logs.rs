@@ -13,6 +13,7 @@ use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::ui::content::PageContent;
 use crate::ui::format::{count, exact_time, prose};
+use crate::ui::period::Bounds;
 
 #[derive(Debug, Default)]
 struct Line {
@@ -99,11 +100,16 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         _ => return Err(PageError::invalid("The level must be “error” or empty.")),
     };
     let words = call.query.get("find").to_lowercase();
-    let is_wanted = |line: &Line| (line.is_error || !only_errors) && line.contains(&words);
+    let period = Bounds::read(&call.query)?;
+    let is_wanted = |line: &Line| {
+        (line.is_error || !only_errors)
+            && line.contains(&words)
+            && line.time.is_none_or(|time| period.contains(time))
+    };
     let main = html! {
         h1 { "Logs" }
         p.lead { "The recent warnings and errors of each node since its start, with repetitions collapsed. The complete log is in the node's journal or container output." }
-        (filters(call, &overview, only_errors))
+        (filters(call, &overview, only_errors, period))
         (list(call, &members, is_wanted, usize::MAX).await)
     };
     Ok(PageContent::new("Logs", main))
@@ -115,7 +121,7 @@ pub(super) async fn of_node(call: &Call, member: &MemberStatus) -> Markup {
     list(call, &[member], |_| true, SHOWN_LINES).await
 }
 
-fn filters(call: &Call, overview: &Overview, only_errors: bool) -> Markup {
+fn filters(call: &Call, overview: &Overview, only_errors: bool, period: Bounds) -> Markup {
     html! {
         form.filters action="logs" role="search" aria-label="Log lines" {
             div { label for="words" { "Words" } input id="words" type="search" name="find" value=(call.query.get("find")) autocomplete="off"; }
@@ -127,6 +133,7 @@ fn filters(call: &Call, overview: &Overview, only_errors: bool) -> Markup {
                 option value="" { "Warnings and errors" }
                 option value="error" selected[only_errors] { "Errors" }
             } }
+            (period.time_fields())
             button { "Show" }
         }
     }

@@ -2,10 +2,12 @@
 //!
 //! ```text
 //! nodes, node             the cluster page, and one node
+//! topology                the nodes in their zones, and the links between them
 //! memory                  what the memory of a node consists of
 //! health                  the result of the health checks, and the next node to restart
 //! history                 charts of the last 30 days
 //! incidents, logs         current and past findings; recent warnings and errors
+//! silences                muted notifications
 //! certificates            what each node presents, and the cluster certificate
 //! backup                  backups and exports
 //! jobs                    bulk jobs
@@ -24,3 +26,5 @@ pub(crate) mod logs;
 mod memory;
 pub(crate) mod node;
 pub(crate) mod nodes;
+mod silences;
+mod topology;

@@ -7,6 +7,7 @@ use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
 use maud::{Markup, html};
 
 use super::health::{health, next_to_restart};
+use super::topology;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
@@ -17,6 +18,10 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let overview = call.console.overview().await;
     let main = html! {
         (health(call, &overview))
+        (call.block("muted", super::silences::notice(call)))
+        (call.block("zones", topology::zones(call, &overview)))
+        (call.block("links", topology::links(&overview)))
+        h2 { "Details" a href="history" { "Charts" } }
         (table(call, &overview))
         (call.block("facts", raft_summary(&overview)))
         h2 id="next" { "Next node to restart" }
@@ -94,10 +99,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
                 @if member.seniority == Some(1) { " " span.tag { "senior member" } }
             }))
             (call.cell(&id("state"), "keep", state(overview, member)))
-            (call.cell(&id("lag"), "n", report.map_or_else(unknown, |own| match own.lag {
-                0..10 => "0".into(), // these entries are in flight
-                lag => count(usize::try_from(lag).unwrap_or(usize::MAX), "entry", "entries"),
-            })))
+            (call.cell(&id("lag"), "n", topology::lag(member)))
             (call.cell(&id("sessions"), "n", number(call.state.sessions.len_on(member.uuid) as u64)))
             (call.cell(&id("memory"), "n less", report.map_or_else(unknown, |own| size(own.memory))))
             (call.cell(&id("disk"), "n less", html! {
@@ -113,17 +115,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
 
 /// A node's current state, such as leader, learner or down.
 pub(crate) fn state(overview: &Overview, member: &MemberStatus) -> Markup {
-    let is_leader = overview.leader == Some(member.id);
-    let (class, sign, text) = match &member.report {
-        None if member.waiting.is_some() => ("bad", "■", "awaiting repair"),
-        None if member.maintenance.is_some() => ("warn", "▲", "in maintenance"),
-        None if member.seniority.is_none() => ("bad", "■", "down"),
-        None => ("bad", "■", "unreachable"),
-        Some(own) if own.draining => ("warn", "▲", "drained"),
-        Some(_) if is_leader => ("good", "●", "leader"),
-        Some(_) if member.voter => ("good", "●", "voter"),
-        Some(_) => ("quiet", "○", "learner"),
-    };
+    let (class, sign, text) = topology::condition(overview, member);
     html! { span class=(class) aria-hidden="true" { (sign) } " " (text) }
 }
 

@@ -107,6 +107,13 @@ async fn members(call: &Call, name: &str, group: &Group) -> Markup {
     let listing = Listing::read(call, "group", rows).await;
     let is_local = ldap_managed::group(call, name).is_none();
     html! {
+        @if is_local {
+            (call.form("tools", "group", "add", html! {
+                input type="hidden" name="name" value=(name);
+                input type="text" name="user" aria-label="User" placeholder="Username" required autocapitalize="none";
+                (call.button("", "Add"))
+            }))
+        }
         @if listing.rows.is_empty() { p.empty { "This group has no members." } } @else {
             div.scroll { table {
                 thead { tr { (listing.column(call, "", "jid", "User")) th { "Full name" } (listing.column(call, "", "role", "Role")) @if is_local { th { span.unseen { "Actions" } } } } }
@@ -124,13 +131,6 @@ async fn members(call: &Call, name: &str, group: &Group) -> Markup {
             } }
         }
         (listing.pagination(call))
-        @if is_local {
-            (call.form("tools", "group", "add", html! {
-                input type="hidden" name="name" value=(name);
-                input type="text" name="user" aria-label="User" placeholder="Username" required autocapitalize="none";
-                (call.button("", "Add"))
-            }))
-        }
     }
 }
 
