@@ -62,9 +62,9 @@ pub fn start(log: &Log) -> Result<(), TelemetryError> {
 }
 
 /// Prepended to every filter. actix-http logs an error when a client disconnects or sends invalid
-/// HTTP, and rustls logs a warning when Java clients disconnect. Neither is a server problem. To
-/// see them, name the target in the filter.
-const BASE_FILTER: &str = "rustls::common_state=error,actix_http::h1=off";
+/// HTTP, and rustls logs a warning when Java clients disconnect. Neither is a server problem. ureq
+/// would trace URLs and requests, which can hold secrets. To see them, name the target in the filter.
+const BASE_FILTER: &str = "rustls::common_state=error,actix_http::h1=off,ureq=off";
 
 /// An empty variable counts as absent.
 fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> {
@@ -226,6 +226,8 @@ mod tests {
             ..Log::default()
         };
         let parsed = filter(Some("warn"), &log).unwrap().to_string();
+        let tracing = filter(Some("trace"), &log).unwrap();
+        assert!(!tracing.would_enable("ureq_proto::util", &Level::TRACE));
         assert_eq!(parsed, format!("{BASE_FILTER},warn"));
         assert!(
             filter(Some(" "), &log)
