@@ -216,10 +216,7 @@ fn check_examples(node: &Node, document: &str, left_out: &[&str]) {
             let varies = ["/keys", "/webhooks", "/logins", "/silences"]
                 .iter()
                 .any(|part| path.contains(part));
-            assert!(
-                dry_run_response.body == response.body || varies,
-                "{what}"
-            );
+            assert!(dry_run_response.body == response.body || varies, "{what}");
         }
     }
 }

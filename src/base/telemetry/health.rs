@@ -116,7 +116,8 @@ checks! {
     Backup = "backup", Warning,
         "Run `hearth backup`, and check the timer or CronJob that should run it every night.";
     /// A running node gets no answer from another, or has no contact with the leader. IQ requests
-    /// between their clients get `service-unavailable`, and chat states are lost.
+    /// between their clients get `service-unavailable`, and chat states are lost. It is critical if the
+    /// quorum then depends on one node.
     Connectivity = "connectivity", Degraded,
         "Check the firewall and the routes between the nodes' cluster ports, in both directions.";
     /// A sync of a node's log takes 5 seconds or more; an idle node tries one every 3 seconds. Its

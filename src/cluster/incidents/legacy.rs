@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_raft::NodeId;
 
@@ -12,8 +13,24 @@ use crate::history::{Event, NodeHistory};
 /// How far apart two nodes notice the same finding.
 pub(crate) const MAX_FINDING_SKEW: Duration = Duration::from_secs(15);
 
-/// The incidents in these histories that have no record.
-pub(crate) fn incidents(histories: &[NodeHistory], recorded: &[Incident]) -> Vec<Incident> {
+/// Adds the incidents in these histories. One that has lasted through the upgrade only backdates its record.
+pub(crate) fn add_incidents(recorded: &mut Vec<Incident>, histories: &[NodeHistory]) {
+    let mut unrecorded = Vec::new();
+    for seen in incidents(histories) {
+        let (skew, end) = (MAX_FINDING_SKEW, seen.end.unwrap_or_else(Timestamp::now));
+        match recorded
+            .iter_mut()
+            .find(|one| is_record_of(one, &seen, end))
+        {
+            Some(record) if seen.start < record.start.earlier(skew) => record.start = seen.start,
+            Some(_) => {}
+            None => unrecorded.push(seen),
+        }
+    }
+    recorded.extend(unrecorded);
+}
+
+pub(super) fn incidents(histories: &[NodeHistory]) -> Vec<Incident> {
     let mut events: Vec<(NodeId, &Event)> = Vec::new();
     for history in histories {
         let own = history.recording.iter().flat_map(|all| &all.events);
@@ -41,22 +58,28 @@ pub(crate) fn incidents(histories: &[NodeHistory], recorded: &[Incident]) -> Vec
             }
         }
     }
-    let all = all.into_iter().map(|(incident, _)| incident);
-    all.filter(|one| !has_record(one, recorded)).collect()
+    all.into_iter().map(|(incident, _)| incident).collect()
 }
 
 /// Whether an event repeats a record, as those of the older nodes in a mixed cluster do.
 pub(crate) fn is_recorded(event: &Event, recorded: &[Incident]) -> bool {
-    parse(event, &[]).is_some_and(|seen| has_record(&seen, recorded))
+    parse(event, &[]).is_some_and(|seen| {
+        recorded
+            .iter()
+            .any(|one| is_record_of(one, &seen, seen.start))
+    })
 }
 
-fn has_record(seen: &Incident, recorded: &[Incident]) -> bool {
-    let (start, skew) = (seen.start, MAX_FINDING_SKEW);
-    recorded.iter().any(|one| {
-        one.check == seen.check
-            && seen.subjects.iter().all(|node| one.subjects.contains(node))
-            && one.overlaps(start.earlier(skew), start.later(skew))
-    })
+fn is_record_of(record: &Incident, seen: &Incident, until: Timestamp) -> bool {
+    record.check == seen.check
+        && seen
+            .subjects
+            .iter()
+            .all(|node| record.subjects.contains(node))
+        && record.overlaps(
+            seen.start.earlier(MAX_FINDING_SKEW),
+            until.later(MAX_FINDING_SKEW),
+        )
 }
 
 /// Reads a text such as `Warning: [memory] chat-1: 80% are used`. An end has neither a start nor a severity of its own.

@@ -13,6 +13,8 @@ use crate::history::Event;
 
 /// The longest pause between two nodes of one rolling restart.
 const MAX_MAINTENANCE_GAP: Duration = Duration::from_secs(300);
+/// How long a returning node may need to reconnect and catch up.
+const RETURN_TIME: Duration = Duration::from_secs(15);
 
 /// A node, with the name that it had when the incident began.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,9 +103,23 @@ impl Incident {
 }
 
 impl Records {
+    /// Whether a record only shows how a node came back from an absence, which has its own.
+    fn is_part_of_return(&self, record: &Record) -> bool {
+        let is_absence = |one: &&Record| one.key.is(Check::Members) || one.key.is(Check::Drained);
+        let mut returns = self.all.iter().filter(is_absence).filter_map(Record::end);
+        (record.key.is(Check::Connectivity) || record.key.is(Check::ReplicationLag))
+            && record.alarm.is_none()
+            && record.end().is_some_and(|end| {
+                returns.any(|at| {
+                    at.earlier(RETURN_TIME) <= record.start && end <= at.later(RETURN_TIME)
+                })
+            })
+    }
+
     /// Oldest first. The maintenance of one node after another is a single entry.
     pub(crate) fn list(&self) -> Vec<Incident> {
-        let mut all: Vec<_> = self.all.iter().map(Incident::of).collect();
+        let records = self.all.iter().filter(|one| !self.is_part_of_return(one));
+        let mut all: Vec<_> = records.map(Incident::of).collect();
         all.sort_by_key(|one| one.start);
         let mut listed: Vec<Incident> = Vec::new();
         for next in all {

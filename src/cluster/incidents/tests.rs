@@ -99,6 +99,28 @@ fn the_return_of_one_node_does_not_clear_another() {
 }
 
 #[test]
+fn the_first_seconds_of_a_returning_node_are_no_incident_of_their_own() {
+    let reconnecting: Change = |all| warn(all, Check::ReplicationLag);
+    for (before, rounds, expected) in [
+        (DOWN, 1, "members"),
+        (DOWN, 9, "members replication_lag"),
+        (HEALTHY, 1, "replication_lag"),
+    ] {
+        let mut node = Node::new();
+        for (rounds, change) in [(9, before), (rounds, reconnecting), (9, HEALTHY)] {
+            node.run(rounds, change);
+        }
+        let checks: Vec<_> = node
+            .records
+            .list()
+            .into_iter()
+            .map(|one| one.check)
+            .collect();
+        assert_eq!(checks.join(" "), expected);
+    }
+}
+
+#[test]
 fn neither_a_short_outage_nor_a_short_recovery_is_announced() {
     let mut node = Node::new();
     let steps = [(2, DOWN), (9, HEALTHY), (9, DOWN), (2, HEALTHY), (9, DOWN)];
@@ -270,7 +292,7 @@ fn the_events_of_release_0_4_make_one_incident_for_each_subject() {
         (7, Event::FINDING, "Warning: [memory] n1: 82 %"),
     ];
     let histories = [history(1, &first), history(2, &second)];
-    let all = legacy::incidents(&histories, &[]);
+    let all = legacy::incidents(&histories);
     let found = all
         .iter()
         .map(|one| (&*one.message, one.start.0, one.end.map(Timestamp::millis)));
@@ -283,5 +305,15 @@ fn the_events_of_release_0_4_make_one_incident_for_each_subject() {
             ("n1: 82 %", 7, None),
         ]
     );
-    assert_eq!(legacy::incidents(&histories, &all[1..]), all[..1]);
+    let mut recorded = all[1..].to_vec();
+    legacy::add_incidents(&mut recorded, &histories);
+    assert_eq!(recorded, [&all[1..], &all[..1]].concat());
+
+    let mut continued = vec![Incident {
+        start: Timestamp(60_000),
+        ..all[3].clone()
+    }];
+    let upgrade = [second[2], (70_000, Event::RESTART, "Restarted")];
+    legacy::add_incidents(&mut continued, &[history(1, &upgrade)]);
+    assert_eq!(continued, all[3..]);
 }

@@ -69,7 +69,7 @@ impl Cluster {
             }
             let histories = join_all(histories).await;
             let mut all = self.incident_store.records().list();
-            all.extend(legacy::incidents(&histories, &all));
+            legacy::add_incidents(&mut all, &histories);
             all.retain(|incident| incident.overlaps(start, end));
             all.sort_by_key(|incident| incident.start);
             all

@@ -51,7 +51,7 @@ pub(crate) struct HistorySeries {
 pub(crate) struct HistoryEvent {
     /// When the node recorded it, in Unix milliseconds.
     pub event_date: i64,
-    /// `election`, `quorum`, `finding`, `cleared`, `restart`, `upgrade`, `repair` or `damage`. Later releases may add kinds.
+    /// `election`, `quorum`, `finding`, `cleared`, `restart`, `upgrade`, `repair`, `backup` or `damage`. Later releases may add kinds.
     pub kind: String,
     /// A description for people.
     pub text: String,
