@@ -6,12 +6,15 @@ use std::collections::BTreeMap;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;
+use hearth_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{IncidentKey, Medium};
 
 /// The limit for the records, and again for the announcements.
-pub(super) const MAX_BYTES: usize = 127 << 10;
+pub(super) const MAX_BYTES: usize = 120 << 10;
+/// Their names fit into the rest of the file.
+pub(super) const MAX_UNHEARD: usize = 32;
 /// More than the encoded size of an entry without its texts.
 const ENTRY_BYTES: usize = 56;
 
@@ -83,6 +86,8 @@ pub struct Records {
     /// By key and start. Only the last one of a key can be unclosed.
     pub(super) all: Vec<Record>,
     pub(super) announced: BTreeMap<(Medium, IncidentKey), Announcement>,
+    /// The other members, while this node has no quorum. Nodes do not exchange this.
+    pub(super) unheard: Vec<(NodeId, String)>,
 }
 
 impl Records {

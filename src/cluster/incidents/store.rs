@@ -21,7 +21,7 @@ use crate::Cluster;
 use crate::health_report::Verdict;
 
 pub(super) const FILE_NAME: &str = "incidents";
-pub(super) const SLOT_BYTES: usize = 2 * MAX_BYTES + 2048;
+pub(super) const SLOT_BYTES: usize = 2 * MAX_BYTES + (16 << 10);
 const FILE_BYTES: u64 = 2 * SLOT_BYTES as u64;
 const CHECKSUM_BYTES: usize = 4;
 /// With less free space the file is not created, because the Raft log needs it more.

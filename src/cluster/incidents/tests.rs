@@ -139,6 +139,28 @@ fn a_removed_node_leaves_no_alarm_open() {
 }
 
 #[test]
+fn a_recovery_ends_the_quorum_alarms_of_the_lost_nodes() {
+    let mut node = Node::new();
+    node.run(9, |all| {
+        all[1..].iter_mut().for_each(|one| one.report = None)
+    });
+    (node.tracker, node.leader) = (Tracker::new(DELAY, node.instant), 1);
+    let sent = node.run(9, |all| all.truncate(1));
+    let ends = sent.iter().map(|one| one.split_once(" Cleared").unwrap().0);
+    assert_eq!(
+        Vec::from_iter(ends),
+        [1, 2, 3, 4, 5].map(|id| format!("quorum-{id}"))
+    );
+}
+
+#[test]
+fn a_failed_backup_is_not_cleared_because_its_node_is_down() {
+    let mut node = Node::new();
+    assert_eq!(node.run(9, |all| warn(all, Check::Backup)).len(), 1);
+    assert_eq!(node.run(19, DOWN), [ALARM]);
+}
+
+#[test]
 fn another_node_delivers_what_was_missed_even_if_its_clock_is_behind() {
     let (mut first, mut second) = (Node::new(), Node::new());
     first.can_deliver = false;

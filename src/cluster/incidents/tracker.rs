@@ -9,7 +9,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::{Check, Severity, is_cluster_wide};
 use hearth_raft::NodeId;
 
-use super::records::{Phase, Records};
+use super::records::{MAX_UNHEARD, Phase, Records};
 use super::{IncidentKey, describe};
 use crate::health_report::Verdict;
 use crate::history::Event;
@@ -19,6 +19,8 @@ use crate::{MemberStatus, Overview};
 const WARM_UP: Duration = Duration::from_secs(30);
 /// How long a new process may need to find the leader.
 const STARTUP_TIME: Duration = Duration::from_secs(10);
+/// The checks of the whole cluster whose finding can depend on one node alone.
+const RAISED_BY_ANY_NODE: [Check; 3] = [Check::Versions, Check::Configuration, Check::Backup];
 
 type Findings = BTreeMap<IncidentKey, (Severity, String)>;
 
@@ -54,7 +56,7 @@ impl Round<'_> {
             Some(Some(own)) if key.is(Check::Quorum) => own.in_contact != Some(false),
             Some(Some(own)) if key.is(Check::Connectivity) => own.unreachable.is_empty(),
             Some(report) => report.is_some(),
-            None if key.is(Check::Versions) || key.is(Check::Configuration) => {
+            None if RAISED_BY_ANY_NODE.iter().any(|check| key.is(*check)) => {
                 members.iter().all(|member| member.report.is_some())
             }
             None => true,
@@ -110,6 +112,7 @@ impl Tracker {
         }
         self.raise_alarms(records, round, &findings);
         self.end_absent(records, round, &findings);
+        note_lost_members(records, round);
         records.evict_records();
     }
 
@@ -145,6 +148,7 @@ impl Tracker {
         for (key, timers) in &mut self.timers {
             let has_new_reporter = match key.node {
                 Some(node) => before.get(&node) != self.incarnations.get(&node),
+                None if key.is(Check::Backup) => before != self.incarnations,
                 None => has_new_leader && is_cluster_wide(&key.check),
             };
             if has_new_reporter && !key.is_outage() {
@@ -226,6 +230,27 @@ impl Tracker {
                     record.phase = Phase::Closed;
                 }
             }
+        }
+    }
+}
+
+/// Without a quorum, a node cannot tell whether the others have failed. If a recovery then leaves them out, they had.
+fn note_lost_members(records: &mut Records, round: &Round<'_>) {
+    if round.verdict.has(Check::Quorum) {
+        let members = round.overview.members.iter();
+        let others = members.filter(|member| member.id != round.overview.queried_node);
+        let named = others.map(|member| (member.id, member.name.clone()));
+        records.unheard = named.take(MAX_UNHEARD).collect();
+        return;
+    }
+    for (node, name) in std::mem::take(&mut records.unheard) {
+        let key = IncidentKey::new(Check::Members, Some(node));
+        if round.subject(&key).is_none() {
+            let finding = (
+                Severity::Critical,
+                format!("{name} was given up after the loss of the quorum"),
+            );
+            records.open(&key, Some(name), &finding, round.time);
         }
     }
 }

@@ -130,6 +130,7 @@ impl Notifier {
                 recipients: self.recipients(),
                 failure: None,
                 refreshed: None,
+                repeated: Vec::new(),
             };
             let worker = Worker::per_node(medium.worker()).every(RETRY_DELAY);
             self.backend.workers().spawn(worker, sender);
@@ -201,6 +202,8 @@ struct Sender {
     /// The last attempt, if it has failed.
     failure: Option<(Instant, String)>,
     refreshed: Option<Instant>,
+    /// The alerts that this node has repeated and not ended.
+    repeated: Vec<Alert>,
 }
 
 impl Task for Sender {
@@ -230,6 +233,7 @@ impl Sender {
         }
         let overview = current.as_ref().unwrap_or(&due.overview);
         let (mut alerts, repeated) = (self.undelivered(due), self.to_repeat(overview));
+        self.end_stale_repetitions(&repeated).await;
         let has_work = !alerts.is_empty() || !repeated.is_empty();
         alerts.retain(|alert| overview.is_sender_of(self.medium, alert));
         if alerts.is_empty() && !overview.is_announcer(self.medium) {
@@ -266,9 +270,24 @@ impl Sender {
         records.firing(self.medium, &overview.members)
     }
 
+    /// A node that is cut off revives alerts that the others have ended, so it ends them again once it knows.
+    async fn end_stale_repetitions(&mut self, firing: &[Alert]) {
+        let is_firing = |alert: &Alert| firing.iter().any(|one| one.key == alert.key);
+        let stale = self.repeated.iter().filter(|alert| !is_firing(alert));
+        let end = Some(Timestamp::now());
+        let ends = Vec::from_iter(stale.cloned().map(|alert| Alert { end, ..alert }));
+        if !ends.is_empty() {
+            let notification = Notification::new(&self.backend, ends);
+            if webhook::send(&self.backend, &notification).await.is_ok() {
+                self.repeated.retain(is_firing);
+            }
+        }
+    }
+
     async fn refresh(&mut self, firing: Vec<Alert>) -> Result<(), Failure> {
         let is_due = |at: Instant| at.elapsed() >= webhook::REFRESH_INTERVAL;
         if !firing.is_empty() && self.refreshed.is_none_or(is_due) {
+            self.repeated.clone_from(&firing);
             webhook::send(&self.backend, &Notification::new(&self.backend, firing)).await?;
             self.refreshed = Some(Instant::now());
         }
@@ -298,9 +317,10 @@ impl Sender {
         result
     }
 
-    async fn mark_delivered(&self, notification: &Notification) {
+    async fn mark_delivered(&mut self, notification: &Notification) {
         let store = self.backend.cluster.incident_store();
         for alert in &notification.alerts {
+            self.repeated.retain(|one| one.key != alert.key);
             let mut records = store.records();
             records.mark_delivered(self.medium, alert, notification.time);
         }
