@@ -188,6 +188,8 @@ impl DataDir {
         }
         let identity = decide(saved, &log)?;
         check_snapshot(dir, &snapshots, &log, &*reader)?;
+        let covered = snapshots.newest().and_then(|kept| kept.meta.last_log_id);
+        log.check_end(covered).map_err(disk)?;
         once_verified(&mut *engine, &mut log, &snapshots).map_err(disk)?;
         snapshots.delete_leftovers().map_err(disk)?;
         let writer = Writer::start(engine).map_err(disk)?;

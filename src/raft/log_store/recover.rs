@@ -115,6 +115,20 @@ impl RecoveredLog {
         self.log.committed.max(self.log.purged)
     }
 
+    /// Checks that the log or the snapshot, which ends at `snapshot`, reaches the last committed entry.
+    ///
+    /// # Errors
+    /// The log has lost its end, but not the record of how far it was committed.
+    pub(crate) fn check_end(&self, snapshot: Option<LogId>) -> io::Result<()> {
+        let next = self.log.next.max(snapshot.map_or(0, |id| id.index + 1));
+        match self.log.committed {
+            Some(LogId { index, .. }) if index >= next => Err(damaged(format_args!(
+                "the committed log entries {next} to {index} are missing"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
     /// The writes that make the log continue after a snapshot that ends at `last`, as installing it would. There are none if
     /// the log has that entry. Otherwise each of its entries is in the snapshot or can never be committed.
     ///

@@ -114,3 +114,28 @@ async fn the_log_keeps_exactly_the_entries_that_can_follow_a_fetched_snapshot() 
         assert_eq!(last.zip(term), expected, "{snapshot}");
     }
 }
+
+#[tokio::test]
+async fn committed_entries_that_neither_the_log_nor_the_snapshot_has_are_damage() {
+    for (committed, snapshot, is_whole) in [
+        (9, 2, true),
+        (10, 2, false),
+        (20, 19, false),
+        (20, 20, true),
+    ] {
+        let (dir, disk) = (tempfile::tempdir().unwrap(), MemoryDisk::new());
+        let mut old = stack(disk.open().unwrap(), dir.path(), CacheLimits::default())
+            .await
+            .unwrap();
+        let entries = (0..10).map(|index| entry(1, index, vec![1]));
+        old.log.blocking_append(entries).await.unwrap();
+        old.log
+            .save_committed(Some(log_id(1, committed)))
+            .await
+            .unwrap();
+        old.writer.stop().await.unwrap();
+        let engine = disk.open().unwrap();
+        let log = RecoveredLog::read(&*engine.reader(), CacheLimits::default()).unwrap();
+        assert_eq!(log.check_end(Some(log_id(1, snapshot))).is_ok(), is_whole);
+    }
+}
