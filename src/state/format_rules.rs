@@ -306,6 +306,20 @@ since! {
     stores_placement,
     /// Operators can mute the notifications about a health check or a node.
     has_silences,
+    /// Messages with a storage hint and those of rooms without an archive are unlisted, and so discarded.
+    unlists_all_unarchived,
+    /// `conversation.recordAll` takes effect, and only administrators can change it.
+    has_recording,
+    /// While a retention is set, only administrators can remove files or change for how long they are kept.
+    guards_attachments,
+    /// Deny rules also apply to users whose membership in a directory group is unknown.
+    presumes_memberships,
+    /// An API key for one account writes only to rooms that the account can access, and not under the server's nickname.
+    checks_room_access_of_keys,
+    /// A private reply or edit through the API names the user who must have the recipient's nickname.
+    checks_nickname_holder,
+    /// The state has the periods in which messages were not archived, and the last names of renamed accounts.
+    tracks_search_coverage,
 }
 
 #[cfg(test)]

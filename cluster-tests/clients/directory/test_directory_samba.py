@@ -155,3 +155,32 @@ def test_the_console_preset_syncs_people_and_leaves_out_system_objects(samba):
         assert {"Presets", "Domain Users", "Domain Admins"} <= groups and not groups & {"Guests", "Schema Admins", "DnsAdmins"}
     finally:
         node.kill()
+
+
+def test_a_deny_rule_outlasts_a_first_login_a_held_sync_and_the_loss_of_its_group(node):
+    def is_denied(name):
+        sent = node.api("POST", "/messages", own=True, json={"from": name, "to": "admin", "body": "psst"})
+        assert sent.ok or "communication rules" in sent.text, sent.text
+        return not sent.ok
+
+    def enrol(name):
+        modify(user(name) + "\n" + entry(dn("Pupils")) + f"changetype: modify\nadd: member\nmember: {dn(name)}\n")
+
+    modify(user("ann") + "\n" + entry(dn("Pupils"), objectClass="group", member=dn("ann")))
+    renew(node)
+    assert node.api("POST", "/communication-rules", own=True, json={"action": "deny", "from": "group:Pupils", "to": "anyone"}).ok
+    enrol("early")
+    assert gets_in(node, "early", PASSWORD) and is_denied("early")
+    modify(user("tom"))
+    assert gets_in(node, "tom", PASSWORD)
+    eventually(lambda: not is_denied("tom"), "the sync after a first login")
+
+    use(node, {"ldap.searchFilter": "(sAMAccountName=fresh)"})
+    enrol("fresh")
+    assert renew(node)["held"] and is_denied("fresh")
+    use(node, {"ldap.searchFilter": "(&(objectCategory=person)(objectClass=user))"})
+
+    modify(entry(dn("Pupils")) + "changetype: delete\n")
+    assert "Pupils" in str(renew(node)["warnings"])
+    assert [is_denied(name) for name in ("ann", "early", "fresh", "tom")] == [True, True, True, False]
+    eventually(lambda: "Pupils of a communication rule" in node.api("GET", "/cluster", own=True).text, "the finding")

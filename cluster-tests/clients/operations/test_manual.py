@@ -1,6 +1,6 @@
 """Runs the shell examples in README.md and docs/ against a node, page by page, as a user at a terminal would.
 
-An example must either succeed or be listed in NOT_RUN. Only exit statuses are checked, not the output that a page shows."""
+An example must either succeed or be listed in NOT_RUN. Exit statuses and OUTCOMES are checked, not the output that a page shows."""
 
 import functools
 import gzip
@@ -23,6 +23,7 @@ from harness.paths import ROOT
 from harness.rest import create_user
 from harness.uploads import LISTENER
 from harness.waiting import TIMEOUT
+from harness.xmpp.client import Raw
 from harness.xmpp.device import Device
 
 PAGES = {str(page.relative_to(ROOT)): page.read_text("utf-8") for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]}
@@ -163,7 +164,10 @@ def prepare_users(node, home):
 
 def prepare_dump(node, home):
     dumps = openfire.DATA
-    (home / "openfire.sql").write_bytes(gzip.decompress((dumps / "openfire-pg_dump.sql.gz").read_bytes()))
+    dump = gzip.decompress((dumps / "openfire-pg_dump.sql.gz").read_bytes())
+    # The examples are for a site whose settings need no decision.
+    dump = dump.replace(b"monitoring\t10\n", b"").replace(b"plugin.restapi.httpAuth\tsecret", b"conversation.messageArchiving\ttrue")
+    (home / "openfire.sql").write_bytes(dump)
     shutil.copy(dumps / "security.xml", home)
 
 
@@ -226,8 +230,27 @@ ISOLATED = {
     "docs/operations/undelete.md",
     *(f"docs/guides/{name}.md" for name in ("administrators", "api-keys", "csv-import", "personal-data", "profiles", "users")),
     *(f"docs/guides/{name}.md" for name in ("chat", "chat-history", "login-tokens", "message-feed")),
-    *(f"docs/guides/{name}.md" for name in ("command-line", "ldap", "migration", "push", "sso")),
+    *(f"docs/guides/{name}.md" for name in ("command-line", "communication-rules", "ldap", "migration", "push", "sso")),
 }
+
+
+def check_pupils_are_confined(node):
+    create_user(node, "ungrouped")
+    for sender, to, status in (("ann", "tom", 201), ("tom", "ann", 201), ("ann", "bob", 409), ("ungrouped", "bob", 409)):
+        assert node.api("POST", "/messages", own=True, json={"from": sender, "to": to, "body": "Hello"}).status_code == status
+    for user, status in (("ann", 404), ("tom", 200)):
+        client = Raw(node, "tls")
+        client.login(user)
+        client.send(f"<presence to='den@conference.example.org/{user}'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+        client.until("</presence>")
+        assert node.api("GET", "/chatrooms/den").status_code == status
+        create = "<pubsub xmlns='http://jabber.org/protocol/pubsub'><create node='den'/></pubsub>"
+        client.send(f"<iq type='set' id='den' to='pubsub.example.org'>{create}</iq>")
+        assert "forbidden" in client.until("</iq>")
+
+
+# What a page promises about the result of its examples.
+OUTCOMES = {"docs/guides/communication-rules.md": check_pupils_are_confined}
 
 
 def serve():
@@ -280,6 +303,8 @@ def test_the_examples_of_a_page_succeed(page, home, request):
         assert status == 0, f"{page}: {command}\n{output}"
         if re.fullmatch(r"(export )?\w+=\S+", command):
             variables += script + "\n"
+    if page in OUTCOMES:
+        OUTCOMES[page](node)
 
 
 @pytest.mark.smoke

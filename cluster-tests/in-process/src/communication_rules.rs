@@ -208,6 +208,7 @@ fn a_bad_request_gets_its_error_and_changes_nothing() {
     const INVALID: (u16, &str) = (400, "IllegalArgumentException");
     const NO_USER: (u16, &str) = (404, "UserNotFoundException");
     const NO_GROUP: (u16, &str) = (404, "GroupNotFoundException");
+    const NO_ROOM: (u16, &str) = (404, "RoomNotFoundException");
     const NO_RULE: (u16, &str) = (404, "CommunicationRuleNotFoundException");
     const TOO_MANY: (u16, &str) = (409, "TooManyException");
     let node = TestNode::start();
@@ -216,6 +217,7 @@ fn a_bad_request_gets_its_error_and_changes_nothing() {
     let pupils = json!({"name": "Pupils", "members": ["ann", "bob"]});
     node.openfire().post("/groups", pupils).ok();
     let rule = deny("group:Pupils", "group:Pupils");
+    let misspelled = deny("anyone", &format!("user:staf@conference.{DOMAIN}"));
     let wrong_case = deny("group:Pupils", "group:pupils");
     let (rooms, long) = (format!("domain:conference.{DOMAIN}"), "x".repeat(256));
     let api = node.api();
@@ -228,6 +230,7 @@ fn a_bad_request_gets_its_error_and_changes_nothing() {
         ("POST", "", rule.with(json!({"from": rooms})), INVALID),
         ("POST", "", rule.with(json!({"description": long})), INVALID),
         ("POST", "", rule.with(json!({"to": "user:nobody"})), NO_USER),
+        ("POST", "", misspelled, NO_ROOM),
         ("PUT", "", json!({"rules": [rule, wrong_case]}), NO_GROUP),
         ("PUT", "", json!({"rules": vec![&rule; 1001]}), TOO_MANY),
         ("PUT", "", json!({}), INVALID),

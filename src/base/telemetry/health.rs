@@ -150,6 +150,9 @@ checks! {
     /// Uploaded files take 80% of `xmpp.upload.total.max`.
     UploadSpace = "upload_space", Warning,
         "Raise `xmpp.upload.total.max`, or delete uploaded files.";
+    /// An administrator has set a retention for messages, and uploaded files are kept for a shorter or a longer time.
+    AttachmentRetention = "attachment_retention", Warning,
+        "Set `xmpp.upload.days` to the retention of messages.";
     /// The archive has 80% of `xmpp.archive_messages`, beyond which messages are deleted before
     /// their retention ends.
     ArchiveSize = "archive_size", Warning,
@@ -195,9 +198,12 @@ checks! {
     /// Stanzas have waited for another server for more than a minute.
     Federation = "federation", Warning,
         "Run `hearth federation check DOMAIN` to find the step that fails.";
-    /// The group of a communication rule has been deleted, so the rule has no effect.
+    /// The group of a communication rule has been deleted, or that of a rule or of a ban from a room has left the LDAP directory.
     CommunicationRules = "communication_rules", Warning,
-        "Give the rule an existing group, or delete the rule.";
+        "Restore the group in the directory, give the rule or ban another group, or delete it.";
+    /// Two groups have names that differ only in letter case, so the rules of one do not apply to the members of the other.
+    GroupNames = "group_names", Warning,
+        "Move the members to one group and delete the other, or rename one. Correct the spelling in the application that created it.";
     /// A push service has been unreachable or failing for more than a minute.
     Push = "push", Warning,
         "Run `hearth federation check DOMAIN` for the push service, or start its component.";
@@ -323,6 +329,7 @@ pub fn is_cluster_wide(check: &str) -> bool {
         Push,
         Redundancy,
         UploadSpace,
+        Check::AttachmentRetention,
         Webhooks,
     ];
     shared.into_iter().any(|one| one.name() == check)

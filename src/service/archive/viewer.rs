@@ -12,6 +12,7 @@ use hearth_state::{IndexKey, Refusal, State};
 use super::Owner;
 use super::stored::Stored;
 use crate::Caller;
+use crate::rooms::{affiliation, may_read};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Viewer {
@@ -22,15 +23,14 @@ pub(crate) fn room_of<'s>(state: &'s State, jid: &BareJid) -> Option<&'s Arc<Roo
     Address::of(jid).and_then(|at| state.rooms.get(&at.service, &at.room))
 }
 
-/// Whether a user is in a room or is affiliated with it.
-fn belongs_to(state: &State, user: &BareJid, room: &Room) -> bool {
-    match room.affiliations.effective(user, state.groups.of(user)) {
-        Some(affiliation) => affiliation != Affiliation::Outcast,
-        None => state
-            .sessions
-            .of_jid(user)
-            .any(|session| room.occupant(session.serial).is_some()),
-    }
+/// Whether a local user may read a room, and is in it or is affiliated with it.
+fn belongs_to(state: &State, user: &BareJid, jid: &BareJid, room: &Room) -> bool {
+    let is_occupant = state
+        .sessions
+        .of_jid(user)
+        .any(|session| room.occupant(session.serial).is_some());
+    (is_occupant || affiliation(state, room, user).is_some())
+        && may_read(state, &user.to_domain(), (jid, room), user, is_occupant)
 }
 
 /// The rooms that a user belongs to, by the index key of their messages.
@@ -48,7 +48,7 @@ pub(super) fn rooms_of(state: &State, user: &BareJid) -> BTreeMap<IndexKey, Bare
     let addresses = affiliated.map(|(address, _)| address).chain(entered);
     let with_key = |address: &Address| {
         let room = state.rooms.get(&address.service, &address.room);
-        let room = room.filter(|room| belongs_to(state, user, room))?;
+        let room = room.filter(|room| belongs_to(state, user, &address.jid(), room))?;
         Some((
             room_index_key(&address.jid(), room.since, None),
             address.jid(),
@@ -87,8 +87,8 @@ impl Viewer {
         self.check_unlocked(state)?;
         let is_own = match owner {
             Owner::User(user) => user == name,
-            Owner::Room(room, since) => room_of(state, room)
-                .is_some_and(|room| room.since == *since && belongs_to(state, jid, room)),
+            Owner::Room(address, since) => room_of(state, address)
+                .is_some_and(|room| room.since == *since && belongs_to(state, jid, address, room)),
         };
         is_own.then_some(()).ok_or(Refusal::LimitedToAccount)
     }

@@ -1,5 +1,6 @@
 //! Administration of the communication rules. [`crate::reach`] applies them.
 
+mod health;
 mod notation;
 
 use std::sync::Arc;
@@ -7,8 +8,11 @@ use std::sync::Arc;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_state::communication_rules::{Changes, Command as RuleCommand, Party, Rule};
 use hearth_state::federation::LinkId;
+use hearth_state::rooms::Address;
 use hearth_state::{Command, Refusal, Reply, State};
 
+pub use self::health::lost_group;
+pub(crate) use self::health::{lost_group_warning, warning};
 use self::notation::parse_address;
 pub use self::notation::{action_name, describe, parse_action, parse_party, party_name};
 use crate::backend::Request;
@@ -70,11 +74,19 @@ pub fn explain(
         (Reach::ByRule(id, _), _) => {
             let rules = &state.communication_rules;
             let index = rules.index_of(id)?;
-            let rule = describe(&rules.list()[index].1, own);
+            let rule = &rules.list()[index].1;
+            let mut sides = rule.parties().into_iter().zip([&from, &to]);
+            let presumed = sides.find(|(party, jid)| {
+                verdict.is_denied_by_rule() && rules.presumed().includes(&state.groups, party, jid)
+            });
+            let note = presumed.map_or_else(String::new, |(_, jid)| {
+                format!(" {jid} counts as a member until an LDAP sync shows otherwise.")
+            });
+            let rule = describe(rule, own);
             (
                 Some(id),
                 format!(
-                    "The rule at position {} is the first that applies: {rule}.",
+                    "The rule at position {} is the first that applies: {rule}.{note}",
                     index + 1
                 ),
             )
@@ -90,18 +102,19 @@ pub fn explain(
     })
 }
 
-/// The health warning for the enabled rules that have lost their group.
-pub(crate) fn warning(state: &State) -> Option<String> {
-    let enabled = state
-        .communication_rules
-        .list()
-        .iter()
-        .filter(|(_, rule)| rule.is_enabled);
-    enabled.flat_map(|(_, rule)| rule.parties()).find_map(|party| match party {
-        Party::MissingGroup(name) => Some(format!(
-            "a communication rule has no effect, because its group {name} is missing; choose a group for the rule, or delete it"
-        )),
-        _ => None,
+/// The first of this server's rooms among `recipients` that does not exist. A room that a rule names already is accepted,
+/// so that the list stays editable after the room is destroyed.
+fn unknown_room<'p>(state: &State, own: &Domain, recipients: &[&'p Party]) -> Option<&'p BareJid> {
+    let rules = state.communication_rules.list();
+    recipients.iter().find_map(|&party| {
+        let Party::User(jid) = party else {
+            return None;
+        };
+        let at = Address::of(jid)?;
+        let is_unknown = owner(state, own, jid.domain()) == DomainOwner::Rooms
+            && state.rooms.get(&at.service, &at.room).is_none()
+            && !rules.iter().any(|(_, rule)| rule.to == *party);
+        is_unknown.then_some(jid)
     })
 }
 
@@ -156,7 +169,7 @@ impl CommunicationRuleManager {
     /// Inserts a rule after `index` others, or else at the end. Returns its id.
     ///
     /// # Errors
-    /// The rule is invalid, its account or group does not exist, there are too many rules, or the cluster is unavailable.
+    /// The rule is invalid, its account, group or room does not exist, there are too many rules, or the cluster is unavailable.
     pub async fn add(
         &self,
         caller: &Caller,
@@ -249,6 +262,16 @@ impl CommunicationRuleManager {
         text: AuditText,
         command: RuleCommand,
     ) -> Result<Reply, ServiceError> {
+        let recipients: Vec<&Party> = match &command {
+            RuleCommand::Add((rule, _)) => vec![&rule.to],
+            RuleCommand::Update((_, changes)) => changes.to.iter().collect(),
+            RuleCommand::Replace(rules) => rules.iter().map(|rule| &rule.to).collect(),
+            _ => Vec::new(),
+        };
+        let state = self.backend.read_for(caller).await?;
+        if let Some(room) = unknown_room(&state, self.backend.domain(), &recipients) {
+            return Err(Refusal::RoomNotFound(room.to_string()).into());
+        }
         let request = Request::audited(caller, text, Command::CommunicationRules(command));
         self.backend.execute_with_reply(request).await
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use hearth_base::escape::escape_node;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_ldap::{Connection, Entry, LdapError, Search};
+use hearth_state::communication_rules::PresumedGroup;
 use hearth_state::groups::{self, Command as Group, SyncedGroup};
 use hearth_state::users::EntryId;
 use hearth_state::{Command, Item, State};
@@ -20,7 +21,7 @@ use crate::groups::DESCRIPTION_MAX;
 use crate::{AuditText, ServiceError};
 
 /// The maximum number of added members in one command, and likewise of removed ones.
-const MAX_MEMBERS_PER_COMMAND: usize = 5_000;
+pub(super) const MAX_MEMBERS_PER_COMMAND: usize = 5_000;
 /// How many memberships a sync may always remove. Beyond that, removing more than half needs
 /// confirmation.
 const MAX_UNCONFIRMED_REMOVALS: usize = 10;
@@ -83,31 +84,52 @@ fn member_range<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<us
 }
 
 impl SyncRun<'_> {
+    /// If the sync `is_held` already, no group changes, but deny rules apply to their new members.
     pub(super) async fn groups(
         &mut self,
         connection: &mut Connection,
         failed: &impl Fn(LdapError) -> DirectoryError,
+        is_held: bool,
     ) -> Result<(), ServiceError> {
+        if is_held
+            && !self
+                .state
+                .communication_rules
+                .restricts(&PresumedGroup::Any)
+        {
+            return Ok(());
+        }
         let mut found = match &self.settings.groups {
             Some(groups) => self.find(connection, groups).await.map_err(failed)?,
             None => Vec::new(),
         };
         self.state = self.manager.backend.read_for(&self.caller).await?;
-        self.rename_groups(&found).await?;
-        self.state = self.manager.backend.read_for(&self.caller).await?;
+        if !is_held {
+            self.rename_groups(&found).await?;
+            self.state = self.manager.backend.read_for(&self.caller).await?;
+        }
         self.assign_groups(&mut found);
         let names: HashSet<Arc<str>> = found.iter().filter_map(|item| item.group.clone()).collect();
         self.summary.groups = names.len();
         let changes = self.changes(&found);
+        self.presume_joined(&changes).await?;
+        if is_held {
+            return Ok(());
+        }
         let (known, leaving) = self.leaving(&changes);
         if !self.is_confirmed && leaving > MAX_UNCONFIRMED_REMOVALS.max(known / 2) {
             self.summary.hold(known, leaving, "group memberships");
+            let joining: usize = changes.iter().map(|change| change.joined.len()).sum();
+            if let Some(text) = self.summary.held.last_mut().filter(|_| joining > 0) {
+                *text = format!("{text}; additions to groups are held too ({joining})");
+            }
             return Ok(());
         }
         self.summary.changed_groups = changes.len();
         for change in changes {
             self.apply_group_change(change).await?;
         }
+        self.resolve_presumed(&names).await?;
         self.handle_missing_groups(&names).await
     }
 
@@ -256,7 +278,7 @@ impl SyncRun<'_> {
     }
 
     /// Empties groups that are missing from the directory, and deletes those that have been missing
-    /// for too long.
+    /// for too long, unless a deny rule needs them when they return.
     async fn handle_missing_groups(
         &mut self,
         found: &HashSet<Arc<str>>,
@@ -286,6 +308,8 @@ impl SyncRun<'_> {
         self.manager
             .write_remaining(&self.caller, |state| empty_groups(state, &missing))
             .await?;
+        let rules = &self.state.communication_rules;
+        long_gone.retain(|name| !rules.restricts(&PresumedGroup::Named(name.as_str().into())));
         for name in long_gone {
             let deleted = self
                 .manager

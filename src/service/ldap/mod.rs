@@ -7,6 +7,7 @@
 //! - [`sync`] syncs the state with the directory; [`sync_worker`] runs it every few minutes, on the
 //!   leader. [`removal_guard`] holds back mass changes, and [`summary`] is the result.
 //! - [`conditional`] keeps syncs on different nodes from writing the same change twice.
+//! - [`presumed`] keeps deny rules in force while memberships are unknown.
 //! - [`attempt`] remembers how the last sync ended.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
@@ -24,6 +25,7 @@ mod groups;
 mod identity;
 mod logins;
 mod presets;
+mod presumed;
 mod removal_guard;
 mod search;
 mod settings;

@@ -22,7 +22,7 @@ use super::warnings::Warnings;
 use super::{DirectoryError, dn, no_servers, user_entry};
 use crate::backend::Request;
 use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
-use crate::{AuditText, Caller, ServiceError};
+use crate::{AuditText, Caller, ServiceError, communication_rules};
 
 /// The maximum number of users in one command, and their approximate maximum size in bytes.
 const BATCH_SIZE: usize = 256;
@@ -147,9 +147,10 @@ impl LdapManager {
         }
         run.report_identities();
         // Users who are missing by mistake must not be removed from their groups.
-        if run.handle_missing_users().await? {
-            run.groups(&mut connection, &failed).await?;
-        }
+        let is_held = !run.handle_missing_users().await?;
+        run.groups(&mut connection, &failed, is_held).await?;
+        let lost = communication_rules::lost_group_warning(&self.backend.local_for(&run.caller));
+        run.summary.warnings.extend(lost);
         let SyncRun {
             caller, summary, ..
         } = run;

@@ -8,6 +8,7 @@ use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::DirectorySyncResult;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::State;
+use hearth_state::communication_rules::PresumedGroup;
 use sha2::{Digest, Sha256};
 
 use super::{LdapManager, SyncAttempt};
@@ -25,6 +26,7 @@ pub(crate) fn start_sync(manager: &Arc<LdapManager>) {
         manager: Arc::clone(manager),
         settings: None,
         due: Instant::now(),
+        ungrouped: 0,
     };
     let worker = Worker::leader_only(SYNC_WORKER).every(POLL_INTERVAL);
     manager.backend.workers().spawn(worker, task);
@@ -52,6 +54,8 @@ struct LdapSync {
     /// The fingerprint of the settings at the last poll.
     settings: Option<[u8; 32]>,
     due: Instant,
+    /// How many users had unknown groups at the last poll.
+    ungrouped: usize,
 }
 
 impl Task for LdapSync {
@@ -72,10 +76,14 @@ impl Task for LdapSync {
             (self.settings, self.due) = (settings, Instant::now());
             return Ok(Next::Skipped);
         }
-        if Instant::now() < self.due {
+        // A first login leaves its user under the deny rules of all groups until the next sync.
+        let ungrouped = ungrouped_users(&state);
+        let has_new_users = std::mem::replace(&mut self.ungrouped, ungrouped) < ungrouped;
+        if Instant::now() < self.due && !has_new_users {
             return Ok(Next::Skipped);
         }
         let result = self.manager.sync(None, false).await;
+        self.ungrouped = ungrouped.min(ungrouped_users(&self.manager.backend.local()));
         self.due = Instant::now() + RETRY_INTERVAL;
         match result {
             Ok(summary) if summary.held.is_empty() => {
@@ -95,6 +103,11 @@ impl Task for LdapSync {
         self.settings = None;
         self.manager.backend.findings().clear(Check::LdapSync);
     }
+}
+
+fn ungrouped_users(state: &State) -> usize {
+    let presumed = state.communication_rules.presumed();
+    presumed.of(&PresumedGroup::Any).count()
 }
 
 fn sync_interval(state: &State) -> Duration {

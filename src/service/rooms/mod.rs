@@ -20,7 +20,7 @@ use hearth_state::services::label;
 use hearth_state::{Command, Exceeded, Refusal, Reply, State};
 pub use names::{AffiliateName, NamedRoom};
 pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
-pub use occupants::{affiliation, occupant_id, occupant_id_element, occupant_id_secret};
+pub use occupants::{affiliation, may_read, occupant_id, occupant_id_element, occupant_id_secret};
 use services::creates_missing;
 
 use super::{AuditText, Caller, Invalid, ServiceError};

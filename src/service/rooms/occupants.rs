@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::{BareJid, Jid};
+use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_base::secrets::ScramHash;
 use hearth_base::worker::{Next, Worker};
 use hearth_state::Reply;
@@ -18,9 +18,9 @@ use hearth_xml::{Element, ns};
 
 use super::RoomManager;
 use super::permissions;
-use crate::ServiceError;
 use crate::backend::Request;
-use crate::reach::reach_from;
+use crate::reach::{reach, reach_from};
+use crate::{AuditText, Caller, ServiceError};
 
 /// How long a room is kept for occupants whose node failed, in milliseconds.
 const ABANDONED_ROOM_TIMEOUT_MS: i64 = 10 * 60 * 1000;
@@ -55,6 +55,19 @@ fn default_room_settings(address: &Address) -> Settings {
 pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affiliation> {
     let groups: Vec<_> = state.groups.of(user).cloned().collect();
     room.affiliations.effective(user, &groups)
+}
+
+/// Whether a user may read what is said in the room at `jid`, through XMPP or with an API key for their account.
+pub fn may_read(
+    state: &State,
+    own: &Domain,
+    (jid, room): (&BareJid, &Room),
+    user: &BareJid,
+    is_occupant: bool,
+) -> bool {
+    room.check_access(affiliation(state, room, user), is_occupant)
+        .is_ok()
+        && !reach(state, own, user, jid).is_denied_by_rule()
 }
 
 /// The secret from which occupant ids are derived.
@@ -200,23 +213,40 @@ impl RoomManager {
         .await
     }
 
-    /// Changes the settings on behalf of an owner.
+    /// Changes the settings on behalf of an owner. Pausing or resuming the archive is audited.
     ///
     /// # Errors
     /// As [`Self::moderate_room`].
     pub async fn configure_room(
         &self,
+        caller: &Caller,
         address: Address,
         by: BareJid,
         settings: Settings,
     ) -> Result<(), ServiceError> {
-        let settings = Box::new(settings);
-        self.change_room(Chat::Configure {
+        let state = self.backend.read().await?;
+        let room = state.rooms.get(&address.service, &address.room);
+        let text = room
+            .filter(|room| room.settings.log_enabled != settings.log_enabled)
+            .map(|_| {
+                let verb = if settings.log_enabled {
+                    "resumed"
+                } else {
+                    "paused"
+                };
+                AuditText::new(format!("{verb} the archive of MUC room {}", address.jid()))
+            });
+        drop(state);
+        let command = Command::Rooms(Chat::Configure {
             address,
             by: Some(by),
-            settings,
-        })
-        .await
+            settings: Box::new(settings),
+        });
+        let request = match text {
+            Some(text) => Request::by_user(caller, text, command),
+            None => Request::as_node(command),
+        };
+        self.backend.execute(request).await
     }
 
     /// Destroys a room on behalf of an owner, who may name an alternative room and its password.

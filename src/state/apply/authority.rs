@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::issuer::{Issuer, Provenance};
 use crate::permissions::Permissions;
 use crate::{
-    Command, Context, FormatRules, Lookup, ReadSet, Refusal, files, groups, identities, keys,
-    lockouts, messages, properties, rooms, sessions, users, webhooks,
+    CollectionId, Command, Context, FormatRules, Lookup, ReadSet, Refusal, files, groups,
+    identities, keys, lockouts, messages, properties, rooms, sessions, users, webhooks,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -45,6 +45,13 @@ const GUARDED_SECURITY: [&str; 12] = [
     "xmpp.server.permission",
     "xmpp.push.includeSender",
     "xmpp.push.includeBody",
+];
+
+/// `conversation.maxAge`, `xmpp.archive_days` and the record.
+const RETENTIONS: [Lookup; 3] = [
+    Lookup::HasRetention(CollectionId::Properties),
+    Lookup::HasRetention(CollectionId::Nodes),
+    Lookup::HasRetention(CollectionId::Messages),
 ];
 
 /// On whose behalf a command is proposed.
@@ -127,6 +134,9 @@ impl Authority {
         }
         lookups.extend(groups(command).map(|name| Lookup::IsAdminGroup(name.clone())));
         lookups.extend(changed_keys(command, cx.rules()));
+        if can_remove_files(command, cx.rules()) {
+            lookups.extend(RETENTIONS);
+        }
         lookups
     }
 
@@ -155,6 +165,9 @@ impl Authority {
         if accounts.iter().any(is_admin_account) || is_guarded(command, cx.rules()) {
             return Err(Refusal::AdministratorsOnly);
         }
+        if can_remove_files(command, cx.rules()) && RETENTIONS.iter().any(|one| reads.is(one)) {
+            return Err(Refusal::AdministratorsOnly);
+        }
         let Some(own) = self.permissions(reads, cx)? else {
             return Ok(());
         };
@@ -171,6 +184,13 @@ impl Authority {
             && !(only_chats(command, cx.rules()) && accounts == [account.clone()])
         {
             return Err(Refusal::LimitedToAccount);
+        }
+        if own.account.is_some()
+            && cx.rules().checks_room_access_of_keys()
+            && let Command::Messages(messages::Command::Post(post)) = command
+            && let messages::Recipient::Room(to) = &post.to
+        {
+            to.check_account_key(cx, &post.from, reads)?;
         }
         // A caller who sets a delegated administrator's password can log in as them, bypassing an
         // API key's rate limit.
@@ -308,7 +328,6 @@ fn groups(command: &Command) -> impl Iterator<Item = &String> {
 }
 
 fn is_guarded(command: &Command, rules: FormatRules) -> bool {
-    use properties::Command::{Delete, Edit, Seed, Set, SetAdminRole, Update};
     let command = match command {
         Command::Properties(command) => command,
         Command::Certificates(_)
@@ -326,18 +345,25 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
         // `Import` can set any account's password.
         command => return matches!(command, Command::Users(users::Command::Import(_))),
     };
+    guarded(rules).any(|guarded| can_change(command, guarded))
+}
+
+fn can_remove_files(command: &Command, rules: FormatRules) -> bool {
+    rules.guards_attachments()
+        && match command {
+            Command::Properties(command) => can_change(command, properties::UPLOAD_DAYS),
+            command => matches!(command, Command::Files(files::Command::Remove(_))),
+        }
+}
+
+/// Whether the command can change this property, or one below it.
+fn can_change(command: &properties::Command, property: &str) -> bool {
+    use properties::Command::{Delete, Edit, Seed, Set, SetAdminRole, Update};
     match command {
-        Set { key, .. } | Update { key, .. } => {
-            let key = properties::canonical_key(key);
-            guarded(rules).any(|guarded| is_below(key, guarded))
-        }
+        Set { key, .. } | Update { key, .. } => is_below(properties::canonical_key(key), property),
         // Deleting a property also deletes everything below it.
-        Delete { key, .. } => {
-            guarded(rules).any(|guarded| is_below(key, guarded) || is_below(guarded, key))
-        }
-        Edit(edits) => edits
-            .iter()
-            .any(|edit| guarded(rules).any(|guarded| is_below(&edit.key, guarded))),
+        Delete { key, .. } => is_below(key, property) || is_below(property, key),
+        Edit(edits) => edits.iter().any(|edit| is_below(&edit.key, property)),
         Seed(_) | SetAdminRole(_) => true,
     }
 }
@@ -357,6 +383,7 @@ fn guarded(rules: FormatRules) -> impl Iterator<Item = &'static str> {
         .chain(directory)
         .chain(security)
         .chain(archiving)
+        .chain(rules.has_recording().then_some(properties::RECORD_ALL))
 }
 
 /// Whether only administrators can change this property.

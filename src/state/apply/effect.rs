@@ -19,6 +19,7 @@ use crate::CollectionId::{
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
 use crate::changes::{AffectedRosters, ChangeSet};
+use crate::communication_rules::PresumedGroup;
 use crate::devices::DeviceLogin;
 use crate::federation::Outbound;
 use crate::issuer::KeyId;
@@ -309,6 +310,8 @@ pub enum Effect {
     JobProgressed(Box<Progress>),
     /// An API key or a delegated administrator with this reach is about to lose all permissions.
     PermissionsEnding(Authority, Arc<Reach>),
+    /// These users may be in a directory group that does not list them.
+    MembershipsUnknown(PresumedGroup, Vec<BareJid>),
     KeyDeleted(String),
     /// A key is about to be deleted with what it has issued: its webhooks and its jobs end.
     KeyRevoked(String),
@@ -325,6 +328,13 @@ pub enum Effect {
     WebhookOwnerGone(u64),
     /// Whether one-to-one chats are archived from now on.
     ChatArchivingSet(bool),
+    /// Whether all messages are recorded from now on.
+    RecordingSet(bool),
+    /// The files of a deleted account are removed, except those before this number, which pass to the server.
+    FilesOrphaned {
+        user: Localpart,
+        recorded_end: u64,
+    },
 }
 
 impl Effect {
@@ -444,14 +454,17 @@ impl Effect {
             | Self::SendingOnBehalf(_)
             | Self::MessagesCharged { .. }
             | Self::ChatArchivingSet(_)
+            | Self::RecordingSet(_)
             | Self::MessagesReceived { .. } => &[Messages],
             Self::ForOtherDomain(_)
             | Self::SubscriptionCancelled(_)
             | Self::ComponentMessagesAccepted { .. } => &[Components],
             Self::ForRemoteServer(_) => &[Federation],
+            Self::FilesOrphaned { .. } => &[Files],
             Self::Audited(_) => &[Audit],
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],
+            Self::MembershipsUnknown(..) => &[CommunicationRules],
             Self::Touched(_) => &[Changes],
             Self::JobProgressed(_) => &[Jobs],
             Self::KeyDeleted(_) | Self::KeyRevoked(_) => &[Jobs, Webhooks],

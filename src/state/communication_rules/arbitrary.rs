@@ -33,6 +33,16 @@ fn rule() -> impl Strategy<Value = Arc<Rule>> {
 }
 
 #[inline]
+fn presumed() -> impl Strategy<Value = (PresumedGroup, Vec<BareJid>)> {
+    let group = option::of(groups::arbitrary::name())
+        .prop_map(|name| name.map_or(PresumedGroup::Any, |name| PresumedGroup::Named(name.into())));
+    (
+        group,
+        vec(sessions::arbitrary::jid().prop_map(|jid| jid.bare), 0..3),
+    )
+}
+
+#[inline]
 pub fn command() -> BoxedStrategy<Command> {
     let index = || option::of(0..3_usize);
     let changes = (option::of(party()), any::<Option<bool>>(), index());
@@ -49,6 +59,10 @@ pub fn command() -> BoxedStrategy<Command> {
         1 => (1..9_u64, changes).prop_map(Command::Update),
         1 => (1..9_u64).prop_map(Command::Delete),
         1 => vec(rule(), 0..3).prop_map(Command::Replace),
+        1 => (presumed(), any::<bool>()).prop_map(|(presumed, adds)| match adds {
+            true => Command::AddPresumed(presumed),
+            false => Command::RemovePresumed(presumed),
+        }),
     ]
     .boxed()
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 
-use super::{Action, CommunicationRules, Party, Rule};
+use super::{Action, CommunicationRules, Party, PresumedMembers, Rule};
 use crate::groups::Groups;
 use crate::{Context, Lookup, LookupResult, ReadSet, Refusal};
 
@@ -32,9 +32,17 @@ impl<'a> Target<'a> {
     }
 
     /// Tests whether a rule's recipients include this target.
-    fn matcher(self, groups: &'a Groups, own: &'a Domain) -> impl Fn(&Party) -> bool {
-        let includes = matcher(groups, own, self.jid());
-        move |party| includes(party) && !matches!((self, party), (Self::Room(_), Party::Anyone))
+    fn matcher(
+        self,
+        groups: &'a Groups,
+        presumed: &'a PresumedMembers,
+        own: &'a Domain,
+    ) -> impl Fn(&Rule) -> bool {
+        let includes = matcher(groups, presumed, own, self.jid());
+        move |rule| {
+            includes(&rule.to, rule.action)
+                && !matches!((self, &rule.to), (Self::Room(_), Party::Anyone))
+        }
     }
 }
 
@@ -50,10 +58,11 @@ impl CommunicationRules {
         if target.is_exempt(own, from) {
             return None;
         }
-        let (is_sender, is_recipient) = (matcher(groups, own, from), target.matcher(groups, own));
-        self.list
-            .iter()
-            .find(|(_, rule)| rule.is_enabled && is_sender(&rule.from) && is_recipient(&rule.to))
+        let is_sender = matcher(groups, &self.presumed, own, from);
+        let is_recipient = target.matcher(groups, &self.presumed, own);
+        self.list.iter().find(|(_, rule)| {
+            rule.is_enabled && is_sender(&rule.from, rule.action) && is_recipient(rule)
+        })
     }
 
     /// Selects the rules that apply to one sender.
@@ -63,13 +72,19 @@ impl CommunicationRules {
         own: &Domain,
         from: &'a BareJid,
     ) -> SenderRules<'a> {
-        let is_sender = matcher(groups, own, from);
+        let is_sender = matcher(groups, &self.presumed, own, from);
         let mut by_recipient = BTreeMap::new();
+        let mut group_denials = Vec::new();
         for (index, entry @ (_, rule)) in self.list.iter().enumerate() {
-            if rule.is_enabled
-                && is_sender(&rule.from)
-                && let Some(key) = PartyKey::of(&rule.to)
+            if !rule.is_enabled || !is_sender(&rule.from, rule.action) {
+                continue;
+            }
+            if rule.action == Action::Deny
+                && matches!(rule.to, Party::Group(_) | Party::MissingGroup(_))
             {
+                group_denials.push((index, entry));
+            }
+            if let Some(key) = PartyKey::of(&rule.to) {
                 by_recipient.entry(key).or_insert((index, entry));
             }
         }
@@ -78,6 +93,8 @@ impl CommunicationRules {
             own: own.clone(),
             from,
             by_recipient,
+            presumed: &self.presumed,
+            group_denials,
         }
     }
 }
@@ -116,18 +133,22 @@ pub struct SenderRules<'a> {
     from: &'a BareJid,
     /// Of several rules with the same recipients, only the first can decide.
     by_recipient: BTreeMap<PartyKey<'a>, Ranked<'a>>,
+    presumed: &'a PresumedMembers,
+    /// The rules that can apply to a presumed member.
+    group_denials: Vec<Ranked<'a>>,
 }
 
 impl<'a> SenderRules<'a> {
     /// The same as [`CommunicationRules::first_match`].
     pub fn first_match(&self, target: Target) -> Option<&'a (u64, Arc<Rule>)> {
-        if self.by_recipient.is_empty() || target.is_exempt(&self.own, self.from) {
+        let has_no_rules = self.by_recipient.is_empty() && self.group_denials.is_empty();
+        if has_no_rules || target.is_exempt(&self.own, self.from) {
             return None;
         }
-        let is_recipient = target.matcher(self.groups, &self.own);
+        let is_recipient = target.matcher(self.groups, self.presumed, &self.own);
         let matching = self
             .candidates(target.jid())
-            .filter(|(_, (_, rule))| is_recipient(&rule.to));
+            .filter(|(_, (_, rule))| is_recipient(rule));
         matching
             .min_by_key(|(index, _)| *index)
             .map(|(_, entry)| entry)
@@ -138,6 +159,7 @@ impl<'a> SenderRules<'a> {
         let index: &'s BTreeMap<PartyKey<'s>, Ranked<'a>> = &self.by_recipient;
         let domains =
             std::iter::successors(Some(to.domain()), |domain| Some(domain.split_once('.')?.1));
+        let if_presumed = self.presumed.has_user(to).then_some(&self.group_denials);
         [
             PartyKey::Anyone,
             PartyKey::Guests,
@@ -147,13 +169,20 @@ impl<'a> SenderRules<'a> {
         .chain(self.groups.of(to).map(|name| PartyKey::Group(name)))
         .chain(domains.map(PartyKey::Domain))
         .filter_map(move |key| index.get(&key).copied())
+        .chain(if_presumed.into_iter().flatten().copied())
     }
 }
 
-/// Tests whether a party includes `jid`.
-fn matcher<'a>(groups: &'a Groups, own: &'a Domain, jid: &'a BareJid) -> impl Fn(&Party) -> bool {
+/// Tests whether the party of a rule with some action includes `jid`.
+fn matcher<'a>(
+    groups: &'a Groups,
+    presumed: &'a PresumedMembers,
+    own: &'a Domain,
+    jid: &'a BareJid,
+) -> impl Fn(&Party, Action) -> bool {
     let memberships = LazyCell::new(move || BTreeSet::from_iter(groups.of(jid)));
-    move |party| match party {
+    move |party, action| match party {
+        _ if action == Action::Deny && presumed.includes(groups, party, jid) => true,
         Party::Anyone => true,
         Party::Guests => jid.domain() == own.as_str() && jid.is_guest(),
         Party::User(user) => user == jid,

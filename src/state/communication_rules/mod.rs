@@ -5,6 +5,7 @@
 #[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod matching;
+mod presumed;
 #[cfg(test)]
 mod tests;
 mod undeletion;
@@ -16,6 +17,8 @@ use hearth_base::jid::{BareJid, Domain};
 use serde::{Deserialize, Serialize};
 
 pub use self::matching::{SenderRules, Target};
+pub(crate) use self::presumed::memberships_unknown;
+pub use self::presumed::{PresumedGroup, PresumedMembers};
 use crate::encoding::{self, DecodeError};
 use crate::{
     Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
@@ -38,7 +41,7 @@ pub enum Party {
     /// One address: an account, a room, or one at another domain.
     User(BareJid),
     Group(Arc<str>),
-    /// A group that no longer exists. It matches nobody, and keeps the rule for an administrator to correct.
+    /// A group that no longer exists. It has no members, and keeps the rule for an administrator to correct.
     MissingGroup(Arc<str>),
     /// A domain and its subdomains.
     Domain(Domain),
@@ -83,6 +86,12 @@ pub enum Command {
     /// Replaces the whole list. The rules get new ids, unless the list is the same.
     #[serde(serialize_with = "Since::<4>::variant")]
     Replace(Vec<Arc<Rule>>),
+    /// Makes the deny rules of a group apply to these users too.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    AddPresumed((PresumedGroup, Vec<BareJid>)),
+    /// A directory sync has stored whether these users are members.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    RemovePresumed((PresumedGroup, Vec<BareJid>)),
 }
 
 impl Command {
@@ -90,7 +99,7 @@ impl Command {
         match self {
             Self::Add((rule, _)) => rule.parties().into(),
             Self::Update((_, changes)) => changes.from.iter().chain(&changes.to).collect(),
-            Self::Delete(_) => Vec::new(),
+            Self::Delete(_) | Self::AddPresumed(_) | Self::RemovePresumed(_) => Vec::new(),
             Self::Replace(rules) => rules
                 .iter()
                 .take(MAX_RULES)
@@ -115,6 +124,8 @@ pub struct CommunicationRules {
     /// Ids are never reused.
     last_id: u64,
     list: Arc<Vec<(u64, Arc<Rule>)>>,
+    #[serde(with = "Since::<5>")]
+    presumed: PresumedMembers,
 }
 
 impl CommunicationRules {
@@ -188,6 +199,7 @@ impl CommunicationRules {
             ))
         });
         self.list = Arc::new(rules.collect());
+        self.prune_presumed();
         let verb = new.map_or("deleted", |_| "changed");
         Output {
             note: Some(format!(
@@ -243,7 +255,10 @@ impl Collection for CommunicationRules {
                 self.list = Arc::default();
                 rules.into_iter().for_each(|rule| self.add(rule, None));
             }
+            Command::AddPresumed((group, users)) => self.presume(group, users),
+            Command::RemovePresumed((group, users)) => self.presumed.remove(&group, &users),
         }
+        self.prune_presumed();
         Ok(output)
     }
 
@@ -251,6 +266,10 @@ impl Collection for CommunicationRules {
         let user = |name| Party::User(BareJid::new(Some(&name), &cx.domain));
         let (old, new) = match effect {
             Effect::Undeleted(new) => return self.undelete(&new),
+            Effect::MembershipsUnknown(group, users) => {
+                self.presume(group, users);
+                return Output::default();
+            }
             Effect::UserDeleted(name) => (user(name), None),
             Effect::UserRenamed { from, to } => (user(from), Some(user(to))),
             Effect::GroupDeleted(name) => (
@@ -260,6 +279,7 @@ impl Collection for CommunicationRules {
             Effect::GroupRenamed { from, to, .. } => (Party::Group(from), Some(Party::Group(to))),
             _ => return Output::default(),
         };
+        self.presumed.follow(&old, new.as_ref());
         self.replace_party(&old, new.as_ref())
     }
 

@@ -167,9 +167,10 @@ fn any_rule() -> impl Strategy<Value = Arc<Rule>> {
     parties.extend(domains.map(|name| Party::Domain(Domain::parse(name).unwrap())));
     parties.extend(ADDRESSES.map(|text| Party::User(BareJid::parse(text).unwrap())));
     let party = prop::sample::select(parties);
-    (party.clone(), party, any::<bool>()).prop_map(|(from, to, is_enabled)| {
+    (party.clone(), party, any::<[bool; 2]>()).prop_map(|(from, to, [is_enabled, allows])| {
         Arc::new(Rule {
             is_enabled,
+            action: if allows { Action::Allow } else { Action::Deny },
             ..Rule::clone(&rule(from, to))
         })
     })
@@ -178,7 +179,11 @@ fn any_rule() -> impl Strategy<Value = Arc<Rule>> {
 proptest! {
     #[test]
     fn the_rules_of_a_sender_decide_like_the_whole_list(rules in prop::collection::vec(any_rule(), 0..60)) {
-        let (state, own) = (school(rules).state, domain());
+        let mut world = school(rules);
+        for group in [PresumedGroup::Named, PresumedGroup::Deleted] {
+            world.apply(Command::AddPresumed((group("Pupils".into()), vec![jid("tom")])));
+        }
+        let (state, own) = (world.state, domain());
         let guest = jid("00000175-0000-8000-8000-000000000000");
         prop_assert!(guest.is_guest());
         let mut jids = vec![guest];

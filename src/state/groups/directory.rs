@@ -9,6 +9,7 @@ use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
 use super::{Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
+use crate::communication_rules::{PresumedGroup, memberships_unknown};
 use crate::users::EntryId;
 use crate::{Context, Effect, Event, Output, Refusal, Reply};
 
@@ -140,6 +141,12 @@ impl Groups {
                 continue;
             };
             entry.missing_since = Some(cx.at);
+            let former = group.members().cloned().collect();
+            output.effects.extend(memberships_unknown(
+                cx,
+                PresumedGroup::Named(Arc::clone(name)),
+                former,
+            ));
             group.members.clear();
             output.append(self.put(name, group));
             count += 1;

@@ -3,6 +3,7 @@
 //! A room is not owned by any node: all nodes know its occupants and see its messages in the same
 //! order.
 
+mod access;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used)]
 pub mod arbitrary;

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{BareJid, Localpart};
 use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use serde::{Deserialize, Serialize};
 
 use super::{Changes, User, Users};
+use crate::communication_rules::{PresumedGroup, memberships_unknown};
 use crate::diff::difference;
 use crate::pubsub::{AccessModel, Split};
 use crate::{Context, Effect, Event, Output, Refusal, Reply};
@@ -177,6 +178,7 @@ impl Users {
             adopts_local,
         } = batch;
         let (mut output, mut changes) = (Output::default(), String::new());
+        let mut ungrouped = Vec::new();
         for synced in users {
             let username = synced.username.clone();
             let old = self.get(&username).cloned();
@@ -186,6 +188,10 @@ impl Users {
             let is_other = former.is_some_and(|former| former.is_different_user(&synced.entry));
             if is_other || (is_local && !adopts_local) {
                 continue;
+            }
+            // A user who returns was removed from all groups meanwhile.
+            if former.is_none_or(|former| former.missing_since.is_some()) {
+                ungrouped.push(BareJid::new(Some(&username), &cx.domain));
             }
             output.append(self.sync_one(cx, old.clone(), synced));
             let both = old.zip(self.get(&username));
@@ -204,6 +210,9 @@ impl Users {
                     .push(super::personal_changes(&username, start..changes.len()));
             }
         }
+        output
+            .effects
+            .extend(memberships_unknown(cx, PresumedGroup::Any, ungrouped));
         output.changes = (!changes.is_empty()).then_some(changes);
         output
     }

@@ -25,8 +25,7 @@ mod vcard;
 use std::sync::Arc;
 
 use hearth_base::jid::{Jid, Resource};
-use hearth_service::rooms::affiliation;
-use hearth_state::affiliations::Affiliation;
+use hearth_service::rooms;
 use hearth_state::blocks::StanzaKind;
 use hearth_state::rooms::{Address, Occupant, Room};
 use hearth_state::{State, sessions};
@@ -88,15 +87,14 @@ pub(crate) fn receives_carbon(
 
 /// Whether anyone can join.
 fn is_open(room: &Room) -> bool {
-    room.settings.required_password().is_none() && !room.settings.members_only && !room.is_locked
+    room.check_access(None, false).is_ok()
 }
 
-/// Whether the sender may read what is said in a room: an occupant, or somebody who could join it.
-fn may_read(sender: &Sender, state: &State, room: &Room) -> bool {
-    match affiliation(state, room, &sender.jid.bare) {
-        Some(affiliation) => affiliation != Affiliation::Outcast,
-        None => is_open(room) || room.occupant(sender.serial).is_some(),
-    }
+/// See [`rooms::may_read`].
+fn may_read(sender: &Sender, state: &State, address: &Address, room: &Room) -> bool {
+    let (own, user) = (sender.service().domain(), &sender.jid.bare);
+    let is_occupant = room.occupant(sender.serial).is_some();
+    rooms::may_read(state, own, (&address.jid(), room), user, is_occupant)
 }
 
 fn address(to: &Jid) -> Result<Address, StanzaError> {

@@ -128,7 +128,7 @@ fn archive(
         room.occupant(sender.serial),
         affiliation(state, room, &sender.jid.bare),
     );
-    if !may_read(sender, state, room) {
+    if !may_read(sender, state, &address, room) {
         return Err(StanzaCondition::Forbidden.into());
     }
     let is_admin = matches!(affiliation, Some(Affiliation::Owner | Affiliation::Admin));
@@ -249,7 +249,8 @@ fn describe(sender: &Sender, state: &State, to: &Jid) -> Result<Element, StanzaE
     // A hidden room tells its subject only to those who belong to it.
     let belongs = room.occupant(sender.serial).is_some()
         || affiliation(state, room, &sender.jid.bare).is_some();
-    let shows_subject = may_read(sender, state, room) && (room.settings.public || belongs);
+    let shows_subject =
+        may_read(sender, state, &address, room) && (room.settings.public || belongs);
     let room_info =
         room_info(room, shows_subject).with_children(vcard::avatar_hash_field(state, &address));
     Ok(info([identity], &features).with_child(room_info))

@@ -454,3 +454,19 @@ fn format_4_allows_only_an_unlimited_takeover() {
     api.post(&takeover, Value::Null).fails(INVALID);
     api.post(&takeover, json!({"unlimited": true})).ok();
 }
+
+#[test]
+fn a_key_neither_bypasses_a_room_password_nor_speaks_as_the_server() {
+    let (node, api) = start();
+    let Shop {
+        bot, ann, as_bot, ..
+    } = &Shop::new(&node);
+    let room = node.create_room_with(&jid(ann), json!({"password": "sesame"}));
+    as_bot.try_send(CALLER, &room, "outsider").with_status(409);
+    affiliate(&node, &room, "members", bot);
+    as_bot
+        .submit(json!({"to": room, "body": "forged", "nick": DOMAIN}))
+        .with_status(409);
+    as_bot.send(CALLER, &room, "member");
+    assert_json!(api.bodies(&room), ["member"]);
+}

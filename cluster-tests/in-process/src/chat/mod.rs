@@ -2,6 +2,7 @@
 //!
 //! The tests that need several nodes, a restart or another program are in `clients/chat`.
 
+mod access_histories;
 mod account_keys;
 mod addresses;
 mod archiving_policy;
@@ -11,6 +12,8 @@ mod feed;
 mod moderation;
 mod read_state;
 mod reading;
+mod recording;
+mod retention_model;
 mod sending;
 mod support;
 mod updates;

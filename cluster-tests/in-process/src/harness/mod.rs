@@ -10,11 +10,13 @@
 //! stream      an XMPP connection
 //! user        a logged-in XMPP client
 //! component   an external component (XEP-0114)
+//! directory   an LDAP server
 //! ```
 
 mod api;
 mod clock;
 pub(crate) mod component;
+pub(crate) mod directory;
 mod element;
 mod fixtures;
 mod json;

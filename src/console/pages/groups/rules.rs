@@ -1,7 +1,7 @@
 //! The communication rules in plain words, and the answer to "may A reach B?".
 
 use hearth_service::ServiceError;
-use hearth_service::communication_rules::explain;
+use hearth_service::communication_rules::{explain, lost_group};
 use hearth_state::Refusal;
 use hearth_state::communication_rules::{Action, Changes, Party, Rule};
 use maud::{Markup, html};
@@ -43,7 +43,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
                         (index + 1) ". " (sentence(call, rule))
                         @if !rule.description.is_empty() { br; span.quiet { (rule.description) } }
                     }
-                    td { (state(rule)) }
+                    td { (state(call, rule)) }
                     @if may_change { td { (buttons(call, index, &id.to_string(), rule, &version)) } }
                 } } }
             } }
@@ -79,13 +79,18 @@ fn party(call: &Call, party: &Party) -> Markup {
     }
 }
 
-fn state(rule: &Rule) -> Markup {
+fn state(call: &Call, rule: &Rule) -> Markup {
+    let lost = rule
+        .parties()
+        .into_iter()
+        .find_map(|party| lost_group(&call.state, party));
     let missing = rule.parties().into_iter().find_map(|party| match party {
         Party::MissingGroup(name) => Some(&**name),
         _ => None,
     });
     html! {
-        @if let Some(name) = missing { span.warn { b { "No effect:" } " the group " (name) " is missing. Edit or delete the rule." } }
+        @if let Some(name) = lost.filter(|_| rule.is_enabled) { span.warn { b { "Group lost:" } " " (name) " has left the directory. Restore it there, or edit the rule." } }
+        @else if let Some(name) = missing { span.warn { b { "No effect:" } " the group " (name) " is missing. Edit or delete the rule." } }
         @else if rule.is_enabled { "enabled" }
         @else { span.tag { "disabled" } }
     }
