@@ -236,3 +236,21 @@ fn a_bad_request_gets_its_error_and_changes_nothing() {
         assert_eq!(api.get("/communication-rules").ok()["rules"], json!([]));
     }
 }
+
+#[test]
+fn a_bookmark_without_a_name_has_that_of_its_room() {
+    let node = TestNode::start();
+    let mut team = Team::new(&node);
+    for (room, title, expected) in [("staff", "Staff room", "Staff room"), ("tea", "", "tea")] {
+        let body =
+            json!({"roomName": room, "naturalName": title, "description": "", "persistent": true});
+        node.openfire().call("POST", "/chatrooms", body).ok();
+        team.room = team.room.replacen(localpart(&team.room), room, 1);
+        let path = format!("/bookmarks/{room}");
+        node.api()
+            .put(&path, json!({"users": [team.ann.name]}))
+            .ok();
+        team.assert_bookmark(Some(expected));
+        node.api().call("DELETE", &path, Value::Null).ok();
+    }
+}

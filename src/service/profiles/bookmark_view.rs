@@ -16,6 +16,7 @@ use hearth_xml::Element;
 
 use super::ProfileManager;
 use crate::ServiceError;
+use crate::archive::room_of;
 use crate::pubsub::Published;
 
 /// COMPAT(openfire): the mark of its Bookmarks plugin. Spark does not let users edit a bookmark that has it.
@@ -58,8 +59,20 @@ fn with_mark(mut bookmark: Element, shared: Option<&Bookmark>) -> String {
         .to_string()
 }
 
+/// Gives a bookmark without a name that of its room. Spark cannot open one that has none.
+fn named(bookmark: Element, state: &State, room: &str) -> Element {
+    if bookmark.attr("name").is_some() {
+        return bookmark;
+    }
+    let title = BareJid::parse(room)
+        .ok()
+        .and_then(|jid| room_of(state, &jid)?.settings.natural_name.clone());
+    let title = title.as_deref().filter(|title| !title.trim().is_empty());
+    bookmark.with_optional_attr("name", title.or_else(|| room.split('@').next()))
+}
+
 /// Applies what the administrator has changed since a copy was stored.
-fn updated(mut copy: Element, mark: &Element, shared: &Bookmark) -> String {
+fn updated(mut copy: Element, mark: &Element, shared: &Bookmark) -> Element {
     let current = with_settings(Element::new(MARK, MARK_NS), shared);
     for name in ["autojoin", "name"] {
         if mark.attr(name) != current.attr(name) {
@@ -67,13 +80,13 @@ fn updated(mut copy: Element, mark: &Element, shared: &Bookmark) -> String {
             copy = copy.with_optional_attr(name, current.attr(name));
         }
     }
-    with_mark(copy, Some(shared))
+    copy
 }
 
 /// A shared bookmark as an item that is not stored. Its number is 0.
-fn to_item(room: &str, bookmark: &Bookmark) -> Published {
+fn to_item(state: &State, room: &str, bookmark: &Bookmark) -> Published {
     let conference = with_settings(Element::new("conference", BOOKMARKS), bookmark);
-    let payload: Arc<str> = with_mark(conference, Some(bookmark)).into();
+    let payload: Arc<str> = with_mark(named(conference, state, room), Some(bookmark)).into();
     let item = Item {
         id: room.into(),
         number: 0,
@@ -118,13 +131,17 @@ impl BookmarkView<'_> {
     }
 
     fn shared_item(&self, room: &str) -> Option<Published> {
-        Some(to_item(room, self.shared(room)?))
+        Some(to_item(self.state, room, self.shared(room)?))
     }
 
     /// A stored item as clients see it. `None` for an obsolete copy.
     fn show(&self, (item, payload): Published) -> Option<Published> {
         let payload = match parse_copy(&payload) {
-            Some((copy, mark)) => updated(copy, &mark, self.shared(&item.id)?).into(),
+            Some((copy, mark)) => {
+                let shared = self.shared(&item.id)?;
+                let copy = named(updated(copy, &mark, shared), self.state, &item.id);
+                with_mark(copy, Some(shared)).into()
+            }
             None => payload,
         };
         Some((item, payload))
