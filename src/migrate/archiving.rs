@@ -11,7 +11,7 @@ const CHATS_OFF: &str =
 /// Notes a property if it is part of the policy. Returns whether the cluster will apply the property.
 pub(crate) fn report_property(report: &mut Report, key: &str, value: &str) -> bool {
     if let Some(reason) = check::withheld_property(key, value) {
-        report.record_loss(key, reason);
+        report.lose("ofproperty", 1, key, reason);
         return false;
     }
     if key == ARCHIVE_CHATS && boolean::parse(value) == Some(false) {

@@ -2,7 +2,7 @@
 //!
 //! A file is read twice. The first pass produces the report of what it contains and what cannot be
 //! migrated. The second pass streams it as import lines, so memory use does not grow with the
-//! archive.
+//! archive. For the report of a database, the second pass is also rehearsed, to count its rows.
 //!
 //! ```text
 //! input, kind             decompresses and decodes a file, and detects its format
@@ -15,6 +15,7 @@
 //! parts, api_access       the parts of an import that can be selected or skipped
 //! archiving               reports what becomes of the archiving policy
 //! report, problem         the migration report; errors in reading a dump
+//! balance                 accounts for every row of a table
 //! encoding_check          detects text that was decoded with the wrong character encoding
 //! submission              sends import lines to a cluster in batches
 //! csv_users               parses CSV user lists
@@ -26,6 +27,7 @@
 mod account_data;
 mod api_access;
 mod archiving;
+mod balance;
 pub mod csv_users;
 mod encoding_check;
 mod hsqldb;

@@ -71,6 +71,15 @@ pub(crate) type MessageSpool = Spool<(i64, i64), SpooledMessage>;
 
 /// Passes the deduplicated messages to `sink`.
 pub(crate) fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    deduplicate(messages, sink, &mut |_, _| {})
+}
+
+/// Like [`emit`], and tells `observe` of each message whether it is dropped as a copy.
+pub(crate) fn deduplicate(
+    messages: MessageSpool,
+    sink: &mut dyn FnMut(Line) -> Result<()>,
+    observe: &mut dyn FnMut(&Message, bool),
+) -> Result<()> {
     let mut held: VecDeque<SpooledMessage> = VecDeque::new();
     for next in messages.sorted()? {
         let next = next?;
@@ -84,7 +93,9 @@ pub(crate) fn emit(messages: MessageSpool, sink: &mut dyn FnMut(Line) -> Result<
                 sink(Line::Message(first.message))?;
             }
         }
-        match held.iter_mut().rev().find(|other| next.is_copy_of(other)) {
+        let original = held.iter_mut().rev().find(|other| next.is_copy_of(other));
+        observe(&next.message, original.is_some());
+        match original {
             Some(other) => other.message.waits |= next.message.waits,
             None => held.push_back(next),
         }

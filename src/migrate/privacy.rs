@@ -11,6 +11,9 @@ use hearth_xml::Element;
 
 use super::report::Report;
 
+/// Where Openfire keeps the lists. Other sources have no balance.
+pub(crate) const TABLE: &str = "ofprivacylist";
+
 #[derive(Default)]
 pub(crate) struct PrivacyLists(BTreeMap<Localpart, Lists>);
 
@@ -23,7 +26,13 @@ pub(crate) struct StoredList<'a> {
 
 impl PrivacyLists {
     /// Add an account's default list first, so that it is not the one that exceeds a limit.
-    pub(crate) fn add(&mut self, owner: &Localpart, stored: &StoredList<'_>, report: &mut Report) {
+    /// Returns whether the list is imported.
+    pub(crate) fn add(
+        &mut self,
+        owner: &Localpart,
+        stored: &StoredList<'_>,
+        report: &mut Report,
+    ) -> bool {
         let what = format!("{owner} ({})", stored.name);
         let list = read_items(stored.element, &what, report);
         let mut lists = self.0.get(owner).cloned().unwrap_or_default();
@@ -36,13 +45,17 @@ impl PrivacyLists {
             let within_limits = lists.check_limits(&Lists::default());
             within_limits.map_err(|refusal| refusal.to_string())
         });
-        match added {
+        match &added {
             Ok(()) if lists.is_empty() => {}
             Ok(()) => drop(self.0.insert(owner.clone(), lists)),
-            Err(error) => {
-                report.record_loss(what, format!("a privacy list is not imported: {error}"))
-            }
+            Err(error) => report.lose(
+                TABLE,
+                1,
+                what,
+                format!("a privacy list is not imported: {error}"),
+            ),
         }
+        added.is_ok()
     }
 
     /// Adds the lists in a `<query/>` of XEP-0227.

@@ -6,6 +6,8 @@ use std::fmt;
 use hearth_service::import::line::Line;
 use serde_json::{Value, json};
 
+use crate::balance::Balance;
+
 /// The maximum number of names per line in the human-readable report. The JSON report has all.
 const NAMES_MAX: usize = 5;
 /// The maximum number of reasons in the human-readable report.
@@ -53,10 +55,18 @@ impl Notes {
 }
 
 /// A property of the target cluster that makes a decision unnecessary.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Remedy {
     pub key: &'static str,
-    pub accepts: fn(&str) -> bool,
+    /// `None` accepts any value that is not empty.
+    pub value: Option<String>,
+}
+
+impl Remedy {
+    fn accepts(&self, value: &str) -> bool {
+        let wanted = self.value.as_deref();
+        !value.is_empty() && wanted.is_none_or(|wanted| wanted.eq_ignore_ascii_case(value))
+    }
 }
 
 /// A section of the human-readable report.
@@ -116,6 +126,8 @@ pub struct Report {
     pub counts: BTreeMap<&'static str, u64>,
     /// How the passwords are stored.
     pub passwords: Passwords,
+    /// By table name. Empty unless the source is a database.
+    tables: BTreeMap<String, Balance>,
     lost: Notes,
     decisions: Notes,
     /// The remedies, keyed by the reason of the decision that each clears.
@@ -172,6 +184,70 @@ impl Report {
         }
     }
 
+    pub(crate) fn read_row(&mut self, table: &str) {
+        self.tables.entry(table.to_owned()).or_default().read += 1;
+    }
+
+    fn count_rows(&mut self, table: &str, rows: usize, outcome: fn(&mut Balance) -> &mut usize) {
+        match self.tables.get_mut(table) {
+            Some(balance) if self.is_silent => balance.excluded += rows,
+            Some(balance) => *outcome(balance) += rows,
+            None => {}
+        }
+    }
+
+    pub(crate) fn imported(&mut self, table: &str, rows: usize) {
+        self.count_rows(table, rows, |balance| &mut balance.imported);
+    }
+
+    pub(crate) fn duplicate(&mut self, table: &str) {
+        self.count_rows(table, 1, |balance| &mut balance.duplicates);
+    }
+
+    pub(crate) fn excluded(&mut self, table: &str) {
+        self.count_rows(table, 1, |balance| &mut balance.excluded);
+    }
+
+    /// Counts rows as lost, which is possible only together with a note.
+    pub(crate) fn lose(
+        &mut self,
+        table: &str,
+        rows: usize,
+        subject: impl Into<String>,
+        reason: impl Into<String>,
+    ) {
+        if rows > 0 {
+            self.count_rows(table, rows, |balance| &mut balance.lost);
+            self.record_loss(subject, reason);
+        }
+    }
+
+    /// Like [`Report::lose`], for rows that are not named individually.
+    pub(crate) fn lose_unnamed(&mut self, table: &str, rows: usize, reason: &str) {
+        self.lose(table, rows, format!("{table} ({rows} rows)"), reason);
+    }
+
+    /// Counts the rows that make up one object, by table: as lost if there is a reason, or else as imported.
+    pub(crate) fn settle(&mut self, rows: &[(&str, usize)], subject: &str, loss: Option<&str>) {
+        for (table, rows) in rows {
+            match loss {
+                Some(reason) => self.lose(table, *rows, subject, reason),
+                None => self.imported(table, *rows),
+            }
+        }
+    }
+
+    /// Asks for a decision about each table whose rows do not add up.
+    pub(crate) fn check_balance(&mut self) {
+        for (table, balance) in self.tables.iter().filter(|(_, one)| !one.adds_up()) {
+            let reason = format!(
+                "its {} rows do not add up ({balance}), so data may be missing: keep the old database, and report this as a bug",
+                balance.read
+            );
+            self.decisions.add(format!("the table {table}"), reason);
+        }
+    }
+
     /// Records a decision that the operator must make before importing.
     pub(crate) fn require_decision(
         &mut self,
@@ -199,7 +275,7 @@ impl Report {
     /// Clears the decisions that the properties of the target cluster have already settled.
     pub fn apply_remedies(&mut self, property: impl Fn(&str) -> Option<String>) {
         for (reason, remedy) in &self.remedies {
-            if property(remedy.key).is_some_and(|value| (remedy.accepts)(value.trim())) {
+            if property(remedy.key).is_some_and(|value| remedy.accepts(value.trim())) {
                 self.decisions.remove(reason);
             }
         }
@@ -220,6 +296,7 @@ impl Report {
             "server": self.server,
             "domain": self.domain,
             "counts": self.counts,
+            "tables": self.tables,
             "passwords": { "readable": readable, "keysOnly": hashed_only, "onlyScramSha1": weak, "none": none },
             "notTakenOver": self.lost.to_json(),
             "decideFirst": self.decisions.to_json(),
@@ -237,10 +314,13 @@ impl Report {
     pub fn sections(&self) -> impl Iterator<Item = Section> {
         let counts = self.counts.iter().filter(|(_, count)| **count > 0);
         let counts = counts.map(|(kind, count)| (*count, label(kind).to_owned()));
+        let tables = self.tables.iter();
+        let tables = tables.map(|(name, rows)| (rows.read as u64, format!("{name}: {rows}")));
         let all = [
             ("To be imported", Lines::Counts(counts.collect())),
             ("Passwords", Lines::Counts(self.passwords.counts())),
             ("To be skipped, or imported with changes", self.lost.lines()),
+            ("Rows by table", Lines::Counts(tables.collect())),
         ];
         let all = all.into_iter().filter(|(_, lines)| !lines.is_empty());
         all.map(|(title, lines)| Section { title, lines })

@@ -30,6 +30,11 @@ impl Row {
         self.values.get_mut(at)?.take()
     }
 
+    pub(crate) fn text_mut(&mut self, column: &str) -> Option<&mut String> {
+        let at = self.columns.iter().position(|name| name == column)?;
+        self.values.get_mut(at)?.as_mut()
+    }
+
     /// The text of a required column, or the empty string.
     pub(crate) fn name(&self, column: &str) -> &str {
         self.text(column).unwrap_or_default()

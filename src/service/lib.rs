@@ -15,6 +15,7 @@
 //! login_tokens                 login tokens and app passwords
 //! certificates                 the cluster's TLS certificate; reloading and expiry of those in use
 //! users, groups, rosters       accounts, groups and rosters
+//! group_names                  finds groups whose names differ only in case
 //! privacy                      privacy lists and blocklists
 //! sessions                     client sessions and greetings
 //! messages, archive            sending and retracting messages; the archive (MAM)
@@ -57,11 +58,13 @@ mod date_time;
 pub mod devices;
 pub mod domains;
 mod error;
+pub mod exact_json;
 pub mod export;
 pub mod federation;
 pub mod feed;
 pub mod files;
 mod folding;
+pub mod group_names;
 pub mod groups;
 mod https;
 pub mod import;

@@ -5,11 +5,12 @@ import socket
 
 import pytest
 
-from harness.cli import cli_output
+from harness.cli import cli_output, run_cli
 from harness.imports import EXTERNAL_USERS, LDAP, ROOM, SERVICE, compare, counts, decisions, notes
 from harness.node import DOMAIN, Node
 from harness.openfire import ADMIN, run, run_import, write_dump
 from harness.rest import create_user
+from harness.waiting import eventually
 
 RULES, BOOKMARKS = "communication rules", "shared bookmarks"
 ARCHIVING, MAX_AGE = "conversation.messageArchiving", "conversation.maxAge"
@@ -157,7 +158,7 @@ def test_a_later_import_adds_the_users_and_groups_that_were_missing(node, tmp_pa
 def test_the_archiving_switch_is_applied_and_the_retention_is_only_reported(node, tmp_path):
     unsupported = {"conversation.roomArchiving": "false", "conversation.roomsArchived": "tea", "conversation.maxRetrievable": "7"}
     dump = write_dump(tmp_path, {ARCHIVING: "false", MAX_AGE: "30", **unsupported}, ofuser=[ADMIN])
-    assert decisions(dump) == set(unsupported) and f"hearth property set {MAX_AGE} 30" in notes(dump)[MAX_AGE]
+    assert decisions(dump) == {MAX_AGE, *unsupported} and f"hearth property set {MAX_AGE} 30" in notes(dump)[MAX_AGE]
     assert MAX_AGE in dict(run(node, dump, "--yes", "--replace")["properties"]["reasons"])
     assert (value(node, ARCHIVING), value(node, MAX_AGE)) == ("false", None)
     assert compare(node, dump)[0] == 0
@@ -193,3 +194,9 @@ def test_plain_ldap_needs_a_setting_that_no_dump_provides(node, tmp_path):
         assert value(node, "ldap.sslEnabled") == "false" and value(node, allow) != "true"
         cli_output(node, "property", "set", allow, "true")
         assert "the import stopped" in run_import(dump, url=node.url)[2]
+
+
+def test_groups_that_differ_only_in_case_raise_a_warning(node, tmp_path):
+    run(node, write_dump(tmp_path, {}, **SCHOOL))
+    assert node.api("POST", "/users/ann/groups/pupils").ok
+    eventually(lambda: '"Pupils" and "pupils"' in run_cli(node, "cluster", "status").stdout, "the warning")

@@ -1,6 +1,7 @@
 """Repeating an import of 0.4, which left out the room messages that only the Monitoring plugin had."""
 
 import http.server
+import json
 import os
 import subprocess
 import threading
@@ -14,7 +15,7 @@ from harness.chat_api import send
 from harness.cli import cli_environment
 from harness.imports import EXTERNAL_USERS, SERVICE, archive, compare, counts
 from harness.node import DOMAIN, OLD, Node, jid
-from harness.openfire import run, write_dump
+from harness.openfire import run, run_import, write_dump
 from harness.rest import create_user
 from harness.waiting import TIMEOUT
 
@@ -88,6 +89,8 @@ def test_a_repeated_import_adds_the_history_of_unlogged_rooms_and_duplicates_not
     node.halt()
     node.resume(os.environ["HEARTH_BIN"])
 
+    report = json.loads(run_import("--check", "--against-cluster", "--json", dump, url=node.url)[1])["report"]
+    assert counts(report["tables"]["ofmessagearchive"]) == {"read": 1200, "imported": 100, "duplicates": 1100}
     missing = len(MESSAGES) - stored
     status, kinds = compare(node, dump)
     assert (status, counts(kinds["messages"])) == (1, {"same": stored, "new": missing})

@@ -60,6 +60,8 @@ pub enum CsvError {
     LineBreak(u64, String),
     #[error("line {0} is another header with different columns: put each table in its own file")]
     SecondHeader(u64),
+    #[error("line {0} is a Markdown code fence: remove the fences and any text around the list")]
+    CodeFence(u64),
     #[error("line {0}: the column {1:?} must be true or false")]
     NotBoolean(u64, String),
     #[error(
@@ -114,6 +116,9 @@ impl CsvUserList {
             // Lines above the header are a title.
             if header_line.is_none() || record.iter().all(is_blank) {
                 continue;
+            }
+            if is_code_fence(&record) {
+                return Err(CsvError::CodeFence(line));
             }
             if quotes::spans_rows(&record, separator.into(), columns.count) {
                 return Err(CsvError::OpenQuote(line));
@@ -179,6 +184,11 @@ impl CsvUserList {
         }
         out.into_bytes()
     }
+}
+
+fn is_code_fence(record: &StringRecord) -> bool {
+    let first = record.get(0).unwrap_or_default().trim();
+    record.len() == 1 && (first.starts_with("```") || first.starts_with("~~~"))
 }
 
 fn quoted(cell: &str) -> String {

@@ -67,6 +67,10 @@ fn names_are_derived_from_the_available_columns() {
 fn ambiguous_input_is_an_error() {
     let fails = |bytes: &[u8]| CsvUserList::read(bytes, None).unwrap_err();
     assert_eq!(fails(b"mira,Mira Holt\n"), CsvError::NoColumns);
+    assert_eq!(
+        fails(b"```csv\nuser,name\nmira,Mira\n```\n"),
+        CsvError::CodeFence(4)
+    );
     assert_eq!(fails(b""), CsvError::NoColumns);
     assert_eq!(fails(b"user,name\nmira,Holt, Mira\n"), CsvError::TooLong(2));
     assert_eq!(

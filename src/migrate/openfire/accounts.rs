@@ -12,7 +12,7 @@ use hearth_xml::Element;
 
 use super::{Openfire, normalize_username, settings};
 use crate::passwords::{SecretDecryptor, SourceAccount, credential};
-use crate::privacy::{PrivacyLists, StoredList};
+use crate::privacy::{self, PrivacyLists, StoredList};
 use crate::row::{Row, sanitized};
 
 /// The SCRAM mechanisms that Hearth supports.
@@ -53,7 +53,7 @@ impl Openfire {
             let raw_username = row.name("username").to_owned();
             let Some(name) = normalize_username(&raw_username) else {
                 self.report
-                    .record_loss(raw_username, "not a valid username");
+                    .lose("ofuser", 1, raw_username, "not a valid username");
                 continue;
             };
             // Openfire itself looks up accounts only by the normalized name.
@@ -64,7 +64,8 @@ impl Openfire {
             };
             if let Some(other) = other {
                 let reason = "differs from another account only in letter case";
-                self.report.record_loss(other.name("username"), reason);
+                self.report
+                    .lose("ofuser", 1, other.name("username"), reason);
             }
         }
         let mut scram_credentials = HashMap::<Localpart, Vec<Credential>>::new();
@@ -79,16 +80,29 @@ impl Openfire {
                 keys(&row),
             ) {
                 scram_credentials.entry(name).or_default().push(keys);
+            } else {
+                let reason =
+                    "SCRAM credentials that are damaged, or for a mechanism that Hearth lacks";
+                self.report.lose(
+                    "ofuserscram",
+                    1,
+                    format!("{mechanism} of {}", row.name("username")),
+                    reason,
+                );
             }
         }
         let mut properties = HashMap::<Localpart, Vec<(String, String)>>::new();
         for mut row in self.take("ofuserprop") {
-            if let Some(name) = normalize_username(row.name("username")) {
-                let key = sanitized(row.name("name"), KEY_MAX);
-                let value = row.take("propvalue").unwrap_or_default();
-                if !key.is_empty() {
-                    properties.entry(name).or_default().push((key, value));
-                }
+            let key = sanitized(row.name("name"), KEY_MAX);
+            let value = row.take("propvalue").unwrap_or_default();
+            match normalize_username(row.name("username")).filter(|_| !key.is_empty()) {
+                Some(name) => properties.entry(name).or_default().push((key, value)),
+                None => self.report.lose(
+                    "ofuserprop",
+                    1,
+                    row.name("username"),
+                    "a property without a name or a valid username",
+                ),
             }
         }
         let locks = self.locks();
@@ -107,7 +121,7 @@ impl Openfire {
             .collect();
         decryptor.detect_key(known.iter().map(|(text, keys)| (*text, keys)));
         for (name, row) in rows {
-            let mut credentials = scram_credentials.remove(&name).unwrap_or_default();
+            let mut credentials = scram_credentials.get(&name).cloned().unwrap_or_default();
             credentials.extend(keys(&row).filter(|_| credentials.is_empty()));
             credentials.sort_by_key(Credential::hash);
             credentials.dedup_by_key(|one| one.hash());
@@ -122,6 +136,7 @@ impl Openfire {
             if has_default_password(&name, password.as_deref(), &credentials) {
                 let reason = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
                 self.report.require_decision(name.to_string(), reason);
+                self.report.lose("ofuser", 1, name.to_string(), reason);
                 self.names.insert(name);
                 continue;
             }
@@ -147,10 +162,17 @@ impl Openfire {
                 properties: properties.remove(&name).unwrap_or_default(),
                 locked: locks.contains_key(&name),
             };
-            if let Err(reason) = check::account(account.clone(), Timestamp(0)) {
-                self.report
-                    .record_loss(name.to_string(), reason.to_string());
+            let loss = check::account(account.clone(), Timestamp(0))
+                .err()
+                .map(|reason| reason.to_string());
+            let rows = [("ofuser", 1), ("ofuserprop", account.properties.len())];
+            self.report.settle(&rows, &name, loss.as_deref());
+            if loss.is_some() {
                 continue;
+            }
+            self.report.imported("ofuserflag", account.locked.into());
+            if has_passwords && let Some(used) = scram_credentials.remove(&name) {
+                self.report.imported("ofuserscram", used.len());
             }
             self.count_password(&account, password.is_some());
             self.names.insert(name);
@@ -158,6 +180,12 @@ impl Openfire {
             self.source_accounts
                 .push(SourceAccount { account, password });
         }
+        let unused = scram_credentials.values().map(Vec::len).sum();
+        self.report.lose_unnamed(
+            "ofuserscram",
+            unused,
+            "credentials of accounts whose password is not imported",
+        );
         for (name, end) in &locks {
             if let Some(end) = end.filter(|_| self.is_known(name)) {
                 let reason = format!(
@@ -194,10 +222,12 @@ impl Openfire {
                 locked: locked.contains(&name),
             };
             if !self.is_known(&name) {
-                if !extras.properties.is_empty() {
-                    let reason = "properties of an account that is not in this dump";
-                    self.report.record_loss(extras.username, reason);
-                }
+                let reason = "properties of an account that is not in this dump";
+                self.report
+                    .lose("ofuserprop", extras.properties.len(), name.as_str(), reason);
+                let reason = "has a lockout, but no account";
+                self.report
+                    .lose("ofuserflag", extras.locked.into(), name.as_str(), reason);
                 continue;
             }
             // The import may be running as this account.
@@ -206,7 +236,10 @@ impl Openfire {
                 let reason =
                     "is locked in Openfire, but stays unlocked in Hearth: lock it after the import";
                 self.report.require_decision(name.to_string(), reason);
+                self.report.lose("ofuserflag", 1, name.as_str(), reason);
             }
+            self.report.imported("ofuserprop", extras.properties.len());
+            self.report.imported("ofuserflag", extras.locked.into());
             self.report
                 .count("locks and properties of external accounts", 1);
             self.before_accounts.push(Line::AccountExtras(extras));
@@ -218,9 +251,18 @@ impl Openfire {
     fn convert_last_seen(&mut self) {
         for row in self.take("ofpresence") {
             let Some(at) = row.time("offlinedate") else {
+                self.report.lose(
+                    "ofpresence",
+                    1,
+                    row.name("username"),
+                    "a last presence without a time",
+                );
                 continue;
             };
-            if let Some(name) = self.owner(row.name("username"), "a last-seen time") {
+            if let Some(name) =
+                self.owner("ofpresence", 1, row.name("username"), "a last-seen time")
+            {
+                self.report.imported("ofpresence", 1);
                 let username = name.to_string();
                 self.after_accounts.push(Line::Seen(Seen { username, at }));
             }
@@ -254,17 +296,26 @@ impl Openfire {
     /// The locked accounts, each with the end of its lockout, if any.
     fn locks(&mut self) -> BTreeMap<Localpart, Option<Timestamp>> {
         let now = Timestamp::now();
-        let flags = self.take("ofuserflag").into_iter();
-        let locks = flags.filter(|row| row.name("name") == "lockout");
-        let locks = locks.filter(|row| row.time("endtime").is_none_or(|end| end > now));
         let mut locked = BTreeMap::new();
-        for row in locks {
-            if row.time("starttime").is_some_and(|start| start > now) {
+        for row in self.take("ofuserflag") {
+            let (user, end) = (row.name("username"), row.time("endtime"));
+            let reason = if row.name("name") != "lockout" {
+                "has an account flag that Hearth does not know"
+            } else if end.is_some_and(|end| end <= now) {
+                "has a lockout that has ended"
+            } else if row.time("starttime").is_some_and(|start| start > now) {
                 let reason = "has a scheduled lockout, which Hearth does not support";
-                self.report.record_loss(row.name("username"), reason);
-            } else if let Some(name) = normalize_username(row.name("username")) {
-                locked.insert(name, row.time("endtime"));
-            }
+                self.report.require_decision(user, reason);
+                reason
+            } else if let Some(name) = normalize_username(user) {
+                if locked.insert(name, end).is_some() {
+                    self.report.duplicate("ofuserflag");
+                }
+                continue;
+            } else {
+                "not a valid username"
+            };
+            self.report.lose("ofuserflag", 1, user, reason);
         }
         locked
     }
@@ -272,16 +323,18 @@ impl Openfire {
     /// Openfire keeps the blocklist (XEP-0191) in the default list, as Hearth does.
     fn convert_privacy_lists(&mut self) {
         let mut lists = PrivacyLists::default();
-        let mut rows = Vec::from_iter(self.take("ofprivacylist"));
+        let mut rows = Vec::from_iter(self.take(privacy::TABLE));
         rows.sort_by_key(|row| !row.is_set("isdefault"));
         for row in rows {
-            let Some(owner) = self.owner(row.name("username"), "a privacy list") else {
+            let Some(owner) = self.owner(privacy::TABLE, 1, row.name("username"), "a privacy list")
+            else {
                 continue;
             };
             let name = row.name("name");
             let Ok(element) = Element::stored(row.name("list").trim()) else {
                 let reason = "a privacy list is not imported: it is not well-formed XML";
-                self.report.record_loss(format!("{owner} ({name})"), reason);
+                self.report
+                    .lose(privacy::TABLE, 1, format!("{owner} ({name})"), reason);
                 continue;
             };
             let stored = StoredList {
@@ -289,7 +342,9 @@ impl Openfire {
                 element: &element,
                 is_default: row.is_set("isdefault"),
             };
-            lists.add(&owner, &stored, &mut self.report);
+            if lists.add(&owner, &stored, &mut self.report) {
+                self.report.imported(privacy::TABLE, 1);
+            }
         }
         lists.count(&mut self.report);
         self.after_accounts.extend(lists.into_lines());

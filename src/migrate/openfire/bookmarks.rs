@@ -13,7 +13,7 @@ use super::Openfire;
 use crate::row::{Row, sanitized};
 
 /// The `bookmarkType` of a row of `ofBookmarkPerm` that names a user. All others name a group.
-const USER: i64 = 0;
+pub(super) const USER: i64 = 0;
 
 const URL: &str = "a URL bookmark; Hearth's shared bookmarks are for rooms";
 const NO_ADDRESS: &str = "a shared bookmark whose address is not that of a room";
@@ -22,6 +22,9 @@ const NO_GROUP: &str = "has a shared bookmark, but there is no such group";
 const FOR_NOBODY: &str = "a shared bookmark for no existing group or user";
 const OPTION: &str = "an option of a shared bookmark; only the name and autojoin are imported";
 const MERGED: &str = "has several shared bookmarks, which become one for all their users, with the name and autojoin of the first";
+
+/// A bookmark, and the numbers of the rows that it is made of, by table.
+type Merged = (Bookmark, Vec<(&'static str, usize)>);
 
 impl Openfire {
     pub(super) fn convert_bookmarks(&mut self, own: &Domain) {
@@ -35,33 +38,41 @@ impl Openfire {
             _ => None,
         });
         let rooms: HashSet<BareJid> = rooms.collect();
-        let mut by_room = BTreeMap::<BareJid, Bookmark>::new();
+        let mut by_room = BTreeMap::<BareJid, Merged>::new();
         for row in rows {
             let (id, name) = (row.number("bookmarkid"), row.name("bookmarkname"));
             let room = match self.bookmarked_room(&row, own, &rooms) {
                 Ok(room) => room,
                 Err(reason) => {
-                    self.report.record_loss(name, reason);
+                    self.report.lose("ofbookmark", 1, name, reason);
                     continue;
                 }
             };
             if by_room.contains_key(&room) {
                 self.report.record_loss(room.as_str(), MERGED);
             }
-            let autojoin = self.convert_options(name, &options.remove(&id).unwrap_or_default());
-            let bookmark = by_room.entry(room).or_insert_with(|| Bookmark {
+            let (autojoin, kept) =
+                self.convert_options(name, &options.remove(&id).unwrap_or_default());
+            let first = Bookmark {
                 name: Some(sanitized(name, MAX_NAME_CHARS)),
                 autojoin,
                 ..Bookmark::default()
-            });
-            match row.is_set("isglobal") {
-                true => bookmark.is_for_everyone = true,
-                false => self.add_audience(
-                    bookmark,
-                    &audiences.remove(&id).unwrap_or_default(),
-                    &groups,
-                ),
+            };
+            let (bookmark, sources) = by_room.entry(room).or_insert((first, Vec::new()));
+            sources.extend([("ofbookmark", 1), ("ofbookmarkprop", kept)]);
+            if row.is_set("isglobal") {
+                bookmark.is_for_everyone = true;
+            } else {
+                for row in audiences.remove(&id).unwrap_or_default() {
+                    let is_added = self.add_audience(bookmark, &row, &groups);
+                    sources.push(("ofbookmarkperm", is_added.into()));
+                }
             }
+        }
+        for (table, unused) in [("ofbookmarkperm", audiences), ("ofbookmarkprop", options)] {
+            let reason = "belong to bookmarks that are not imported, or are for everyone";
+            self.report
+                .lose_unnamed(table, unused.values().map(Vec::len).sum(), reason);
         }
         self.push_bookmarks(by_room);
     }
@@ -87,53 +98,71 @@ impl Openfire {
         }
     }
 
-    /// Returns whether autojoin is on, and reports the other options that are.
-    fn convert_options(&mut self, bookmark: &str, rows: &[Row]) -> bool {
-        let mut autojoin = false;
+    /// Returns whether autojoin is on, and how many options Hearth follows. It reports the others.
+    fn convert_options(&mut self, bookmark: &str, rows: &[Row]) -> (bool, usize) {
+        let (mut autojoin, mut kept) = (false, 0);
         for row in rows {
             match (row.name("name"), row.name("propvalue")) {
-                ("autojoin", value) => autojoin = boolean::is_true(value),
-                (_, "" | "false") => {}
-                (option, _) => self
-                    .report
-                    .record_loss(format!("{option} of {bookmark}"), OPTION),
+                ("autojoin", value) => {
+                    autojoin = boolean::is_true(value);
+                    kept += 1;
+                }
+                (_, "" | "false") => kept += 1,
+                (option, _) => self.report.lose(
+                    "ofbookmarkprop",
+                    1,
+                    format!("{option} of {bookmark}"),
+                    OPTION,
+                ),
             }
         }
-        autojoin
+        (autojoin, kept)
     }
 
-    fn add_audience(&mut self, bookmark: &mut Bookmark, rows: &[Row], groups: &HashSet<String>) {
-        for row in rows {
-            let name = row.name("name");
-            if row.number("bookmarktype") == Some(USER) {
-                bookmark.users.extend(self.owner(name, "a shared bookmark"));
-            } else if groups.contains(name) || self.has_external_groups() {
-                bookmark.groups.insert(name.into());
-            } else {
-                self.report.record_loss(name, NO_GROUP);
-            }
+    /// Returns whether the user or group of the row exists.
+    fn add_audience(
+        &mut self,
+        bookmark: &mut Bookmark,
+        row: &Row,
+        groups: &HashSet<String>,
+    ) -> bool {
+        let name = row.name("name");
+        if row.number("bookmarktype") == Some(USER) {
+            let Some(user) = self.owner("ofbookmarkperm", 1, name, "a shared bookmark") else {
+                return false;
+            };
+            bookmark.users.insert(user);
+        } else if groups.contains(name) || self.has_external_groups() {
+            bookmark.groups.insert(name.into());
+        } else {
+            self.report.lose("ofbookmarkperm", 1, name, NO_GROUP);
+            return false;
         }
+        true
     }
 
     /// Adds the lines of the bookmarks that are within Hearth's limits.
-    fn push_bookmarks(&mut self, by_room: BTreeMap<BareJid, Bookmark>) {
+    fn push_bookmarks(&mut self, by_room: BTreeMap<BareJid, Merged>) {
         let mut count = 0;
-        for (room, bookmark) in by_room {
+        for (room, (bookmark, rows)) in by_room {
             let audience = bookmark.groups.len() + bookmark.users.len();
             if audience == 0 && !bookmark.is_for_everyone {
-                self.report.record_loss(room.as_str(), FOR_NOBODY);
+                self.report.settle(&rows, room.as_str(), Some(FOR_NOBODY));
             } else if audience > MAX_AUDIENCE {
                 let reason = format!(
                     "its shared bookmark is left out, because it names more than {MAX_AUDIENCE} groups and users: put the users in a group, and run hearth bookmark set"
                 );
+                self.report.settle(&rows, room.as_str(), Some(&reason));
                 self.report.require_decision(room.as_str(), reason);
             } else if count == MAX_BOOKMARKS {
                 let reason = format!(
                     "its shared bookmark is left out, because Hearth takes up to {MAX_BOOKMARKS}"
                 );
+                self.report.settle(&rows, room.as_str(), Some(&reason));
                 self.report.require_decision(room.as_str(), reason);
             } else {
                 count += 1;
+                self.report.settle(&rows, room.as_str(), None);
                 let line = ImportedBookmark::of(&room, &bookmark);
                 self.after_accounts.push(Line::SharedBookmark(line));
             }

@@ -42,10 +42,13 @@ impl Openfire {
         }
         for row in rows {
             match component(&row, default_secret.as_deref(), domain) {
-                Ok(component) => self.after_accounts.push(Line::Component(component)),
+                Ok(component) => {
+                    self.report.imported("ofextcomponentconf", 1);
+                    self.after_accounts.push(Line::Component(component));
+                }
                 Err(reason) => {
                     let name = format!("{}.{domain}", row.name("subdomain"));
-                    self.report.record_loss(name, reason);
+                    self.report.lose("ofextcomponentconf", 1, name, reason);
                 }
             }
         }

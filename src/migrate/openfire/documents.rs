@@ -11,15 +11,17 @@ use hearth_state::services::label;
 use hearth_xml::{Element, ns};
 
 use super::{Openfire, normalize_username};
+use crate::Part;
 use crate::row::Row;
 
 #[derive(Default)]
 pub(crate) struct Documents {
     /// The number of documents of each user or room.
-    vcards: BTreeMap<String, u64>,
-    elements: BTreeMap<String, u64>,
-    /// The owners of documents that cannot be imported intact, each with the reason.
-    problems: Vec<(String, String)>,
+    vcards: BTreeMap<String, usize>,
+    elements: BTreeMap<String, usize>,
+    /// The owners of documents that cannot be imported intact, each with the reason, and with
+    /// the table if the row is lost.
+    problems: Vec<(String, String, Option<String>)>,
 }
 
 impl Documents {
@@ -35,7 +37,7 @@ impl Documents {
             true => {
                 if document.xml.len() > VCARD_MAX {
                     let reason = "a vCard that is too large, so its photo is removed";
-                    self.problems.push((owner.clone(), reason.into()));
+                    self.problems.push((owner.clone(), reason.into(), None));
                 }
                 check::vcard_element(&repair_vcard(document).xml).map(drop)
             }
@@ -48,7 +50,9 @@ impl Documents {
         };
         match checked {
             Ok(()) => *counts.entry(owner).or_default() += 1,
-            Err(reason) => self.problems.push((owner, reason.to_string())),
+            Err(reason) => self
+                .problems
+                .push((owner, reason.to_string(), Some(table.to_owned()))),
         }
     }
 }
@@ -56,6 +60,14 @@ impl Documents {
 /// Whether the owner is a room. Usernames contain no `@`.
 fn is_room(owner: &str) -> bool {
     owner.contains('@')
+}
+
+pub(super) fn part_of(owner: &str) -> Part {
+    if is_room(owner) {
+        Part::Rooms
+    } else {
+        Part::Users
+    }
 }
 
 /// Removes the photo from an oversized vCard, and adds the namespace that some old clients omit.
@@ -85,49 +97,59 @@ fn repair_vcard(document: Document) -> Document {
 }
 
 impl Openfire {
-    pub(super) fn convert_documents(&mut self) {
-        let documents = &mut self.documents;
-        for (owner, reason) in documents
-            .problems
-            .extract_if(.., |(owner, _)| !is_room(owner))
-        {
-            self.report.record_loss(owner, reason);
+    fn report_document_problems(&mut self, part: Part) {
+        let problems = self.documents.problems.iter();
+        for (owner, reason, table) in problems.filter(|(owner, ..)| part_of(owner) == part) {
+            match table {
+                Some(table) => self.report.lose(table, 1, owner, reason),
+                None => self.report.record_loss(owner, reason),
+            }
         }
+    }
+
+    pub(super) fn convert_documents(&mut self) {
+        self.report_document_problems(Part::Users);
+        let documents = &mut self.documents;
         let vcards = std::mem::take(&mut documents.vcards).into_iter();
         let (of_rooms, mut vcards): (BTreeMap<_, _>, _) =
             vcards.partition(|(owner, _)| is_room(owner));
         documents.vcards = of_rooms;
         let elements = std::mem::take(&mut documents.elements);
         if self.has_directory_vcards && !vcards.is_empty() {
-            let what = format!("{} vCards", std::mem::take(&mut vcards).len());
-            self.report
-                .record_loss(what, "ignored, because vCards come from the directory");
+            let rows: usize = std::mem::take(&mut vcards).values().sum();
+            self.report.lose(
+                "ofvcard",
+                rows,
+                format!("{rows} vCards"),
+                "ignored, because vCards come from the directory",
+            );
         }
-        let mut known = |counts: BTreeMap<String, u64>, what| -> u64 {
+        let mut known = |table, counts: BTreeMap<String, usize>, what| -> u64 {
             let counts = counts.into_iter();
-            let counts = counts.filter(|(name, _)| self.owner(name, what).is_some());
-            counts.map(|(_, count)| count).sum()
+            let counts =
+                counts.filter(|(name, rows)| self.owner(table, *rows, name, what).is_some());
+            counts.map(|(_, count)| count as u64).sum()
         };
-        let (vcards, elements) = (known(vcards, "a vCard"), known(elements, "private data"));
+        let (vcards, elements) = (
+            known("ofvcard", vcards, "a vCard"),
+            known("ofprivate", elements, "private data"),
+        );
         self.report.count("vCards", vcards);
         self.report.count("elements of private storage", elements);
     }
 
     /// Reports room vCards. It must run after the rooms are converted.
     pub(super) fn report_room_vcards(&mut self) {
-        let Documents {
-            vcards, problems, ..
-        } = std::mem::take(&mut self.documents);
-        for (room, reason) in problems {
-            self.report.record_loss(room, reason);
-        }
+        self.report_document_problems(Part::Rooms);
+        let vcards = std::mem::take(&mut self.documents).vcards;
         let is_here =
             |room: &String| BareJid::parse(room).is_ok_and(|room| self.messages.has_room(&room));
         let (here, gone): (Vec<_>, Vec<_>) = vcards.into_keys().partition(is_here);
         self.report.count("vCards of rooms", here.len() as u64);
         if !gone.is_empty() {
             let what = format!("vCards of {} rooms", gone.len());
-            self.report.record_loss(what, "these rooms no longer exist");
+            self.report
+                .lose("ofvcard", gone.len(), what, "these rooms no longer exist");
         }
     }
 

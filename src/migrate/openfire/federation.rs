@@ -51,13 +51,14 @@ impl Openfire {
             };
             if check::remote_domain(&remote).is_err() {
                 let reason = "a remote server whose name is not a domain, so it gets no rule";
-                self.report.record_loss(name, reason);
+                self.report.lose("ofremoteserverconf", 1, name, reason);
                 continue;
             }
             let port = row.number("remoteport").filter(|_| policy == Policy::Allow);
             if port.is_some_and(|port| !DEFAULT_PORTS.contains(&port)) {
                 self.report.record_loss(name, PORT);
             }
+            self.report.imported("ofremoteserverconf", 1);
             self.after_accounts.push(Line::RemoteDomain(remote));
         }
     }
@@ -65,8 +66,12 @@ impl Openfire {
     /// The table of Openfire's Push Notification plugin.
     pub(super) fn report_push_registrations(&mut self) {
         if let Some(rows) = self.unsupported_tables.remove("ofpushnotiservice") {
-            self.report
-                .record_loss(format!("{rows} push registrations"), PUSH);
+            self.report.lose(
+                "ofpushnotiservice",
+                rows,
+                format!("{rows} push registrations"),
+                PUSH,
+            );
         }
     }
 }

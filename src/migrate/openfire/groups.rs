@@ -11,11 +11,9 @@ use hearth_state::groups::Sharing;
 
 use super::Openfire;
 
-/// The prefix of the shared roster properties.
-const SHARED_ROSTER_PREFIX: &str = "sharedRoster.";
 /// The property that says in whose rosters a group appears.
 const SHOW_IN_ROSTER: &str = "sharedRoster.showInRoster";
-const GROUP_LIST: &str = "sharedRoster.groupList";
+pub(super) const GROUP_LIST: &str = "sharedRoster.groupList";
 const DISPLAY_NAME: &str = "sharedRoster.displayName";
 
 /// Property values by group name and property name.
@@ -53,7 +51,7 @@ impl Openfire {
         for mut row in self.take_if_used("ofgroupuser", "group") {
             let (is_admin, group) = (row.is_set("administrator"), row.take("groupname"));
             let lists = memberships.entry(group.unwrap_or_default()).or_default();
-            lists[usize::from(is_admin)].extend(row.take("username"));
+            lists[usize::from(is_admin)].push(row.take("username").unwrap_or_default());
         }
         let mut properties = Properties::new();
         for mut row in self.take("ofgroupprop") {
@@ -61,13 +59,18 @@ impl Openfire {
                 row.take("groupname").unwrap_or_default(),
                 row.take("name").unwrap_or_default(),
             );
-            if !key.1.starts_with(SHARED_ROSTER_PREFIX) {
+            if ![SHOW_IN_ROSTER, GROUP_LIST, DISPLAY_NAME].contains(&key.1.as_str()) {
                 let reason = "a property of a group; Hearth's groups have no properties";
                 self.report
-                    .record_loss(format!("{} of {}", key.1, key.0), reason);
+                    .lose("ofgroupprop", 1, format!("{} of {}", key.1, key.0), reason);
                 continue;
             }
-            properties.insert(key, row.take("propvalue").unwrap_or_default());
+            if properties
+                .insert(key, row.take("propvalue").unwrap_or_default())
+                .is_some()
+            {
+                self.report.duplicate("ofgroupprop");
+            }
         }
         let rows = self.take_if_used("ofgroup", "group");
         let names: HashSet<String> = rows
@@ -86,12 +89,18 @@ impl Openfire {
             // wins.
             let reference = |user: &String| user_reference(user, domain).ok();
             let admin_jids: HashSet<_> = admins.iter().filter_map(reference).collect();
-            members.retain(|user| !reference(user).is_some_and(|user| admin_jids.contains(&user)));
+            let is_admin =
+                |user: &mut String| reference(user).is_some_and(|user| admin_jids.contains(&user));
+            for _ in members.extract_if(.., is_admin) {
+                self.report.duplicate("ofgroupuser");
+            }
             for list in [&mut members, &mut admins] {
                 list.retain(|user| {
                     let is_valid = user_reference(user, domain).is_ok();
                     if !is_valid {
-                        self.report.record_loss(
+                        self.report.lose(
+                            "ofgroupuser",
+                            1,
                             format!("{user} in {name}"),
                             "not a valid JID, so the member is skipped",
                         );
@@ -99,6 +108,10 @@ impl Openfire {
                     is_valid
                 });
             }
+            let rows = [
+                ("ofgroup", 1),
+                ("ofgroupuser", admins.len() + members.len()),
+            ];
             let group = Group {
                 description: row.take("description"),
                 shared,
@@ -110,15 +123,31 @@ impl Openfire {
             match check::group(group.clone(), domain) {
                 Ok(_) => {
                     self.report.count("groups", 1);
+                    self.report.settle(&rows, &group.name, None);
                     self.after_accounts.push(Line::Group(group));
                 }
-                Err(reason) => self.report.record_loss(group.name, reason.to_string()),
+                Err(reason) => self
+                    .report
+                    .settle(&rows, &group.name, Some(&reason.to_string())),
             }
         }
         let external = properties.keys().map(|(name, _)| name);
         let external: BTreeSet<_> = external
             .filter(|name| has_external && !names.contains(*name))
             .collect();
+        let imported: HashSet<String> =
+            self.after_accounts.iter().filter_map(Line::group).collect();
+        for (name, _) in properties.keys() {
+            match imported.contains(name) || external.contains(name) {
+                true => self.report.imported("ofgroupprop", 1),
+                false => self.report.lose(
+                    "ofgroupprop",
+                    1,
+                    name,
+                    "has sharing settings, but the group is not imported",
+                ),
+            }
+        }
         for name in external {
             let sharing = sharing_of(name, &properties, exists);
             if sharing.shared {
@@ -126,9 +155,10 @@ impl Openfire {
                 self.after_accounts.push(Line::GroupSharing(sharing));
             }
         }
-        for name in memberships.into_keys() {
+        for (name, [members, admins]) in memberships {
             let reason = "has members, but the group no longer exists";
-            self.report.record_loss(name, reason);
+            self.report
+                .lose("ofgroupuser", members.len() + admins.len(), name, reason);
         }
     }
 }

@@ -29,22 +29,13 @@ pub(crate) struct Messages {
     pub services: HashSet<String>,
     /// The time of the first message in Openfire's own room log.
     room_log_start: Option<i64>,
-    /// The number of logged messages by room id.
-    room_log_counts: BTreeMap<String, u64>,
+
     /// The number of offline messages by user.
     offline_counts: BTreeMap<String, usize>,
-    /// The number of messages with malformed XML or without a sender, recipient or content.
-    broken: u64,
-    /// The number of messages without a timestamp.
-    undated: u64,
-    /// The number of messages sent by rooms themselves.
-    by_rooms: u64,
+
     /// The number of the plugin's rows so far. They are numbered from 1, in the order of the dump.
     plugin_rows: usize,
-    /// The number of the plugin's messages that are imported.
-    archived: u64,
-    /// The number of messages that only the plugin has, of rooms that no longer exist.
-    orphaned: u64,
+
     /// The rows that may be groupchat messages, until the rooms are known.
     unmatched: RoomCopies,
     /// The plugin's rows that the room log has too.
@@ -97,24 +88,16 @@ impl Messages {
             _ => ("sentdate", "body"),
         };
         let is_room_log = table == "ofmucconversationlog";
-        if is_room_log && row.name("body").is_empty() {
-            return Ok(());
-        }
-        if is_room_log && row.name("nickname").is_empty() {
-            self.by_rooms += 1;
+        if is_room_log && (row.name("body").is_empty() || row.name("nickname").is_empty()) {
             return Ok(());
         }
         let Some(sent) = row.time(time) else {
-            self.undated += 1;
             return Ok(());
         };
         let at = sent.0;
         if is_room_log {
             self.room_log_start = Some(self.room_log_start.map_or(at, |first| first.min(at)));
-            *self
-                .room_log_counts
-                .entry(row.name("roomid").to_owned())
-                .or_default() += 1;
+
             let (room, sender, nickname) =
                 (row.name("roomid"), row.name("sender"), row.name("nickname"));
             self.unmatched.add_log_row(&RoomRow::new(
@@ -133,8 +116,7 @@ impl Messages {
         let at_text = at.to_string();
         tally.add(Some(sent), [table, &at_text, row.name(to), row.name(text)]);
         match table {
-            "ofoffline" if !check::is_message(row.name("stanza")) => self.broken += 1,
-            "ofoffline" => {
+            "ofoffline" if check::is_message(row.name("stanza")) => {
                 *self
                     .offline_counts
                     .entry(row.name(to).to_owned())
@@ -149,16 +131,11 @@ impl Messages {
     fn record_plugin_row(&mut self, row: &Row, at: i64) -> io::Result<()> {
         let [from, to, body, stanza] =
             ["fromjid", "tojid", "body", "stanza"].map(|name| row.name(name));
-        if from.is_empty() || to.is_empty() || (body.is_empty() && stanza.is_empty()) {
-            self.broken += 1;
-        } else if !row.name("ispmforjid").is_empty() {
-            // Only the plugin stores the private messages of a room.
-            let stanza = Element::stored(stanza.trim()).ok();
-            self.archived +=
-                private_message_copies(stanza.as_ref(), "", "", String::new()).len() as u64;
-        } else if from != to && domain_of(from) == domain_of(to) {
-            self.archived += 1;
-        } else {
+        let is_damaged = from.is_empty() || to.is_empty() || (body.is_empty() && stanza.is_empty());
+        // Only the plugin stores chats, and the private messages of a room.
+        let is_private =
+            !row.name("ispmforjid").is_empty() || (from != to && domain_of(from) == domain_of(to));
+        if !is_damaged && !is_private {
             let row = RoomRow::new(to, at, from, row.name("tojidresource"), body);
             self.unmatched.add_plugin_row(self.plugin_rows, row)?;
         }
@@ -176,14 +153,31 @@ impl Messages {
         std::mem::take(&mut self.unmatched).match_rows(is_same_room, |(number, row), is_copy| {
             if is_copy {
                 self.copies.insert(number);
-            } else if is_deleted(&row.room) {
-                self.orphaned += 1;
-            } else {
-                self.archived += 1;
             }
             self.is_reordered |= self.addresses.contains(&row.room)
                 && is_copy != was_left_out(self.room_log_start, row.at);
         })
+    }
+
+    /// Why a row is lost if it cannot be converted.
+    pub(super) fn loss_reason(&self, table: &str, row: &Row) -> &'static str {
+        let (is_room_log, to) = (table == "ofmucconversationlog", row.name("tojid"));
+        let is_orphan = match is_room_log {
+            true => !self.rooms.contains_key(row.name("roomid")),
+            false => self.services.contains(domain_of(to)) && !self.addresses.contains(to),
+        };
+        let times = ["creationdate", "logtime", "sentdate"];
+        if is_room_log && row.name("body").is_empty() {
+            "have no text, such as changes of a room's subject"
+        } else if is_room_log && row.name("nickname").is_empty() {
+            "were sent by rooms, not by users"
+        } else if times.iter().all(|column| row.time(column).is_none()) {
+            "have no timestamp"
+        } else if is_orphan {
+            "were sent in rooms that no longer exist"
+        } else {
+            "are damaged"
+        }
     }
 
     /// Places the plugin's row with this number.
@@ -226,41 +220,16 @@ fn full_jid(bare: &str, resource: Option<&str>) -> String {
 }
 
 impl Openfire {
-    pub(super) fn report_messages(&mut self) {
-        let messages = &self.messages;
-        let (here, gone): (Vec<_>, Vec<_>) = messages
-            .room_log_counts
-            .iter()
-            .partition(|(room, _)| messages.rooms.contains_key(*room));
-        let sum =
-            |rooms: Vec<(&String, &u64)>| rooms.into_iter().map(|(_, count)| count).sum::<u64>();
-        let archived = sum(here) + messages.archived;
-        let orphaned = sum(gone) + messages.orphaned;
-        for (count, reason) in [
-            (orphaned, "were sent in rooms that no longer exist"),
-            (messages.by_rooms, "were sent by rooms, not by users"),
-            (messages.broken, "are damaged"),
-            (messages.undated, "have no timestamp"),
-        ] {
-            if count > 0 {
-                self.report.record_loss(format!("{count} messages"), reason);
-            }
-        }
-        let mut offline_message = 0;
+    pub(super) fn report_offline_limit(&mut self) {
         for (user, count) in &std::mem::take(&mut self.messages.offline_counts) {
-            if self.owner(user, "offline messages").is_none() {
-                continue;
-            }
-            offline_message += *count as u64;
-            if *count > MAX_OFFLINE_MESSAGES {
+            let is_known = normalize_username(user).is_some_and(|name| self.is_known(&name));
+            if is_known && *count > MAX_OFFLINE_MESSAGES {
                 let reason = format!(
                     "has more than {MAX_OFFLINE_MESSAGES} offline messages; the newest are kept for delivery, and all are archived"
                 );
                 self.report.record_loss(user, reason);
             }
         }
-        self.report.count("messages that wait", offline_message);
-        self.report.count("messages of the past", archived);
     }
 
     /// Converts a row to messages, each with its sort key.

@@ -6,13 +6,17 @@
 mod accounts;
 mod bookmarks;
 mod components;
+mod defaults;
 mod documents;
 mod federation;
+mod group_names;
 mod groups;
 mod messages;
 mod nodes;
 mod packet_filter;
 mod providers;
+mod rehearsal;
+mod restrictions;
 mod room_copies;
 mod rooms;
 mod rosters;
@@ -70,14 +74,9 @@ const SMALL_TABLES: [&str; 23] = [
     "ofremoteserverconf",
     "ofmucserviceprop",
 ];
-/// Internal tables that are skipped without a mention in the report.
-const IGNORED_TABLES: [&str; 5] = [
-    "ofid",
-    "ofrrds",
-    "ofconversation",
-    "ofconparticipant",
-    "ofpubsubdefaultconf",
-];
+/// Counters, statistics and built-in defaults. They hold no data of users, and are not read.
+const IGNORED_TABLES: [&str; 3] = ["ofid", "ofrrds", "ofpubsubdefaultconf"];
+const INTERNAL: &str = "needed only by Openfire itself";
 /// The table name prefixes of Openfire and its plugins.
 const TABLE_PREFIXES: [&str; 2] = ["of", "fp"];
 /// Tables that every Openfire database has. A partial dump may lack them.
@@ -106,7 +105,8 @@ pub(crate) struct Openfire {
     messages: messages::Messages,
     mojibake: MojibakeDetector,
     /// Row counts of unsupported tables.
-    unsupported_tables: BTreeMap<String, u64>,
+    unsupported_tables: BTreeMap<String, usize>,
+    group_names: group_names::GroupNames,
     /// Whether the tables have the names used by Wildfire, Openfire's predecessor.
     is_wildfire: bool,
     domain: Option<Domain>,
@@ -133,11 +133,12 @@ impl Sink for Openfire {
 
     fn row(&mut self, table: &str, row: Row) -> Result<()> {
         self.mojibake.sample(&row);
+        self.report.read_row(table);
         match table {
             "jiveuser" => self.is_wildfire = true,
             "ofroster" => self.contacts.record(row),
             "ofrostergroups" => self.contacts.record_group(&row),
-            "ofsecurityauditlog" => self.report.count("entries of the audit log", 1),
+
             "ofvcard" | "ofprivate" => self.documents.record(table, &row),
             table if nodes::TABLES.contains(&table) => self.nodes.add_row(table, &row),
             "ofoffline" | "ofmucconversationlog" | "ofmessagearchive" => {
@@ -199,7 +200,11 @@ impl Openfire {
         let info = read(path, kind, wrap, &mut openfire)?;
         openfire.check_version(path, &info)?;
         openfire.check_completeness(&info);
-        openfire.convert()?;
+        openfire.convert(&info)?;
+        let mut rehearsal = rehearsal::Rehearsal::new(&mut openfire);
+        read(path, kind, wrap, &mut rehearsal)?;
+        rehearsal.finish()?;
+        openfire.report.check_balance();
         Ok(openfire)
     }
 
@@ -231,11 +236,17 @@ impl Openfire {
 
     /// The normalized username of an owner. If there is no such account, the data is reported as
     /// lost.
-    fn owner(&mut self, raw_username: &str, what: &str) -> Option<Localpart> {
+    fn owner(
+        &mut self,
+        table: &str,
+        rows: usize,
+        raw_username: &str,
+        what: &str,
+    ) -> Option<Localpart> {
         let name = normalize_username(raw_username).filter(|name| self.is_known(name));
         if name.is_none() {
             let reason = format!("has {what}, but no account");
-            self.report.record_loss(raw_username, reason);
+            self.report.lose(table, rows, raw_username, reason);
         }
         name
     }
@@ -302,11 +313,26 @@ impl Openfire {
             self.report.require_decision("texts", reason);
         }
         self.report_push_registrations();
-        for (table, rows) in std::mem::take(&mut self.unsupported_tables) {
-            let what = format!("{table} ({rows} rows)");
-            let reason = "an unsupported table, such as one of a plugin";
-            self.report.record_loss(what, reason);
+        if let Some(entries) = self.unsupported_tables.remove("ofsecurityauditlog") {
+            let reason = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
+            self.report.lose(
+                "ofsecurityauditlog",
+                entries,
+                format!("{entries} audit log entries"),
+                reason,
+            );
         }
+        for (table, rows) in std::mem::take(&mut self.unsupported_tables) {
+            let reason = match table.as_str() {
+                "ofconversation" | "ofconparticipant" => {
+                    "the Monitoring plugin's list of conversations; only their messages are imported"
+                }
+                _ => "an unsupported table, such as one of a plugin",
+            };
+            self.report.lose_unnamed(&table, rows, reason);
+        }
+        let versions = self.rows("ofversion").len();
+        self.report.lose_unnamed("ofversion", versions, INTERNAL);
     }
 
     /// The domain is a property. Very old servers kept it in a file, so it is inferred from room
@@ -338,12 +364,13 @@ impl Openfire {
     }
 
     /// Converts the rows to import lines, and reports what cannot be imported.
-    fn convert(&mut self) -> Result<()> {
+    fn convert(&mut self, info: &DumpInfo) -> Result<()> {
         let domain = self.find_domain()?;
         self.report.domain = domain.to_string();
         self.domain = Some(domain.clone());
         self.has_external_users = !self.providers("user").is_empty();
         self.has_directory_vcards = self.uses_directory("vcard");
+        self.resolve_group_names(info.group_collation, &domain);
         self.begin_part(Part::Users);
         self.convert_accounts();
         self.convert_documents();
@@ -358,7 +385,7 @@ impl Openfire {
         self.convert_bookmarks(&domain);
         self.report.set_recording(true);
         self.messages.find_copies()?;
-        self.report_messages();
+        self.report_offline_limit();
         self.convert_settings(&domain);
         self.report.set_recording(true);
         let parts = &self.options.parts;

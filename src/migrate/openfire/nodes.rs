@@ -12,8 +12,9 @@ use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, from_name};
 use hearth_state::pubsub::{AccessModel, Affiliation, PublishModel, SendLast, Setting, UNLIMITED};
 use hearth_xml::ns;
 
-use super::Openfire;
+use super::{INTERNAL, Openfire};
 use crate::Part;
+use crate::report::Report;
 use crate::row::Row;
 
 pub(crate) const TABLES: [&str; 5] = [
@@ -32,7 +33,19 @@ const CURRENT: &str = "current";
 type Key = (String, String);
 
 #[derive(Default)]
-pub(crate) struct Nodes(BTreeMap<Key, SourceNode>);
+pub(crate) struct Nodes {
+    all: BTreeMap<Key, SourceNode>,
+    /// The numbers of the rows about root nodes, by table.
+    root_rows: BTreeMap<String, usize>,
+}
+
+pub(super) fn part_of(service: &str) -> Part {
+    if service == SERVICE {
+        Part::Rooms
+    } else {
+        Part::Users
+    }
+}
 
 #[derive(Default)]
 struct SourceNode {
@@ -46,15 +59,37 @@ struct SourceNode {
     /// Whether only the owner can read it.
     is_private: bool,
     /// The number of items that look like private storage elements, and of other items.
-    elements: u64,
-    items: u64,
+    elements: usize,
+    items: usize,
     /// Why the remaining items cannot be imported.
     item_errors: Vec<String>,
+    /// Why items are not valid as private storage elements, although they are valid items.
+    element_errors: Vec<String>,
+    /// The table of each affiliation or subscription that is invalid or grants nothing.
+    void_rows: Vec<String>,
     /// Its index among the imported nodes.
     index: Option<u64>,
 }
 
 impl SourceNode {
+    /// The numbers of the rows that the node is made of, without its items.
+    fn rows(&self) -> [(&'static str, usize); 4] {
+        [
+            (
+                "ofpubsubnode",
+                usize::from(self.exists || self.is_collection),
+            ),
+            ("ofpubsubnodegroups", self.groups.len()),
+            ("ofpubsubaffiliation", self.node.affiliations.len()),
+            ("ofpubsubsubscription", self.node.subscriptions.len()),
+        ]
+    }
+
+    fn report_loss(&self, report: &mut Report, label: &str, reason: &str) {
+        report.settle(&self.rows(), label, Some(reason));
+        report.lose("ofpubsubitem", self.items + self.elements, label, reason);
+    }
+
     /// Whether the node is only used for private storage, even if it is empty.
     fn is_storage(&self) -> bool {
         self.is_private && self.items == 0
@@ -83,9 +118,10 @@ impl Nodes {
         let key = (row.name("serviceid"), row.name("nodeid"));
         // The root node of an account or of the service. Contacts are subscribed to it.
         if key.1.is_empty() || key.0 == key.1 {
+            *self.root_rows.entry(table.to_owned()).or_default() += 1;
             return;
         }
-        let found = self.0.entry((key.0.to_owned(), key.1.to_owned()));
+        let found = self.all.entry((key.0.to_owned(), key.1.to_owned()));
         let found = found.or_default();
         let jid = Some(row.name("jid")).filter(|jid| BareJid::parse(jid).is_ok());
         let jid = jid.map(str::to_owned);
@@ -99,11 +135,17 @@ impl Nodes {
             "ofpubsubnode" => found.is_collection = true,
             "ofpubsubaffiliation" => {
                 let affiliation = from_name(&AFFILIATIONS, row.name("affiliation")).flatten();
-                found.node.affiliations.extend(jid.zip(affiliation));
+                match jid.zip(affiliation) {
+                    Some(entry) => found.node.affiliations.push(entry),
+                    None => found.void_rows.push(table.to_owned()),
+                }
             }
             "ofpubsubsubscription" => {
                 let subscription = from_name(&SUBSCRIPTIONS, row.name("state")).flatten();
-                found.node.subscriptions.extend(jid.zip(subscription));
+                match jid.zip(subscription) {
+                    Some(entry) => found.node.subscriptions.push(entry),
+                    None => found.void_rows.push(table.to_owned()),
+                }
             }
             "ofpubsubnodegroups" => found.groups.push(row.name("rostergroup").into()),
             "ofpubsubitem" if !check::is_node_name(row.name("id")) => {
@@ -117,6 +159,9 @@ impl Nodes {
                     };
                     match check::private(document) {
                         Ok(_) => found.elements += 1,
+                        Err(reason) if check::payload(row.name("payload")).is_ok() => {
+                            found.element_errors.push(reason.to_string())
+                        }
                         Err(reason) => found.item_errors.push(reason.to_string()),
                     }
                 }
@@ -131,7 +176,7 @@ impl Nodes {
 
     /// Takes the nodes to import, in index order.
     pub(crate) fn take(&mut self) -> Vec<Node> {
-        let all = self.0.values_mut().filter(|found| found.index.is_some());
+        let all = self.all.values_mut().filter(|found| found.index.is_some());
         all.map(|found| std::mem::take(&mut found.node)).collect()
     }
 }
@@ -191,21 +236,27 @@ impl Openfire {
     pub(super) fn convert_nodes(&mut self, domain: &Domain) {
         let mut nodes = std::mem::take(&mut self.nodes);
         let (mut number, mut elements, mut items, mut count) = (0, 0, 0, 0);
-        for ((host, name), found) in &mut nodes.0 {
-            let is_wanted = self.begin_part(match host == SERVICE {
-                true => Part::Rooms,
-                false => Part::Users,
-            });
+        for ((host, name), found) in &mut nodes.all {
+            let is_wanted = self.begin_part(part_of(host));
             let label = format!("{name} of {host}");
-            for reason in found.item_errors.drain(..) {
-                self.report.record_loss(&label, reason);
+            match found.holds_private_storage(name) {
+                true => found.item_errors.append(&mut found.element_errors),
+                false => found.items += found.element_errors.len(),
             }
+            for reason in found.item_errors.drain(..) {
+                self.report.lose("ofpubsubitem", 1, &label, reason);
+            }
+            for table in found.void_rows.drain(..) {
+                let reason = "an affiliation or subscription that is invalid or grants nothing";
+                self.report.lose(&table, 1, &label, reason);
+            }
+            let rows = found.rows();
             if !found.exists {
                 let reason = match found.is_collection {
                     true => "a collection node; only its leaf nodes are imported",
                     false => "data of a node that no longer exists",
                 };
-                self.report.record_loss(label, reason);
+                found.report_loss(&mut self.report, &label, reason);
                 continue;
             }
             found.node.name.clone_from(name);
@@ -213,8 +264,11 @@ impl Openfire {
                 let owner = BareJid::parse(host).ok();
                 let owner = owner.and_then(|owner| owner.local_user(domain));
                 let Some(owner) = owner.filter(|owner| self.is_known(owner)) else {
-                    self.report
-                        .record_loss(label, "published by a user without an account");
+                    found.report_loss(
+                        &mut self.report,
+                        &label,
+                        "published by a user without an account",
+                    );
                     found.exists = false;
                     continue;
                 };
@@ -225,9 +279,10 @@ impl Openfire {
             if !found.holds_private_storage(name) {
                 found.items += std::mem::take(&mut found.elements);
             }
-            if found.is_private && found.items + found.elements == 0 {
-                self.report.record_loss(&label, "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped");
-            }
+            let is_empty = found.is_private && found.items + found.elements == 0;
+            let reason = "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped";
+            self.report
+                .settle(&rows, &label, is_empty.then_some(reason));
             elements += if is_wanted { found.elements } else { 0 };
             if found.is_storage() || (found.items == 0 && found.elements > 0) {
                 continue;
@@ -244,10 +299,14 @@ impl Openfire {
             number += 1;
         }
         self.report.set_recording(true);
+        for (table, rows) in &nodes.root_rows {
+            self.report.lose_unnamed(table, *rows, INTERNAL);
+        }
         self.nodes = nodes;
-        self.report.count("elements of private storage", elements);
+        self.report
+            .count("elements of private storage", elements as u64);
         self.report.count("nodes of publish-subscribe", count);
-        self.report.count("published items", items);
+        self.report.count("published items", items as u64);
     }
 
     /// A service node is deleted with its last owner, so `admin` becomes the owner of a node that
@@ -273,7 +332,7 @@ impl Openfire {
             row.name("serviceid").to_owned(),
             row.name("nodeid").to_owned(),
         );
-        let found = self.nodes.0.get(&key).filter(|found| found.exists)?;
+        let found = self.nodes.all.get(&key).filter(|found| found.exists)?;
         if !check::is_node_name(row.name("id")) {
             return None;
         }

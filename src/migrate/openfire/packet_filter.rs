@@ -57,6 +57,7 @@ impl Openfire {
         let groups: HashSet<String> = self.after_accounts.iter().filter_map(Line::group).collect();
         let (mut rules, mut denied_later) = (Vec::new(), BTreeSet::new());
         for (index, row) in rows.iter().enumerate().rev() {
+            let subject = format!("Packet Filter rule {}", index + 1);
             let is_active = !row.is_set("disabled");
             let denies = is_active && class(row) != "Pass";
             let notes = match self.communication_rule(row, own, &groups) {
@@ -65,13 +66,15 @@ impl Openfire {
                     rules.push(ImportedRule::of(&rule, own));
                     notes
                 }
-                Err(reason) => vec![(reason, denies && reason != NO_ACCOUNT)],
+                Err(reason) => {
+                    self.report.lose("ofpfrules", 1, &subject, reason);
+                    vec![(reason, denies && reason != NO_ACCOUNT)]
+                }
             };
             for (reason, needs_decision) in notes {
-                let subject = format!("Packet Filter rule {}", index + 1);
                 match needs_decision && is_active {
-                    true => self.report.require_decision(subject, reason),
-                    false => self.report.record_loss(subject, reason),
+                    true => self.report.require_decision(&subject, reason),
+                    false => self.report.record_loss(&subject, reason),
                 }
             }
             denied_later.extend(denies.then(|| row.name("type")));
@@ -81,9 +84,11 @@ impl Openfire {
             let reason = format!(
                 "none is imported, so all contact is allowed: Hearth takes up to {MAX_RULES}, so use groups to shorten the list"
             );
+            self.report.lose_unnamed("ofpfrules", rules.len(), &reason);
             self.report
                 .require_decision(format!("{} Packet Filter rules", rules.len()), reason);
         } else if !rules.is_empty() {
+            self.report.imported("ofpfrules", rules.len());
             self.after_accounts
                 .push(Line::CommunicationRules(ImportedRules { rules }));
         }

@@ -88,6 +88,7 @@ impl Openfire {
     pub(super) fn admin_group(&self) -> Option<&str> {
         let (provider, default) = GROUP_ADMINS;
         let name = self.property(ADMIN_GROUP).unwrap_or(default);
+        let name = self.group_names.respelled(name).unwrap_or(name);
         self.uses("admin", provider).then_some(name)
     }
 
@@ -100,8 +101,7 @@ impl Openfire {
         let reason = format!(
             "ignored, because Openfire's provider.{kind}.className did not read this table"
         );
-        self.report
-            .record_loss(format!("{table} ({} rows)", rows.len()), reason);
+        self.report.lose_unnamed(table, rows.len(), &reason);
         Vec::new()
     }
 

@@ -18,6 +18,9 @@ use crate::row::{Row, sanitized};
 /// The columns of the room registration form, which are not imported.
 const REGISTRATION_COLUMNS: [&str; 5] = ["firstname", "lastname", "url", "email", "faqentry"];
 
+/// Affiliations, each with the table of its row.
+type Sourced = Vec<(&'static str, Affiliated)>;
+
 impl Openfire {
     pub(super) fn convert_rooms(&mut self, domain: &Domain) {
         let services = self.convert_services(domain);
@@ -30,7 +33,7 @@ impl Openfire {
                 service: services.name(row.name("serviceid")).to_owned(),
                 room: row.name("name").to_owned(),
             };
-            let mut affiliated = affiliations.remove(&id).unwrap_or_default();
+
             let label = format!("{}@{}", name.room, name.service);
             let reason = match check::address(&name, domain) {
                 Ok(address) if known.insert(address.jid()) => None,
@@ -38,10 +41,16 @@ impl Openfire {
                 Err(reason) => Some(reason.to_string()),
             };
             if let Some(reason) = reason {
-                self.report.record_loss(label, reason);
+                self.report.lose("ofmucroom", 1, label, reason);
                 continue;
             }
-            self.drop_bad_affiliations(&label, &groups, &mut affiliated);
+            let mut sourced = affiliations.remove(&id).unwrap_or_default();
+            self.drop_bad_affiliations(&label, &groups, &mut sourced);
+            let (mut rows, mut affiliated): (Vec<_>, Vec<_>) = sourced
+                .into_iter()
+                .map(|(table, one)| ((table, 1), one))
+                .unzip();
+            rows.push(("ofmucroom", 1));
             self.ensure_room_owner(&label, &mut affiliated, domain);
             let mut room = Room {
                 settings: settings(&row),
@@ -60,15 +69,21 @@ impl Openfire {
             match check::room(room.clone(), domain) {
                 Ok(definition) => {
                     self.report.count("rooms", 1);
+                    self.report.settle(&rows, &label, None);
                     self.messages.add_room(id, definition.address.jid());
                     self.after_accounts.push(Line::Room(Box::new(room)));
                 }
-                Err(reason) => self.report.record_loss(label, reason.to_string()),
+                Err(reason) => self.report.settle(&rows, &label, Some(&reason.to_string())),
             }
         }
-        if !affiliations.is_empty() {
+        for (table, _) in affiliations.values().flatten() {
             let what = format!("roles in {} rooms", affiliations.len());
-            self.report.record_loss(what, "these rooms no longer exist");
+            self.report.lose(
+                table,
+                1,
+                what,
+                "these rooms no longer exist, or are not imported",
+            );
         }
         for row in self.take("ofmucroomretiree") {
             let name = RoomName {
@@ -82,8 +97,13 @@ impl Openfire {
                 self.report.record_loss(&label, reason);
             }
             match check::address(&name, domain) {
-                Ok(_) => self.after_accounts.push(Line::Retired(name)),
-                Err(reason) => self.report.record_loss(label, reason.to_string()),
+                Ok(_) => {
+                    self.report.imported("ofmucroomretiree", 1);
+                    self.after_accounts.push(Line::Retired(name));
+                }
+                Err(reason) => self
+                    .report
+                    .lose("ofmucroomretiree", 1, label, reason.to_string()),
             }
         }
     }
@@ -110,44 +130,56 @@ impl Openfire {
         &mut self,
         room: &str,
         groups: &HashSet<String>,
-        affiliated: &mut Vec<Affiliated>,
+        affiliated: &mut Sourced,
     ) {
         let mut known = HashSet::new();
         let has_external = self.has_external_groups();
-        affiliated.retain(|one| {
+        affiliated.retain(|(table, one)| {
             let reason = match Jid::parse(&one.jid) {
                 Err(_) => "not a valid JID, so the affiliation is skipped",
                 Ok(jid) => match groupjid::decode(&jid) {
                     Some(group) if !has_external && !groups.contains(&group) => {
                         "a group that is not in this dump, so the affiliation is skipped"
                     }
-                    _ => return known.insert(jid.into_bare()),
+                    _ if known.insert(jid.bare.clone()) => return true,
+                    _ => "has several affiliations, of which one is kept",
                 },
             };
             self.report
-                .record_loss(format!("{} in {room}", one.jid), reason);
+                .lose(table, 1, format!("{} in {room}", one.jid), reason);
             false
         });
     }
 
     /// The affiliations by room ID.
-    fn affiliations(&mut self) -> HashMap<String, Vec<Affiliated>> {
-        let mut all = HashMap::<String, Vec<Affiliated>>::new();
+    fn affiliations(&mut self) -> HashMap<String, Sourced> {
+        let mut all = HashMap::<String, Sourced>::new();
         for mut row in self.take("ofmucaffiliation") {
             let affiliation = match row.number("affiliation") {
                 Some(10) => Affiliation::Owner,
                 Some(20) => Affiliation::Admin,
                 Some(30) => Affiliation::Member,
                 Some(40) => Affiliation::Outcast,
-                _ => continue,
+                _ => {
+                    self.report.lose(
+                        "ofmucaffiliation",
+                        1,
+                        row.name("jid"),
+                        "an affiliation that is unknown or grants nothing",
+                    );
+                    continue;
+                }
             };
             let (jid, nickname) = (row.take("jid").unwrap_or_default(), None);
             let room = all.entry(row.name("roomid").to_owned()).or_default();
-            room.push(Affiliated {
-                jid,
-                affiliation,
-                nickname,
-            });
+            room.push((
+                "ofmucaffiliation",
+                Affiliated {
+                    jid,
+                    affiliation,
+                    nickname,
+                },
+            ));
         }
         for mut row in self.take("ofmucmember") {
             if REGISTRATION_COLUMNS
@@ -160,14 +192,17 @@ impl Openfire {
             let (jid, nickname) = (row.take("jid").unwrap_or_default(), row.take("nickname"));
             let affiliation = Affiliation::Member;
             let room = all.entry(row.name("roomid").to_owned()).or_default();
-            room.push(Affiliated {
-                jid,
-                affiliation,
-                nickname,
-            });
+            room.push((
+                "ofmucmember",
+                Affiliated {
+                    jid,
+                    affiliation,
+                    nickname,
+                },
+            ));
         }
         for room in all.values_mut() {
-            let rank = |one: &Affiliated| {
+            let rank = |(_, one): &(&str, Affiliated)| {
                 Affiliation::ALL
                     .iter()
                     .position(|known| *known == one.affiliation)

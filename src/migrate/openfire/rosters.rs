@@ -18,11 +18,17 @@ pub(crate) struct Contacts {
     lists: BTreeMap<String, Vec<(i64, Entry)>>,
     /// The rank and name of each roster group, by roster item id.
     groups: HashMap<i64, Vec<(i64, String)>>,
+    /// The number of items that are marked as removed.
+    removed: usize,
+    /// The number of roster groups without an item id or a name.
+    damaged_groups: usize,
 }
 
-enum Entry {
-    Contact(Contact),
-    Request(String, String),
+/// One row: a roster item, a pending request with its stanza, or both.
+struct Entry {
+    contact: Contact,
+    is_item: bool,
+    request: Option<String>,
 }
 
 impl Contacts {
@@ -35,18 +41,17 @@ impl Contacts {
             1 => Subscription::To,
             2 => Subscription::From,
             3 => Subscription::Both,
-            _ => return, // the item was removed
+            _ => {
+                self.removed += 1;
+                return;
+            }
         };
         let owner = row.take("username").unwrap_or_default();
         let jid = row.take("jid").unwrap_or_default();
         let list = self.lists.entry(owner).or_default();
-        if pending_in && !subscription.has_from() {
-            let stanza = row.take("stanza").unwrap_or_default();
-            list.push((id, Entry::Request(jid.clone(), stanza)));
-            if !pending_out && subscription == Subscription::None {
-                return; // only a pending request, not a roster item
-            }
-        }
+        let is_request = pending_in && !subscription.has_from();
+        let request = is_request.then(|| row.take("stanza").unwrap_or_default());
+        let is_item = !is_request || pending_out || subscription != Subscription::None;
         let contact = Contact {
             jid,
             nickname: row.text("nick").map(|nick| sanitized(nick, NICKNAME_MAX)),
@@ -55,7 +60,14 @@ impl Contacts {
             asked: pending_out,
             approved: false,
         };
-        list.push((id, Entry::Contact(contact)));
+        list.push((
+            id,
+            Entry {
+                contact,
+                is_item,
+                request,
+            },
+        ));
     }
 
     pub(crate) fn record_group(&mut self, row: &Row) {
@@ -64,81 +76,121 @@ impl Contacts {
         if let (Some(id), Some(group)) = (id, group.map(|name| sanitized(name, NICKNAME_MAX))) {
             let groups = self.groups.entry(id).or_default();
             groups.push((rank.unwrap_or_default(), group));
+        } else {
+            self.damaged_groups += 1;
         }
     }
 }
 
 impl Openfire {
     pub(super) fn convert_rosters(&mut self, domain: &Domain) {
-        let Contacts { lists, mut groups } = std::mem::take(&mut self.contacts);
-        let mut rosters = BTreeMap::<Localpart, Roster>::new();
+        let Contacts {
+            lists,
+            mut groups,
+            removed,
+            damaged_groups,
+        } = std::mem::take(&mut self.contacts);
+        self.report
+            .lose_unnamed("ofroster", removed, "contacts that had been removed");
+        let mut rosters = BTreeMap::<Localpart, Vec<(i64, Entry)>>::new();
         for (owner, entries) in lists {
-            let Some(name) = self.owner(&owner, "contacts") else {
-                continue;
-            };
-            let roster = rosters.entry(name.clone()).or_insert_with(|| Roster {
+            if let Some(name) = self.owner("ofroster", entries.len(), &owner, "contacts") {
+                rosters.entry(name).or_default().extend(entries);
+            }
+        }
+        for (name, entries) in rosters {
+            let mut roster = Roster {
                 username: name.to_string(),
                 ..Roster::default()
-            });
-            for (id, entry) in entries {
-                match entry {
-                    Entry::Request(from, stanza) => roster.requests.push((from, stanza)),
-                    Entry::Contact(mut contact) => {
-                        let mut own = groups.remove(&id).unwrap_or_default();
-                        own.sort();
-                        contact.groups = own.into_iter().map(|(_, group)| group).collect();
-                        roster.contacts.push(contact);
-                    }
+            };
+            let (mut known, mut rows) = (HashSet::new(), 0);
+            for (
+                id,
+                Entry {
+                    mut contact,
+                    is_item,
+                    request,
+                },
+            ) in entries
+            {
+                let label = || format!("{} of {name}", contact.jid);
+                let Ok(jid) = BareJid::parse(&contact.jid) else {
+                    self.report.lose(
+                        "ofroster",
+                        1,
+                        label(),
+                        "not a valid JID, so the contact is skipped",
+                    );
+                    continue;
+                };
+                roster
+                    .requests
+                    .extend(request.map(|stanza| (contact.jid.clone(), stanza)));
+                if is_item && !known.insert(jid.clone()) {
+                    self.report.lose(
+                        "ofroster",
+                        1,
+                        label(),
+                        "a duplicate roster item; the first entry is kept",
+                    );
+                    continue;
+                }
+                rows += 1;
+                if is_item {
+                    self.report_remote_contact(jid.domain(), domain);
+                    let mut own = groups.remove(&id).unwrap_or_default();
+                    own.sort();
+                    contact.groups = own.into_iter().map(|(_, group)| group).collect();
+                    roster.contacts.push(contact);
                 }
             }
+            self.push_roster(roster, rows);
         }
-        for (name, mut roster) in rosters {
-            self.drop_bad_contacts(&name, &mut roster, domain);
-            if let Err(reason) = check::roster(roster.clone()) {
-                self.report.record_loss(
-                    name.to_string(),
-                    format!("the roster cannot be imported: {reason}"),
-                );
-                continue;
-            }
-            self.report.count("contacts", roster.contacts.len() as u64);
-            self.report
-                .count("requests of contacts", roster.requests.len() as u64);
-            self.after_accounts.push(Line::Roster(roster));
-        }
+        let unused = damaged_groups + groups.values().map(Vec::len).sum::<usize>();
+        self.report.lose_unnamed(
+            "ofrostergroups",
+            unused,
+            "are damaged, or belong to contacts that are not imported",
+        );
     }
 
-    /// Drops invalid and duplicate entries, so that one of them does not fail the whole roster.
-    fn drop_bad_contacts(&mut self, owner: &str, roster: &mut Roster, domain: &Domain) {
-        let report = &mut self.report;
-        let mut known = HashSet::new();
-        roster.contacts.retain(|contact| match BareJid::parse(&contact.jid) {
-            Ok(jid) => {
-                if !known.insert(jid.clone()) {
-                    let contact = format!("{} of {owner}", contact.jid);
-                    report.record_loss(contact, "a duplicate roster item; the first entry is kept");
-                    return false;
-                }
-                let other = jid.domain();
-                let is_local = other == domain.as_str() || other.ends_with(&format!(".{domain}"));
-                if !is_local {
-                    report.record_loss(other, "contacts on this server are imported, but can be reached only once federation is on and allows the domain");
-                }
-                true
+    fn push_roster(&mut self, roster: Roster, rows: usize) {
+        let groups: usize = roster.contacts.iter().map(|one| one.groups.len()).sum();
+        let kept: usize = match check::roster(roster.clone()) {
+            Ok(checked) => checked
+                .contacts
+                .iter()
+                .map(|(_, one)| one.groups.len())
+                .sum(),
+            Err(reason) => {
+                let reason = format!("the roster cannot be imported: {reason}");
+                self.report.settle(
+                    &[("ofroster", rows), ("ofrostergroups", groups)],
+                    &roster.username,
+                    Some(&reason),
+                );
+                return;
             }
-            Err(_) => {
-                let contact = format!("{} of {owner}", contact.jid);
-                report.record_loss(contact, "not a valid JID, so the contact is skipped");
-                false
-            }
-        });
-        roster.requests.retain(|(from, _)| {
-            let is_valid = BareJid::parse(from).is_ok();
-            if !is_valid {
-                let request = format!("{from} to {owner}");
-                report.record_loss(request, "not a valid JID, so the request is skipped");
-            }
-            is_valid
-        });
+        };
+        let reason = "has a contact with blank, repeated or too many groups, which are left out";
+        self.report.lose(
+            "ofrostergroups",
+            groups.saturating_sub(kept),
+            &roster.username,
+            reason,
+        );
+        self.report.imported("ofrostergroups", kept);
+        self.report.imported("ofroster", rows);
+        self.report.count("contacts", roster.contacts.len() as u64);
+        self.report
+            .count("requests of contacts", roster.requests.len() as u64);
+        self.after_accounts.push(Line::Roster(roster));
+    }
+
+    fn report_remote_contact(&mut self, other: &str, own: &Domain) {
+        if other != own.as_str() && !other.ends_with(&format!(".{own}")) {
+            let reason = "contacts on this server are imported, but can be reached only once federation is on and allows the domain";
+            self.report.record_loss(other, reason);
+        }
     }
 }

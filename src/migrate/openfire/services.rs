@@ -20,6 +20,13 @@ const GLOBAL_SETTINGS: [&str; 5] = [
     "room.retireOnDeletion",
 ];
 
+/// Settings of a service that hide something from users, with the value that does.
+const RESTRICTIONS: [(&str, &str); 3] = [
+    ("history.type", "none"),
+    ("discover.membersOnly", "false"),
+    ("enabled", "false"),
+];
+
 /// Service names by service ID.
 pub(crate) struct Services(HashMap<String, String>);
 
@@ -50,9 +57,13 @@ impl Openfire {
             match check::service(service.clone(), domain) {
                 Ok((address, _)) => {
                     self.messages.services.insert(address.to_string());
+                    self.report.imported("ofmucservice", 1);
                     self.before_accounts.push(Line::Service(service));
                 }
-                Err(reason) => self.report.record_loss(service.name, reason.to_string()),
+                Err(reason) => {
+                    self.report
+                        .lose("ofmucservice", 1, service.name, reason.to_string())
+                }
             }
         }
         let services = Services(services);
@@ -72,16 +83,21 @@ impl Openfire {
                     replaces: false,
                 }));
                 self.report.count("properties", 1);
+                self.report.imported("ofmucserviceprop", 1);
                 continue;
             }
             let what = format!("{name} of {}", services.name(id));
             if GLOBAL_SETTINGS.contains(&name.as_str()) {
                 let reason = "all chat services in Hearth follow the rules of Openfire's first service for who creates and administers rooms";
+                self.report.lose("ofmucserviceprop", 1, &what, reason);
                 self.report.require_decision(what, reason);
                 continue;
             }
             let reason = "a setting of one chat service is not imported: in Hearth all services share their settings";
-            self.report.record_loss(what, reason);
+            if RESTRICTIONS.contains(&(name.as_str(), row.name("propvalue"))) {
+                self.report.require_decision(&what, reason);
+            }
+            self.report.lose("ofmucserviceprop", 1, what, reason);
         }
     }
 }

@@ -51,16 +51,11 @@ const INTERNAL_PREFIXES: [&str; 27] = [
 /// The prefix of the LDAP properties.
 const DIRECTORY: &str = "ldap.";
 /// Client features that Hearth lacks or configures differently: the property prefix, the feature, and the consequence.
-const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 7] = [
+const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 6] = [
     (
         "pf.",
         "rejection texts of the Packet Filter plugin",
         "have no effect: the sender gets Hearth's own error",
-    ),
-    (
-        "packetfilter.autocreate.",
-        "automatic rules of the Packet Filter plugin",
-        "Hearth creates no communication rules for new shared groups",
     ),
     (
         "xmpp.httpbind.",
@@ -87,6 +82,15 @@ const MISSING_CLIENT_FEATURES: [(&str, &str, &str); 7] = [
 /// The legacy list of administrators, with local usernames instead of JIDs.
 const OLD_ADMINS: &str = "admin.authorizedUsernames";
 
+/// Properties that are imported in another form: as the domain, administrators, passwords and secrets.
+const CONVERTED: [&str; 5] = [
+    "xmpp.domain",
+    ADMINS,
+    OLD_ADMINS,
+    "passwordKey",
+    components::DEFAULT_SECRET,
+];
+
 fn is_internal(name: &str) -> bool {
     INTERNAL_PREFIXES.iter().any(|own| {
         let rest = name.strip_prefix(own);
@@ -102,7 +106,7 @@ impl Openfire {
         self.report_unsupported();
         self.apply_registration_defaults();
         self.report_guests();
-        self.report_monitoring();
+        self.report_restrictions();
         let opener = SecretDecryptor::for_properties(self.options.security.as_ref());
         self.convert_components(domain, &opener);
         self.convert_federation();
@@ -116,30 +120,34 @@ impl Openfire {
             let key = row.take("name").unwrap_or_default();
             let is_access = API_ACCESS_PROPERTIES.contains(&key.as_str());
             has_secret |= key == API_ACCESS_PROPERTIES[0];
-            if (is_access && !self.options.api_access) || (is_internal(&key) && !is_access) {
-                continue;
-            }
-            if key.starts_with(DIRECTORY) && !self.used_directory_setting(&key) {
+            if let Some(reason) = self.skip_reason(&key) {
+                let loss = (!CONVERTED.contains(&key.as_str())).then_some(reason);
+                self.report.settle(&[("ofproperty", 1)], &key, loss);
                 continue;
             }
             if canonical_key(&key) == LDAP_ALLOW_PLAINTEXT.key {
                 let reason = "had no effect in Openfire, and is not imported: set it yourself if you accept LDAP without TLS";
-                self.report.record_loss(key, reason);
+                self.report.lose("ofproperty", 1, key, reason);
                 continue;
             }
             let Some(value) = value(row, &opener) else {
-                self.report
-                    .record_loss(key, "is an encrypted property that cannot be read");
+                self.report.lose(
+                    "ofproperty",
+                    1,
+                    key,
+                    "is an encrypted property that cannot be read",
+                );
                 continue;
             };
             if key.chars().count() > MAX_KEY_CHARS || value.chars().count() > MAX_VALUE_CHARS {
                 self.report
-                    .record_loss(key, "is a property that is too long");
+                    .lose("ofproperty", 1, key, "is a property that is too long");
                 continue;
             }
             if archiving::report_property(&mut self.report, &key, &value) {
                 self.report_invalid(&key, &value);
                 count += 1;
+                self.report.imported("ofproperty", 1);
             }
             let replaces = is_access;
             let property = Property {
@@ -161,6 +169,19 @@ impl Openfire {
         if has_secret && !self.options.api_access {
             let reason = "API clients need the new secret; with --api-access, or its checkbox in the console, they can keep the old one";
             self.report.record_loss("the REST API", reason);
+        }
+    }
+
+    /// Why a property is not stored in the cluster, whatever its value.
+    fn skip_reason(&self, key: &str) -> Option<&'static str> {
+        if API_ACCESS_PROPERTIES.contains(&key) {
+            (!self.options.api_access).then_some("imported only with --api-access")
+        } else if key.starts_with(DIRECTORY) {
+            (!self.used_directory_setting(key))
+                .then_some("an LDAP setting that Openfire did not use")
+        } else {
+            is_internal(key)
+                .then_some("a setting of Openfire itself or of a plugin, which is not imported")
         }
     }
 
@@ -190,7 +211,7 @@ impl Openfire {
             let reason = "is not in the dump, or cannot be read: pass Openfire's conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
             let remedy = Remedy {
                 key: LDAP_ADMIN_PASSWORD.key,
-                accepts: |password| !password.is_empty(),
+                value: None,
             };
             self.report.require_decision_unless(
                 remedy,
@@ -262,11 +283,7 @@ impl Openfire {
     /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
     fn report_missing_features(&mut self, domain: &Domain) {
         self.report_unsupported_providers(domain);
-        if let Some(entries) = self.report.counts.remove("entries of the audit log") {
-            let reason = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
-            self.report
-                .record_loss(format!("{entries} audit log entries"), reason);
-        }
+
         for (start, what, reason) in MISSING_CLIENT_FEATURES {
             let mut rows = self.rows("ofproperty").iter();
             if rows.any(|row| row.name("name").starts_with(start)) {

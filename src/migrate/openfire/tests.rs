@@ -5,7 +5,7 @@ use std::io::Write;
 use hearth_service::import::ImportResult;
 use hearth_service::import::line::{Line, Property};
 
-use crate::{Batch, Dump, Options};
+use crate::{Batch, Dump, Options, Part, Parts, Report};
 
 /// The first line of each table names its columns.
 const TABLES: [(&str, &str); 8] = [
@@ -68,6 +68,7 @@ fn write_dump(more: &[(&str, &str)]) -> tempfile::NamedTempFile {
 fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
     let file = write_dump(more);
     let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+    assert_balanced(&dump.report);
     let (report, mut lines) = (dump.report.to_string(), Vec::new());
     let mut take = |line| {
         lines.push(line);
@@ -75,6 +76,10 @@ fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
     };
     dump.emit(&|file| Box::new(file), &mut take).unwrap();
     (report, lines)
+}
+
+fn assert_balanced(report: &Report) {
+    assert!(!report.to_string().contains("do not add up"), "{report}");
 }
 
 fn assert_reports(report: &str, texts: &[&str]) {
@@ -336,6 +341,7 @@ fn import_rooms(
         ),
     ]);
     let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+    assert_balanced(&dump.report);
     let (report, former_id) = (dump.report.to_string(), dump.former_id);
     let (mut times, mut has_former_id) = (Vec::new(), false);
     let mut send = |batch: Batch| {
@@ -397,4 +403,188 @@ fn each_message_of_a_deleted_room_is_reported_once() {
         &report,
         &["3 messages: were sent in rooms that no longer exist"],
     );
+}
+
+#[test]
+fn a_row_without_exactly_one_outcome_needs_a_decision() {
+    for imported in 0..3 {
+        let mut report = Report::default();
+        report.read_row("ofuser");
+        report.imported("ofuser", imported);
+        report.check_balance();
+        assert_eq!(report.is_undecided(), imported != 1);
+    }
+}
+
+/// Every combination of the values, which are given as `column=one|other`.
+fn combinations(columns: &str) -> (String, String) {
+    let (names, values): (Vec<_>, Vec<_>) = columns
+        .split(';')
+        .map(|one| one.split_once('=').unwrap())
+        .unzip();
+    let mut rows = vec![String::new()];
+    for choices in values {
+        rows = rows
+            .iter()
+            .flat_map(|row| choices.split('|').map(move |one| format!("{row}\t{one}")))
+            .collect();
+    }
+    (
+        names.join(", "),
+        Vec::from_iter(rows.iter().map(|row| &row[1..])).join("\n"),
+    )
+}
+
+#[test]
+fn valid_damaged_and_orphaned_rows_add_up_in_every_table_and_part() {
+    let (user, jid) = (
+        "username=ann|Ann|gone|a b",
+        "jid=ann@example.org|Ann@example.org|@",
+    );
+    let node = "serviceid=pubsub|ann@example.org|gone@example.org;nodeid=|news";
+    let tables = [
+("ofuserprop", format!("{user};name=|a")),
+("ofuserscram", format!("{user};mechanism=SCRAM-SHA-1|other")),
+("ofuserflag", format!("{user};name=lockout|other;endtime=0|1;starttime=0|9999999999999")),
+("ofpresence", format!("{user};offlinedate=0|1")),
+("ofprivacylist", format!("{user};name=|a;list=<list/>|<")),
+("ofvcard", format!("{user}|lobby@conference.example.org|a@b;vcard=<vCard/>|<")),
+("ofprivate", format!("{user};privatedata=<a xmlns='b'/>|<a/>")),
+("ofroster", format!("rosterid=1|2;{user};{jid};sub=-1|0|1;recv=0|1")),
+("ofrostergroups", "rosterid=1|9|;rank=0|1;groupname=|a".into()),
+("ofgroup", "description=a;groupname=sales|".into()),
+("ofgroupuser", format!("groupname=sales||gone;{user};administrator=0|1")),
+("ofgroupprop", "groupname=sales||gone;name=a|sharedRoster.groupList".into()),
+("ofmucmember", format!("roomid=1|9;{jid}")),
+("ofmucroomretiree", "serviceid=1;name=old|a b".into()),
+("ofmucserviceprop", "serviceid=1|2;name=create.anyone|a".into()),
+("ofbookmark", "bookmarkid=1|2;bookmarktype=url|group_chat;bookmarkvalue=a@b.example|a".into()),
+("ofbookmarkperm", "bookmarkid=1|9;bookmarktype=0|1;name=ann|sales".into()),
+("ofbookmarkprop", "bookmarkid=1|9;name=autojoin|a;propvalue=true|false".into()),
+("ofpfrules", "rulef=Drop|a;sourcetype=Any|User;desttype=Any".into()),
+("ofextcomponentconf", "subdomain=irc;permission=allowed|blocked;secret=|a".into()),
+("ofremoteserverconf", "xmppdomain=b.example|@;permission=allowed".into()),
+("ofpubsubnode", format!("{node};leaf=1")),
+("ofpubsubaffiliation", format!("{node}|gone;{jid};affiliation=owner|none")),
+("ofpubsubsubscription", format!("{node}|gone;{jid};state=subscribed|none")),
+("ofpubsubitem", format!("{node}|gone;id=|1|current;payload=<a xmlns='b'/>|<a/>|<")),
+("ofmessagearchive", "fromjid=example.org|@;tojid=ann@example.org|gone@conference.example.org;sentdate=0|4;body=|waits".into()),
+];
+    let texts = tables.map(|(table, columns)| {
+        let (names, rows) = combinations(&columns);
+        (table, format!("{names}\n{rows}"))
+    });
+    let file = write_dump(
+        &texts
+            .each_ref()
+            .map(|(table, text)| (*table, text.as_str())),
+    );
+    let report = |without: &[Part]| {
+        let options = Options {
+            parts: Parts::new(&[], without),
+            ..Options::default()
+        };
+        Dump::read(file.path(), options, &|file| Box::new(file))
+            .unwrap()
+            .report
+    };
+    for (part, _) in Part::ALL {
+        assert_balanced(&report(&[part]));
+    }
+    assert_balanced(&report(&[]));
+    assert_reports(
+        &report(&[]).to_string(),
+        &[
+            "16 ofmessagearchive: 0 imported, 1 duplicate, 15 skipped",
+            "3 ofoffline: 1 imported, 2 skipped",
+        ],
+    );
+    assert_reports(
+        &report(&[Part::Messages]).to_string(),
+        &["3 ofoffline: 0 imported, 3 excluded"],
+    );
+}
+
+#[test]
+fn restrictions_are_decisions_whether_stored_or_defaults() {
+    let (chats, rooms) = (
+        "conversation.messageArchiving",
+        "conversation.roomArchiving",
+    );
+    let addresses = "plugin.restapi.allowedIPs";
+    for (more, expected) in [
+        (("ofversion", "other\t1"), vec![chats]),
+        (("ofversion", "monitoring\t9"), vec![rooms, chats]),
+        (("ofversion", "monitoring\t10"), vec![rooms]),
+        (
+            ("ofversion", "packetfilter\t2"),
+            vec!["automatic rules of the Packet Filter plugin", chats],
+        ),
+        (
+            ("ofproperty", "conversation.messageArchiving\tfalse"),
+            vec![],
+        ),
+        (
+            ("ofproperty", "plugin.restapi.allowedIPs\t192.0.2.1"),
+            vec![addresses, chats],
+        ),
+    ] {
+        let file = write_dump(&[more]);
+        let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+        let report = dump.report.to_json();
+        let notes = report["decideFirst"].as_array().unwrap().iter();
+        assert_eq!(
+            Vec::from_iter(notes.map(|note| note["what"][0].as_str().unwrap())),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_restriction_that_the_cluster_has_needs_no_decision() {
+    let file = write_dump(&[("ofversion", "monitoring\t10")]);
+    let mut dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+    for records in [false, true] {
+        dump.report
+            .apply_remedies(|key| (key == "conversation.recordAll").then(|| records.to_string()));
+        assert_eq!(dump.report.is_undecided(), !records);
+    }
+}
+
+#[test]
+fn group_names_resolve_by_the_collation_of_the_source() {
+    for (header, column, table, members) in [
+        ("MySQL", "", "", 3),
+        ("MySQL", "", "COLLATE=utf8mb4_0900_as_ci", 2),
+        (
+            "MySQL",
+            "COLLATE utf8mb4_bin",
+            "COLLATE=utf8mb4_general_ci",
+            1,
+        ),
+        ("[dbo].", "", "", 2),
+        ("PostgreSQL database", "", "", 1),
+    ] {
+        let mut file = tempfile::NamedTempFile::new().unwrap();
+        writeln!(file, "-- {header}\n\
+             CREATE TABLE ofGroup (groupName varchar(50) {column}, description text) {table};\n\
+             INSERT INTO ofGroup VALUES ('Élèves', ''), ('A', ''), ('a', '');\n\
+             INSERT INTO ofProperty (name, propValue) VALUES ('xmpp.domain', 'example.org');\n\
+             INSERT INTO ofGroupUser (groupName, username) VALUES ('Élèves', 'a'), ('élèves', 'b'), ('eleves', 'c');\n\
+             INSERT INTO ofPfRules (rulef, sourcetype, fromjid, desttype) VALUES ('Drop', 'Group', 'élèves', 'Any');\n\
+             INSERT INTO ofBookmark (bookmarkID, bookmarkType, bookmarkValue) VALUES (1, 'group_chat', 'a@b.example');\n\
+             INSERT INTO ofBookmarkPerm (bookmarkID, bookmarkType, name) VALUES (1, 1, 'élèves');").unwrap();
+        let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+        let report = dump.report.to_string();
+        assert_reports(
+            &report,
+            &[
+                &format!("3 ofgroupuser: {members} imported"),
+                "A and a: are separate groups",
+            ],
+        );
+        for note in ["its group does not exist", "there is no such group"] {
+            assert_eq!(report.contains(note), members == 1, "{report}");
+        }
+    }
 }

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use hearth_service::import::line::{Line, Property};
 use hearth_service::properties::{
-    ALL, ARCHIVE_CHATS, CORS_ORIGINS, GUESTS_ENABLED, LDAP_ALLOW_PLAINTEXT, LDAP_START_TLS,
-    PASSWORD_CHANGE, REGISTRATION, is_origin,
+    ALL, CORS_ORIGINS, GUESTS_ENABLED, LDAP_ALLOW_PLAINTEXT, LDAP_START_TLS, PASSWORD_CHANGE,
+    REGISTRATION, is_origin,
 };
 
 use super::{Openfire, components, federation};
@@ -14,7 +14,7 @@ use crate::report::Remedy;
 
 /// The values of a setting that make a difference.
 #[derive(Clone, Copy)]
-enum When {
+pub(super) enum When {
     Set,
     Is(&'static str),
     IsNot(&'static str),
@@ -22,11 +22,13 @@ enum When {
 
 use When::{Is, IsNot, Set};
 
-const ON: When = Is("true");
-const OFF: When = Is("false");
+pub(super) const ON: When = Is("true");
+pub(super) const OFF: When = Is("false");
 
 const MECHANISMS: &str = "Hearth offers PLAIN and SCRAM regardless of this setting, and has no Kerberos (GSSAPI) single sign-on: every user needs a password";
 const ADDRESSES: &str = "Hearth does not restrict logins by IP address: use a firewall";
+const HTTP_ADDRESSES: &str =
+    "is not imported: restrict addresses with plugin.restapi.allowedIPs, or with a firewall";
 const LISTENERS: &str = "Hearth's listeners are configured in the [xmpp] section of hearth.toml";
 pub(super) const WEB_LISTENERS: &str = "Hearth opens ports for BOSH, such as 7070 and 7443, only if [web] listen or tls_listen is set in hearth.toml; of the httpbind properties, only httpbind.enabled and httpbind.CORS.* take effect";
 const OFFLINE: &str = "Hearth always stores messages for offline users";
@@ -54,6 +56,20 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     ),
     ("xmpp.client.login.allowed", Set, ADDRESSES),
     ("xmpp.client.login.blocked", Set, ADDRESSES),
+    ("xmpp.client.login.allowedAnonym", Set, ADDRESSES),
+    ("adminConsole.access.ip-allowlist", Set, HTTP_ADDRESSES),
+    ("adminConsole.access.ip-blocklist", Set, HTTP_ADDRESSES),
+    ("plugin.userservice.allowedIPs", Set, HTTP_ADDRESSES),
+    (
+        "xmpp.muc.allowpm.blockall",
+        ON,
+        "has no effect: each room's allowPM decides about private messages",
+    ),
+    (
+        "xmpp.offline.autoclean.enabled",
+        ON,
+        "has no effect: Hearth's own retention applies to offline messages",
+    ),
     (
         "xmpp.client.cert.policy",
         IsNot("disabled"),
@@ -169,7 +185,7 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
 ];
 
 impl When {
-    fn matches(self, value: &str) -> bool {
+    pub(super) fn matches(self, value: &str) -> bool {
         let value = value.trim();
         match self {
             _ if value.is_empty() => false,
@@ -192,38 +208,25 @@ fn is_loopback(host: &str) -> bool {
 }
 
 impl Openfire {
-    /// Whether the property, or an element of it if it is a list, has such a value.
-    fn has_setting(&self, key: &str, when: When) -> bool {
-        self.rows("ofproperty").iter().any(|row| {
-            let rest = row.name("name").strip_prefix(key);
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-                && when.matches(row.name("propvalue"))
-        })
+    /// Whether the property, or an element of it if it is a list, has such a value, stored or by default.
+    pub(super) fn has_setting(&self, key: &str, when: When) -> bool {
+        let mut values = self
+            .stored_values(key)
+            .into_iter()
+            .chain(self.applied_default(key));
+        values.any(|value| when.matches(value))
     }
 
     pub(super) fn report_unsupported(&mut self) {
         for (key, when, reason) in UNSUPPORTED {
             let was_used = !key.starts_with("ldap.") || self.used_directory_setting(key);
             if was_used && self.has_setting(key, *when) {
-                self.report.require_decision(*key, *reason);
+                // A feature that is merely on by default restricts nobody, and may never have been used.
+                match self.applied_default(key) {
+                    Some("true") => self.report.record_loss(*key, *reason),
+                    _ => self.report.require_decision(*key, *reason),
+                }
             }
-        }
-    }
-
-    /// The Monitoring plugin could record more than Hearth does with the same settings.
-    pub(super) fn report_monitoring(&mut self) {
-        let (metadata, rooms) = (
-            "conversation.metadataArchiving",
-            "conversation.roomArchiving",
-        );
-        if self.has_setting(ARCHIVE_CHATS.key, OFF) && !self.has_setting(metadata, OFF) {
-            let reason =
-                "Hearth keeps no record of who talked to whom in chats that are not archived";
-            self.report.record_loss(metadata, reason);
-        }
-        if self.has_setting(rooms, ON) {
-            let reason = "has no effect: Hearth archives only the rooms whose logEnabled is set";
-            self.report.record_loss(rooms, reason);
         }
     }
 
@@ -238,7 +241,7 @@ impl Openfire {
     /// Two properties default to on in Openfire and to off in Hearth, and a dump has no defaults.
     /// Users can go on changing their passwords, but an import never opens registration.
     pub(super) fn apply_registration_defaults(&mut self) {
-        if self.property(PASSWORD_CHANGE.key).is_none() && self.uses_database("auth") {
+        if self.applied_default(PASSWORD_CHANGE.key) == Some("true") && self.uses_database("auth") {
             self.report.count("properties", 1);
             self.final_lines.push(Line::Property(Property {
                 key: PASSWORD_CHANGE.key.to_owned(),
@@ -246,7 +249,7 @@ impl Openfire {
                 replaces: false,
             }));
         }
-        if self.property(REGISTRATION.key).is_none() && self.uses_database("user") {
+        if self.applied_default(REGISTRATION.key) == Some("true") && self.uses_database("user") {
             let reason = "on by default in Openfire, but off in Hearth: set it to true if clients should still register accounts";
             self.report.record_loss(REGISTRATION.key, reason);
         }
@@ -283,7 +286,7 @@ impl Openfire {
             for key in [LDAP_START_TLS.key, LDAP_ALLOW_PLAINTEXT.key] {
                 let remedy = Remedy {
                     key,
-                    accepts: |value| value.eq_ignore_ascii_case("true"),
+                    value: Some(true.to_string()),
                 };
                 self.report
                     .require_decision_unless(remedy, "ldap.sslEnabled", reason);

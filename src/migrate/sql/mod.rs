@@ -5,6 +5,7 @@
 //! their rows is an error rather than skipped.
 
 mod charset;
+mod collation;
 mod copy;
 mod dialect;
 mod scanner;
@@ -16,6 +17,7 @@ use std::collections::{HashMap, HashSet};
 use std::io::Read;
 use std::rc::Rc;
 
+pub(crate) use collation::Collation;
 pub(crate) use dialect::Dialect;
 use scanner::{Scanner, Token};
 
@@ -40,6 +42,7 @@ pub(crate) struct DumpInfo {
     /// The dump's character set, if it cannot represent all characters of the tables. Those were
     /// replaced with question marks.
     pub lossy_charset: Option<String>,
+    pub group_collation: Collation,
 }
 
 /// The table that identifies an Openfire database.
@@ -70,6 +73,8 @@ struct Dump<'s, R, S> {
     location: Option<String>,
     /// The character sets of the tables.
     charsets: HashSet<String>,
+    /// The collation of `ofGroup.groupName`, or else of its table.
+    group_collation: Option<String>,
 }
 
 /// Reads a dump. `is_mysql` says whether a backslash in a string is an escape.
@@ -84,6 +89,7 @@ pub(crate) fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> R
         database: String::new(),
         location: None,
         charsets: HashSet::new(),
+        group_collation: None,
     };
     while dump.statement()? {}
     let comments = dump.scanner.markers;
@@ -96,6 +102,7 @@ pub(crate) fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> R
             true => dump.scanner.charset.narrow(&dump.charsets),
             false => None,
         },
+        group_collation: Collation::new(dump.scanner.dialect, dump.group_collation.as_deref()),
         tables: dump.columns.into_keys().collect(),
     })
 }
@@ -281,8 +288,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             name = self.name()?;
         }
         let table = self.table(&name)?;
-        let (mut columns, mut depth, mut is_first) = (Vec::new(), 0, false);
-        let mut is_charset = false;
+        let (mut columns, mut depth, mut is_first) = (Vec::<String>::new(), 0, false);
+        let (mut is_charset, mut is_collation) = (false, false);
         loop {
             match self.token()? {
                 Token::Sign(b';') => break,
@@ -292,6 +299,14 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                     if table.starts_with("of") {
                         self.charsets.insert(name.to_lowercase());
                     }
+                }
+                Token::Word(name) | Token::Name(name) | Token::Text(name) if is_collation => {
+                    is_collation = false;
+                    self.group_collation.get_or_insert(name.to_lowercase());
+                }
+                word if table == "ofgroup" && word.is("collate") => {
+                    is_collation =
+                        depth == 0 || columns.last().is_some_and(|last| last == "groupname");
                 }
                 word if depth == 0 && word.is("charset") => is_charset = true,
                 Token::Sign(b'(') => {

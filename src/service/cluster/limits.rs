@@ -9,7 +9,7 @@ use hearth_state::State;
 
 use super::ClusterManager;
 use crate::properties::UPLOAD_MAX_TOTAL;
-use crate::{Backend, communication_rules, ldap};
+use crate::{Backend, communication_rules, files, group_names, ldap};
 
 /// A limit is reported from this percentage on.
 const WARNING_PERCENT: u64 = 80;
@@ -87,6 +87,16 @@ impl Task for LimitChecks {
         findings.set_warning(
             Check::CommunicationRules,
             state.as_deref().and_then(communication_rules::warning),
+        );
+        findings.set_warning(
+            Check::GroupNames,
+            state.as_deref().and_then(group_names::warning),
+        );
+        findings.set_warning(
+            Check::AttachmentRetention,
+            state
+                .as_deref()
+                .and_then(|state| files::retention_warning(&self.backend, state)),
         );
         findings.set_warning(Check::UploadSpace, state.as_deref().and_then(upload_space));
         findings.set_warning(

@@ -20,7 +20,9 @@ def run_import(*arguments: object, url: str = "") -> tuple[int, str, str]:
 
 def write_dump(folder: pathlib.Path, properties: dict[str, str], **tables: list[dict]) -> pathlib.Path:
     tables["ofversion"] = [{"name": "openfire", "version": 38}]
-    tables["ofproperty"] = [{"name": key, "propvalue": value} for key, value in {"xmpp.domain": DOMAIN, **properties}.items()]
+    # Without this setting, every dump would need a decision about archiving.
+    properties = {"xmpp.domain": DOMAIN, "conversation.messageArchiving": "true", **properties}
+    tables["ofproperty"] = [{"name": key, "propvalue": value} for key, value in properties.items()]
     lines = []
     for table, rows in tables.items():
         lines += [f"COPY public.{table} ({', '.join(rows[0])}) FROM stdin;", *("\t".join(map(str, row.values())) for row in rows), "\\."]

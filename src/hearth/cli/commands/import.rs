@@ -82,8 +82,11 @@ impl Import {
         }
         let is_undecided = dump.report.is_undecided();
         if self.against_cluster {
-            let done = self.deliver(&self.connection.client()?, dump)?;
-            self.show_done(&done)?;
+            let client = self.connection.client()?;
+            dump.report.apply_remedies(|key| property(&client, key));
+            let report = dump.report.clone();
+            let done = self.deliver(&client, dump)?;
+            self.show_comparison(&report, &done)?;
             return match done.kinds.values().any(|tally| tally.is_changed()) {
                 true => Err("the dump and the cluster differ".into()),
                 false => Ok(()),
@@ -159,6 +162,19 @@ impl Import {
             true => print_stdout(&report.to_string()),
             false if self.output.is_quiet() => Ok(()),
             false => self.output.record(report.to_json().to_string().as_bytes()),
+        }
+    }
+
+    /// Includes the report, because the cluster can be compared only with what an import would send.
+    fn show_comparison(&self, report: &Report, done: &ImportResult) -> Result<(), Failure> {
+        match self.output.is_human_readable() {
+            true => print_stdout(&format!("{report}\nCompared with the cluster\n{done}")),
+            false if self.output.is_quiet() => Ok(()),
+            false => {
+                let mut all = serde_json::to_value(done)?;
+                all["report"] = report.to_json();
+                self.output.record(all.to_string().as_bytes())
+            }
         }
     }
 

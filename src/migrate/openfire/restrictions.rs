@@ -1,0 +1,113 @@
+//! Restrictions that Hearth can enforce, but that an import does not set: on a cluster that is in use, they
+//! could lock out its operator, delete messages or change what is recorded. Each is a decision until the
+//! cluster has the property.
+
+use hearth_state::properties::ARCHIVE_MAX_AGE;
+
+use super::Openfire;
+use super::defaults::{AUTOMATIC_RULES, CHAT_ARCHIVING, METADATA_ARCHIVING, ROOM_ARCHIVING};
+use super::unsupported::When::{self, IsNot, Set};
+use super::unsupported::{OFF, ON};
+use crate::api_access::API_ACCESS_PROPERTIES;
+use crate::report::Remedy;
+
+const API_ENABLED: &str = "plugin.restapi.enabled";
+
+/// Properties that Hearth has under the same name, the values that restrict, and what to do.
+const NOT_APPLIED: [(&str, When, &str); 7] = [
+    (
+        "plugin.restapi.allowedIPs",
+        Set,
+        "is not applied, so the API admits every address: set this property in Hearth, or import with --api-access",
+    ),
+    (
+        "plugin.restapi.httpAuth",
+        IsNot("basic"),
+        "is not applied, so the API also accepts the passwords of administrators: set this property to secret in Hearth to refuse them",
+    ),
+    (
+        API_ENABLED,
+        OFF,
+        "is not applied, so the API is on: set this property to false in Hearth, or import with --api-access",
+    ),
+    (
+        "plugin.search.serviceEnabled",
+        OFF,
+        "is not applied, so users can search for each other: set this property in Hearth",
+    ),
+    (
+        "plugin.search.groupOnly",
+        ON,
+        "is not applied, so users also find those outside their groups: set this property in Hearth",
+    ),
+    (
+        "plugin.search.excludedFields",
+        Set,
+        "is not applied, so users can search by every field: set this property in Hearth",
+    ),
+    (
+        ARCHIVE_MAX_AGE,
+        IsNot("0"),
+        "is not applied, so messages may be kept longer or shorter than in Openfire: set this property in Hearth before the import",
+    ),
+];
+
+impl Openfire {
+    pub(super) fn report_restrictions(&mut self) {
+        for (key, when, reason) in NOT_APPLIED {
+            let is_applied = self.options.api_access && API_ACCESS_PROPERTIES.contains(&key);
+            let Some(value) = self
+                .property(key)
+                .filter(|value| !is_applied && when.matches(value))
+            else {
+                continue;
+            };
+            // A list may have to be different in Hearth.
+            let value = (!matches!(when, Set)).then(|| value.trim().to_owned());
+            self.report
+                .require_decision_unless(Remedy { key, value }, key, reason);
+        }
+        if self.applied_default(API_ENABLED) == Some("false") {
+            let reason = "Openfire served no REST API, but Hearth does, for administrators, at the address of its console";
+            self.report.record_loss(API_ENABLED, reason);
+        }
+        if self.has_setting(AUTOMATIC_RULES, ON) {
+            let reason = "Hearth creates no communication rules for new shared groups: add them with hearth rule add";
+            self.report
+                .require_decision("automatic rules of the Packet Filter plugin", reason);
+        }
+        self.report_archiving();
+    }
+
+    fn report_archiving(&mut self) {
+        let remedy = |key, value: bool| Remedy {
+            key,
+            value: Some(value.to_string()),
+        };
+        if self.applied_default(CHAT_ARCHIVING) == Some("false") {
+            let reason = "Openfire archived no one-to-one chats, but Hearth does, and administrators can search them: to archive none, run hearth property set conversation.messageArchiving false";
+            self.report.require_decision_unless(
+                remedy(CHAT_ARCHIVING, false),
+                CHAT_ARCHIVING,
+                reason,
+            );
+        }
+        if self.has_setting(ROOM_ARCHIVING, ON) {
+            let reason = "the Monitoring plugin recorded rooms whatever their owners chose, but Hearth archives only those whose logEnabled is set: to record all rooms and chats, run hearth property set conversation.recordAll true";
+            self.report.require_decision_unless(
+                remedy("conversation.recordAll", true),
+                ROOM_ARCHIVING,
+                reason,
+            );
+        }
+        if self.has_setting(CHAT_ARCHIVING, OFF) && self.has_setting(METADATA_ARCHIVING, ON) {
+            let reason =
+                "Hearth keeps no record of who talked to whom in chats that are not archived";
+            self.report.record_loss(METADATA_ARCHIVING, reason);
+        }
+        if self.applied_default(ARCHIVE_MAX_AGE) == Some("0") {
+            let reason = "Openfire kept messages for ever, but Hearth's retention applies: to keep them, run hearth property set conversation.maxAge 0";
+            self.report.record_loss(ARCHIVE_MAX_AGE, reason);
+        }
+    }
+}
