@@ -7,7 +7,8 @@ use std::sync::Arc;
 use hearth_base::ids;
 use hearth_base::jid::BareJid;
 use hearth_state::properties::{
-    ARCHIVING_POLICY, Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, canonical_key,
+    ARCHIVING_POLICY, Command as Change, MAX_KEY_CHARS, MAX_VALUE_CHARS, OIDC, RECORD_ALL,
+    canonical_key,
 };
 use hearth_state::{Command, Refusal, State};
 
@@ -138,6 +139,11 @@ impl PropertyManager {
         if is_new && !self.backend.local().rules().has_archiving_policy() {
             let reason =
                 format!("{key} requires store format 4; finish the cluster's upgrade first");
+            return Err(ServiceError::Temporary(reason));
+        }
+        if key == RECORD_ALL && !self.backend.local().rules().has_recording() {
+            let reason =
+                format!("{key} requires store format 5; finish the cluster's upgrade first");
             return Err(ServiceError::Temporary(reason));
         }
         validation::validate(key, &value, self.backend.domain())?;

@@ -51,6 +51,7 @@ const WORKERS: [(&str, Kind); 4] = [
 #[derive(PartialEq, Eq)]
 enum Limits {
     Archive(Option<u32>, ArchiveLimits),
+    Files(u32, Option<u32>),
     Days(u32),
     Changes(i64, i64),
 }
@@ -193,7 +194,7 @@ impl Kind {
     fn limits(self, state: &State, archive: ArchiveLimits) -> Limits {
         match self {
             Self::Archive => Limits::Archive(ARCHIVE_MAX_AGE.get(state), archive),
-            Self::Files => Limits::Days(UPLOAD_DAYS.get(state)),
+            Self::Files => Limits::Files(UPLOAD_DAYS.get(state), ARCHIVE_MAX_AGE.get(state)),
             Self::Audit => Limits::Days(AUDIT_DAYS.get(state)),
             Self::Changes => Limits::Changes(FEED_DAYS.get(state), FEED_ENTRIES.get(state)),
         }

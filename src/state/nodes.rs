@@ -185,6 +185,12 @@ impl Nodes {
         self.retention
     }
 
+    /// Whether `xmpp.archive_days` differs from its default.
+    pub fn has_chosen_retention(&self) -> bool {
+        let default = hearth_base::config::Xmpp::DEFAULT_ARCHIVE_DAYS;
+        self.retention.is_some_and(|one| one.limits.days != default)
+    }
+
     /// The zone that a member last reported to a leader.
     pub fn zone(&self, node: Uuid) -> Option<&str> {
         self.zones.get(&node).map(String::as_str)
@@ -307,6 +313,7 @@ impl Collection for Nodes {
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
             Lookup::IsUp(node, incarnation) => LookupResult::Is(self.is_up(*node, *incarnation)),
+            Lookup::HasRetention(_) => LookupResult::Is(self.has_chosen_retention()),
             _ => LookupResult::Unknown,
         }
     }

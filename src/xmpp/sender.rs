@@ -1,10 +1,11 @@
 //! The sender of a stanza, for the handlers that also serve components and users of other servers.
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
-use hearth_service::Service;
 use hearth_service::domains::DomainOwner;
+use hearth_service::{Caller, Service};
 use hearth_state::rooms::remote_serial;
 
 use crate::delivery::outbox::Outgoing;
@@ -38,6 +39,22 @@ impl Sender {
 
     pub(crate) fn service(&self) -> &Arc<Service> {
         &self.server.service
+    }
+
+    /// The sender as the audit log names it.
+    pub(crate) fn caller(&self) -> Caller {
+        let (service, jid) = (self.service(), &self.jid.bare);
+        let address = service
+            .local()
+            .sessions
+            .get(&self.jid)
+            .and_then(|one| one.address);
+        let name = jid.local_name(service.domain()).unwrap_or(jid.as_str());
+        Caller::new(
+            name,
+            address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()),
+            crate::session::VIA,
+        )
     }
 
     /// Who handles the stanzas to this JID.

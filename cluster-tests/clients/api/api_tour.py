@@ -511,6 +511,7 @@ def cluster(api, own, nodes):
     own("POST /cluster/losses")
     own("GET /cluster/retention")
     own("POST /cluster/retention/confirmation")
+    own("POST /cluster/retention/discard")
     own("POST /cluster/notifications/test")
     silence = own("POST /cluster/silences", json={"check": "memory", "node": str(third), "period": "2h", "comment": "a load test"}).body
     own("GET /cluster/silences")

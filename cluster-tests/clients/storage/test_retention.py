@@ -1,5 +1,6 @@
 """The archive's limits do not depend on which node leads, or on which nodes are up."""
 
+import datetime
 import os
 import pathlib
 import shutil
@@ -7,16 +8,18 @@ import time
 
 import pytest
 
-from harness.chat_api import archived, bodies
+from harness.chat_api import archive_path, archived, bodies, call, send
 from harness.cli import cli_output, run_cli
 from harness.cluster import start_cluster
+from harness.faults.clock import Clock
 from harness.health import overview
 from harness.imports import EXTERNAL_USERS, message
 from harness.metrics import is_leader, metric
-from harness.node import OLD, Node
+from harness.node import OLD, Node, jid
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.waiting import eventually
+from harness.xmpp.user import create_room
 
 UNLIMITED = "[xmpp]\narchive_days = 0\narchive_messages = 0\n"
 AGES = {"old": 400, "recent": 2, "newer": 1, "newest": 0}
@@ -112,3 +115,29 @@ def test_nothing_is_purged_while_a_member_is_too_old_to_state_its_limits(cleanup
     restart_as_leader(node, "")
     assert kept(node) == list(AGES)
     assert "runs a release before 0.5" in warnings(node)
+
+
+def test_unarchived_messages_of_format_4_stay_until_they_are_discarded_or_cleared(cleanup):
+    clock = Clock()
+    node = Node("[cluster]\nformat = 4\n", faults=[clock])
+    cleanup.callback(node.kill)
+    create_user(node, "ann")
+    rooms = {name: create_room(node, jid("ann"), logEnabled=name == "logged") for name in ("logged", "unlogged", "cleared")}
+    for name, room in rooms.items():
+        for number in range(26):  # one more than the discussion history holds
+            send(node, room, f"{name} {number}", "ann")
+
+    def stored():
+        export = node.api("GET", "/users/ann/export", own=True, headers={"Accept": "*/*"}).text
+        return [export.count(f"<body>{name} ") for name in rooms]
+
+    node.halt()
+    clock.jump(datetime.timedelta(days=2))
+    resume_with(node, "")
+    eventually(lambda: run_cli(node, "cluster", "discard-unarchived", "--dry-run").returncode == 0, "format 5")
+    cli_output(node, "cluster", "compact")
+    assert stored() == [26, 26, 26]
+    assert call(node, "DELETE", archive_path(rooms["cleared"])).ok
+    assert stored() == [26, 26, 0]
+    assert "26" in cli_output(node, "cluster", "discard-unarchived", "--yes")
+    assert stored() == [26, 25, 0]

@@ -298,3 +298,10 @@ pub(crate) struct SetAside {
     /// The path on that node.
     pub path: String,
 }
+
+/// The unarchived messages that releases before 0.5 have kept.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UnarchivedMessages {
+    /// How many were found, including those that are discarded later.
+    pub messages: u64,
+}

@@ -78,7 +78,9 @@ async fn edit(call: &Call, owner: Owner) -> Result<Response> {
     let edited = call
         .service
         .messages
-        .edit(&call.caller, owner, id.to_owned(), body);
+        .edit(&call.caller, owner, id.to_owned(), body, || {
+            call.deadline.extend()
+        });
     edited.await.map_err(|error| change_error(error, id))?;
     Ok(DONE)
 }
@@ -90,10 +92,12 @@ pub(crate) async fn retract_in_chat(call: Call) -> Result<Response> {
 
 async fn retract(call: &Call, owner: Owner) -> Result<Response> {
     let id = call.param(1);
-    let retracted = call
-        .service
-        .messages
-        .retract_as_author(&call.caller, owner, id.to_owned());
+    let retracted =
+        call.service
+            .messages
+            .retract_as_author(&call.caller, owner, id.to_owned(), || {
+                call.deadline.extend()
+            });
     retracted.await.map_err(|error| change_error(error, id))?;
     Ok(DONE)
 }
@@ -130,7 +134,7 @@ pub(crate) async fn clear_room(call: Call) -> Result<Response> {
     let (address, _) = room(&call, &*call.state().await?)?;
     let cleared = call
         .service
-        .messages
+        .archive
         .clear_room(&call.caller, address, || call.deadline.extend());
     cleared.await.map_err(chat_error)?;
     Ok(DONE)
@@ -210,6 +214,9 @@ fn change_error(error: ChangeError, id: &str) -> ApiError {
     match error {
         ChangeError::NotFound => unknown_message(id),
         ChangeError::NotAllowed(reason) => ApiError::conflict("NotAllowedException", reason, id),
+        ChangeError::Incomplete { .. } => {
+            ApiError::conflict("NotAllowedException", error.to_string(), id)
+        }
         ChangeError::Service(error) => chat_error(error),
     }
 }

@@ -15,7 +15,7 @@ use crate::bodies::cluster::{
     ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, ClusterZone,
     Compaction, FormatUpgrade, HealthFinding, LeadershipTransfer, NodeDrain, NodeLink,
     NodeMaintenance, NotificationRecipient, NotificationTest, SetAside, StateChecksum,
-    UpgradeBlocker, Worker,
+    UnarchivedMessages, UpgradeBlocker, Worker,
 };
 use crate::request::error::{ApiError, Result};
 use crate::request::{Call, Response};
@@ -87,6 +87,19 @@ pub(crate) async fn retention(call: Call) -> Result<Response> {
 pub(crate) async fn confirm_retention(call: Call) -> Result<Response> {
     let plan = call.service.retention.confirm(&call.caller).await?;
     Ok(retention_response(plan))
+}
+
+/// `POST /hearth/v1/cluster/retention/discard`
+pub(crate) async fn discard_unarchived(call: Call) -> Result<Response> {
+    let discarded = call
+        .service
+        .archive
+        .discard_unarchived(&call.caller, || call.deadline.extend());
+    let messages = discarded.await?;
+    Ok(Response::json(
+        StatusCode::OK,
+        &UnarchivedMessages { messages },
+    ))
 }
 
 fn retention_response(plan: RetentionPlan) -> Response {

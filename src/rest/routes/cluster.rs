@@ -176,6 +176,16 @@ pub(crate) static OWN_ROUTES: &[Route] = &[
         .gives_json::<bodies::cluster::ArchiveRetention>()],
     },
     Route {
+        path: "/cluster/retention/discard",
+        endpoints: &[post(
+            CLUSTERING,
+            "Discard the unarchived messages that releases before 0.5 have kept",
+            handler!(cluster::discard_unarchived),
+        )
+        .success(200)
+        .gives_json::<bodies::cluster::UnarchivedMessages>()],
+    },
+    Route {
         path: "/cluster/scrub",
         endpoints: &[post(
             CLUSTERING,

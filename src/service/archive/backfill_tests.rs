@@ -84,6 +84,7 @@ impl Server {
         let messages = &self.world.state.messages;
         let reader = Reader {
             unlisted: Default::default(),
+            hidden: Default::default(),
             index: Arc::new(self.book.clone()),
             table: Arc::new(self.book.clone()),
             archived: messages.archived(),

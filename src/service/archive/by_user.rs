@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_state::messages::{Archived, room_index_key};
+use hearth_state::messages::{Archived, Audience, room_index_key};
 use hearth_state::{IndexKey, State, Table};
 use hearth_store::{FindByIndexKey, Order};
 
@@ -30,9 +30,18 @@ pub struct IndexedMessage {
 pub struct Archive {
     pub index: Arc<dyn FindByIndexKey>,
     pub state: Arc<State>,
+    pub audience: Audience,
 }
 
 impl Archive {
+    /// The same archive for another audience.
+    pub(crate) fn seen_by(&self, audience: Audience) -> Self {
+        Self {
+            audience,
+            ..self.clone()
+        }
+    }
+
     /// The messages in a user's archive, oldest first.
     pub fn of(&self, username: &Localpart) -> impl Iterator<Item = io::Result<IndexedMessage>> {
         let index_key = self.state.messages.archives.index_key(username, None);
@@ -79,14 +88,17 @@ impl Archive {
         self.by_index_key(index_key, self.state.table_keys(Table::Archive))
     }
 
-    /// A message, unless it is erased or purged.
+    /// A message, if the audience may see it.
     pub fn get(&self, id: u64) -> io::Result<Option<IndexedMessage>> {
-        if self.state.messages.erased.contains(id) {
+        if !self.state.messages.is_visible(id, self.audience) {
             return Ok(None);
         }
         let stored = self.index.read(id)?;
         let found = stored.map(|(value, index_keys)| {
-            let archived = decode(id, &value)?;
+            let archived = match self.audience {
+                Audience::Compliance => decode(id, &value)?.with_original(),
+                _ => decode(id, &value)?,
+            };
             Ok(IndexedMessage {
                 id,
                 archived,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_state::IndexKey;
+use hearth_state::messages::Audience;
 use hearth_store::{FindByIndexKey, Order};
 
 use super::Archive;
@@ -22,6 +23,7 @@ impl Archive {
         Self {
             index: Arc::new(Listed(self.clone())),
             state: Arc::clone(&self.state),
+            audience: Audience::Archives,
         }
     }
 }
@@ -34,7 +36,7 @@ impl FindByIndexKey for Listed {
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<u64>> {
-        let Archive { index, state } = &self.0;
+        let Archive { index, state, .. } = &self.0;
         ids.start = ids.start.max(state.messages.retained().start);
         let (mut listed, mut wanted) = (Vec::new(), limit);
         while listed.len() < limit && !ids.is_empty() {

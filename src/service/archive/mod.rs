@@ -5,9 +5,11 @@
 //! listed                   hides the messages that are stored only to be delivered
 //! stored, content, extras  what a record and its stanza say
 //! resolver                 follows corrections, reactions, replies and retractions
+//! metadata, occupants      an application's JSON, and the other party of a private message
 //! presenter, viewer        the API's form of a message, and who may read it
 //! access, conversations    the API's reads
 //! compliance               the search across all archives
+//! removal                  clears rooms, and discards what older formats kept
 //! retention, verify        purge and check the archive
 //! ```
 
@@ -22,9 +24,12 @@ mod extras;
 mod ids;
 mod legacy_formats;
 mod listed;
+mod metadata;
+mod occupants;
 mod presenter;
 mod reader;
 mod record;
+mod removal;
 mod resolver;
 mod retention;
 pub(crate) mod scan;
@@ -42,22 +47,24 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use hearth_state::State;
-use hearth_state::messages::Archived;
+use hearth_state::messages::{Archived, Audience};
 use tokio::sync::Semaphore;
 
 pub use self::access::MessagePage;
 pub(crate) use self::by_user::{Archive, IndexedMessage};
 pub use self::content::purpose;
-pub(crate) use self::content::{Content, archive_reference};
-pub(crate) use self::conversations::Summariser;
+pub(crate) use self::content::{Content, XHTML_IM, all_occupants, archive_reference};
 pub use self::conversations::{Conversation, ConversationPage};
+pub(crate) use self::conversations::{Summariser, rank, synced_stanza_id};
 pub(crate) use self::extras::check_text;
 pub use self::extras::{Attachment, Extras};
 pub use self::ids::ArchiveIds;
+pub use self::metadata::Metadata;
 pub(crate) use self::presenter::Presenter;
 pub use self::presenter::{ChatMessage, ChatType, Reaction};
 use self::reader::Reader;
 pub(crate) use self::resolver::Resolver;
+pub(crate) use self::retention::retention_days;
 pub(crate) use self::stored::{Author, Stored};
 pub use self::text::TextFilter;
 pub(crate) use self::verify::ExpectedMessage;
@@ -208,7 +215,11 @@ impl ArchiveManager {
             return Err(ArchiveError::IndexNotReady);
         }
         let index = Arc::new(index.clone());
-        Ok(Archive { index, state })
+        Ok(Archive {
+            index,
+            state,
+            audience: Audience::Participants,
+        })
     }
 
     pub(crate) fn viewer(&self, caller: &Caller) -> Viewer {
@@ -254,7 +265,14 @@ impl ArchiveManager {
     ) -> Result<T, ServiceError> {
         let permit = permits.acquire().await.map_err(ServiceError::internal)?;
         let index = Arc::new(self.backend.archive_index.view(state.messages.archived()));
-        let (archive, viewer) = (Archive { index, state }, self.viewer(caller));
+        let (archive, viewer) = (
+            Archive {
+                index,
+                state,
+                audience: Audience::Applications,
+            },
+            self.viewer(caller),
+        );
         let domain = self.backend.domain().clone();
         let work = move || {
             work(&Presenter {
@@ -270,7 +288,7 @@ impl ArchiveManager {
         owner: Owner,
         read: impl FnOnce(Reader) -> Result<T, ArchiveError> + Send + 'static,
     ) -> Result<Result<T, ArchiveError>, ServiceError> {
-        let Archive { index, state } = match self.open(self.backend.read().await?).await {
+        let Archive { index, state, .. } = match self.open(self.backend.read().await?).await {
             Ok(archive) => archive.listed(),
             Err(error) => return Ok(Err(error)),
         };
@@ -280,7 +298,8 @@ impl ArchiveManager {
             index,
             archived: state.messages.retained(),
             erased: state.messages.erased.clone(),
-            unlisted: state.messages.unlisted_chats().clone(),
+            unlisted: state.messages.unlisted().clone(),
+            hidden: state.messages.hidden().clone(),
             times: state.messages.times.clone(),
             backfill: state.messages.backfill.clone(),
             archives: state.messages.archives.clone(),

@@ -39,6 +39,7 @@ pub(crate) struct Reader {
     pub archived: Range<u64>,
     pub erased: Erased,
     pub unlisted: Erased,
+    pub hidden: Erased,
     pub times: ArchiveClock,
     pub backfill: Backfill,
     pub archives: Archives,
@@ -47,10 +48,13 @@ pub(crate) struct Reader {
 
 impl Reader {
     pub(crate) fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
-        // An erased or unlisted message is still a valid paging cursor.
+        // An erased, unlisted or hidden message is still a valid paging cursor.
         let cursors = query.after.iter().chain(&query.before);
-        let cursors =
-            cursors.filter(|id| !self.erased.contains(**id) && !self.unlisted.contains(**id));
+        let cursors = cursors.filter(|id| {
+            !self.erased.contains(**id)
+                && !self.unlisted.contains(**id)
+                && !self.hidden.contains(**id)
+        });
         for id in cursors.chain(&query.ids) {
             self.check(*id)?;
         }

@@ -1,6 +1,8 @@
 //! Archive retention: purges messages that exceed the configured age or count, and discards unlisted ones.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,16 +10,19 @@ use hearth_base::clock::{DAY, Timestamp};
 use hearth_state::messages::{Command as Messages, Erasure, MAX_ERASURES_PER_COMMAND, Segment};
 use hearth_state::nodes::ArchiveLimits;
 use hearth_state::{Command, State};
-use hearth_store::TableReader;
+use hearth_store::{Keyspace, TableReader};
 
 use super::ArchiveManager;
+use super::record::decode;
 use super::timeline::Timeline;
-use crate::ServiceError;
 use crate::backend::Request;
 use crate::properties::ARCHIVE_MAX_AGE;
+use crate::{Backend, ServiceError};
 
 /// For how long an unlisted message stays in the message feed.
 const UNLISTED_RETENTION: Duration = DAY;
+/// For how long a connection may have been dead before its session was detached.
+const DETACH_DELAY: Duration = Duration::from_secs(3600);
 
 /// What has expired under some limits.
 struct Expired {
@@ -40,6 +45,11 @@ fn effective_days(state: &State, limits: ArchiveLimits) -> u32 {
     days.unwrap_or(limits.days)
 }
 
+/// See [`ArchiveManager::retention_days`].
+pub(crate) fn retention_days(backend: &Backend, state: &State) -> u32 {
+    effective_days(state, backend.cluster.archive_limits(state))
+}
+
 /// Messages from before the returned time are older than `days`. 0 is unlimited.
 fn days_before(now: Timestamp, days: u32) -> Timestamp {
     match days {
@@ -56,7 +66,7 @@ impl ArchiveManager {
 
     /// [`Self::retention_days`] with the properties of this state.
     pub fn retention_days_in(&self, state: &State) -> u32 {
-        effective_days(state, self.backend.cluster.archive_limits(state))
+        retention_days(&self.backend, state)
     }
 
     /// Messages from before the returned time have expired at `now`.
@@ -76,7 +86,7 @@ impl ArchiveManager {
     ) -> Result<(), ServiceError> {
         let expired = self.expired(state, limits, now).await?;
         self.purge_expired(state, expired).await?;
-        self.discard_unlisted(now).await
+        self.discard_unlisted(now, || ()).await
     }
 
     /// Runs a search on a blocking thread.
@@ -98,15 +108,25 @@ impl ArchiveManager {
             .await
     }
 
-    async fn discard_unlisted(&self, now: Timestamp) -> Result<(), ServiceError> {
+    pub(super) async fn discard_unlisted(
+        &self,
+        now: Timestamp,
+        on_progress: impl Fn(),
+    ) -> Result<(), ServiceError> {
         let state = self.backend.local();
         let Some(mut next) = state.messages.unlisted_from(0).next() else {
             return Ok(());
         };
-        let (end, undelivered) = self
+        let (end, needed) = self
             .find(&state, move |table, state| {
                 let (end, _) = find_expired(table, state, now.earlier(UNLISTED_RETENTION))?;
-                Ok((end, state.undelivered(next..end)))
+                let mut needed = state.undelivered(next..end);
+                needed.extend(needed_by_rooms(
+                    table,
+                    state,
+                    next.max(state.messages.retained().start)..end,
+                )?);
+                Ok((end, needed))
             })
             .await?;
         loop {
@@ -115,13 +135,14 @@ impl ArchiveManager {
                 .unlisted_from(next)
                 .take_while(|id| *id < end);
             let batch: Vec<u64> = old
-                .filter(|id| !undelivered.contains(id))
+                .filter(|id| !needed.contains(id))
                 .take(MAX_ERASURES_PER_COMMAND)
                 .collect();
             let Some(last) = batch.last() else {
                 return Ok(());
             };
             next = last + 1;
+            on_progress();
             self.propose(Messages::Discard(batch)).await?;
         }
     }
@@ -192,6 +213,50 @@ impl ArchiveManager {
         }
         Ok(())
     }
+}
+
+/// The unlisted messages in this range that are in a discussion history, or that a detached occupant has missed.
+fn needed_by_rooms(
+    table: &dyn TableReader,
+    state: &State,
+    ids: Range<u64>,
+) -> io::Result<BTreeSet<u64>> {
+    let (mut needed, mut detached) = (BTreeSet::new(), BTreeMap::new());
+    for (address, room) in state.rooms.iter() {
+        let history = room.history.iter().map(|entry| entry.id);
+        needed.extend(history.filter(|id| ids.contains(id) && !state.messages.is_listed(*id)));
+        let since = room
+            .iter()
+            .filter_map(|one| state.sessions.get(&one.session)?.detached);
+        detached.extend(
+            since
+                .min()
+                .map(|since| (address.jid(), since.earlier(DETACH_DELAY))),
+        );
+    }
+    let Some(earliest) = detached.values().min() else {
+        return Ok(needed);
+    };
+    let first = find_expired(table, state, *earliest)?.0.max(ids.start);
+    for id in state
+        .messages
+        .unlisted_from(first)
+        .take_while(|id| *id < ids.end)
+    {
+        if !state.messages.erased.contains(id)
+            && let Some(record) = table.get(Keyspace::Archive, id)?
+        {
+            let one = decode(id, &record)?;
+            if one.message.to.resource.is_none()
+                && detached
+                    .get(&one.message.to.bare)
+                    .is_some_and(|since| one.at >= *since)
+            {
+                needed.insert(id);
+            }
+        }
+    }
+    Ok(needed)
 }
 
 /// The id before which all regular messages have expired, and the expired backfilled segments.

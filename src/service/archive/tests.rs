@@ -143,6 +143,7 @@ fn archive_without(
     let of_ann = all.filter(is_of_ann).collect();
     let reader = Reader {
         unlisted: Default::default(),
+        hidden: Default::default(),
         index: Arc::new(book.clone()),
         table: Arc::new(book),
         archived: state.archived(),

@@ -33,6 +33,7 @@ enum Origin<'a> {
     Administration(&'a Caller, Option<AuditText>),
     /// The caller's authority, and the quotas of the account that the command is charged to.
     Metered(&'a Caller),
+    User(&'a Caller, AuditText),
     /// Full authority, as a part of the caller's request.
     Privileged(&'a Caller),
     Node,
@@ -73,6 +74,11 @@ impl<'a> Request<'a> {
     /// A change that is not administrative, with quotas and the caller's idempotency key.
     pub(crate) fn metered(caller: &'a Caller, command: Command) -> Self {
         Self::new(Origin::Metered(caller), command).with_key(caller.idempotency_key)
+    }
+
+    /// A change by an XMPP client, with quotas and an audit entry.
+    pub(crate) fn by_user(caller: &'a Caller, text: AuditText, command: Command) -> Self {
+        Self::new(Origin::User(caller, text), command)
     }
 
     /// A step of a caller's request that has full authority and no audit entry.
@@ -131,6 +137,7 @@ impl Backend {
         let caller = match request.origin {
             Origin::Administration(caller, _)
             | Origin::Metered(caller)
+            | Origin::User(caller, _)
             | Origin::Privileged(caller) => Some(caller),
             Origin::Node => None,
         };
@@ -178,7 +185,7 @@ impl Backend {
             _ => quota_limits::limits_for(&self.local(), self.domain(), &request.command),
         };
         let (caller, audit) = match request.origin {
-            Origin::Administration(caller, Some(text)) => {
+            Origin::Administration(caller, Some(text)) | Origin::User(caller, text) => {
                 (Some(caller), Some(self.audit_entry(caller, text)))
             }
             Origin::Administration(caller, None) | Origin::Metered(caller) => (Some(caller), None),

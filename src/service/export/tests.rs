@@ -99,6 +99,7 @@ fn source() -> ExportSource {
         archive: Archive {
             index: Arc::new(archive),
             state: Arc::new(world.state),
+            audience: hearth_state::messages::Audience::Participants,
         },
         tables: Arc::new(audit),
         domain: ann.to_domain(),

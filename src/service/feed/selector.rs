@@ -9,7 +9,7 @@ use hearth_base::jid::{BareJid, Domain};
 use hearth_base::position::{Epoch, Position};
 use hearth_state::State;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::messages::{Purpose, room_index_key};
+use hearth_state::messages::{Audience, Purpose, room_index_key};
 use hearth_state::rooms::Room;
 use hearth_state::webhooks::MessageFilter;
 use hearth_store::Order;
@@ -91,7 +91,12 @@ impl<'a> Selector<'a> {
         let (presenter, has_updates) = (self.presenter, self.filter.updates);
         let is_in_feed = one.found.archived.feed.is_some()
             || has_updates && one.is_moderation_notice(self.domain);
-        if !is_in_feed || self.state.messages.erased.contains(one.id()) {
+        if !is_in_feed
+            || !self
+                .state
+                .messages
+                .is_visible(one.id(), Audience::Applications)
+        {
             return Ok(None);
         }
         let original =
@@ -182,7 +187,7 @@ impl<'a> Selector<'a> {
         );
         let later = archive.index.find(key, newer, Order::Ascending, 1)?;
         Ok(later.iter().any(|id| {
-            !self.state.messages.erased.contains(*id)
+            self.state.messages.is_visible(*id, Audience::Applications)
                 && !self.state.messages.retracted.contains(*id)
         }))
     }

@@ -30,6 +30,7 @@ pub(crate) use upload::Uploads;
 use super::properties::catalog;
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
+use crate::archive::retention_days;
 use crate::backend::Request;
 
 /// The longest media type (RFC 6838).
@@ -42,8 +43,8 @@ const NAME_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'_')
     .remove(b'~');
 
-/// The maximum number of files expired by one log entry.
-const EXPIRY_BATCH_SIZE: usize = 1000;
+/// The maximum number of files removed by one log entry.
+pub(crate) const REMOVAL_BATCH_SIZE: usize = 1000;
 
 /// The JID of the upload service, or `None` if uploads are unavailable. An existing chat service
 /// with the same name takes precedence.
@@ -118,9 +119,44 @@ pub fn list_files(
     files
 }
 
+/// When a file is removed, if messages are kept for `message_days`. `None` is never.
+pub(crate) fn expiry(
+    state: &State,
+    message_days: u32,
+    (number, file): (u64, &File),
+) -> Option<Timestamp> {
+    let days = state
+        .messages
+        .file_days(number, catalog::UPLOAD_DAYS.get(state), message_days)?;
+    Some(file.uploaded.later(DAY * days))
+}
+
+/// The health warning for new files that are not kept for as long as an administrator wants messages to be.
+pub(crate) fn retention_warning(backend: &Backend, state: &State) -> Option<String> {
+    let is_chosen =
+        catalog::ARCHIVE_MAX_AGE.get(state).is_some() || state.nodes.has_chosen_retention();
+    let messages = retention_days(backend, state);
+    let files = state
+        .messages
+        .file_days(state.index + 1, catalog::UPLOAD_DAYS.get(state), messages)
+        .unwrap_or(0);
+    let period = |days| match days {
+        0 => "forever".to_owned(),
+        1 => "for 1 day".to_owned(),
+        days => format!("for {days} days"),
+    };
+    (is_chosen && files != messages && !state.files.is_empty()).then(|| {
+        format!(
+            "messages are kept {}, but their attachments {} ({})",
+            period(messages),
+            period(files),
+            catalog::UPLOAD_DAYS.key
+        )
+    })
+}
+
 /// The time at which enough old files will have expired to free `size` bytes.
-fn space_available_at(state: &State, size: u64) -> Option<Timestamp> {
-    let days = Some(catalog::UPLOAD_DAYS.get(state)).filter(|days| *days > 0)?;
+fn space_available_at(backend: &Backend, state: &State, size: u64) -> Option<Timestamp> {
     let (used, total) = (
         state.files.bytes().saturating_add(size),
         catalog::UPLOAD_MAX_TOTAL.get(state),
@@ -130,7 +166,7 @@ fn space_available_at(state: &State, size: u64) -> Option<Timestamp> {
         excess = excess.saturating_sub(file.size);
         excess == 0
     });
-    enough.map(|(_, file)| file.uploaded.later(DAY * days))
+    enough.and_then(|(number, file)| expiry(state, retention_days(backend, state), (number, file)))
 }
 
 /// Grants upload slots, and stores, reads and removes files.
@@ -203,15 +239,13 @@ impl FileManager {
     /// The cluster is unavailable.
     pub(super) async fn expire_files(&self, now: Timestamp) -> Result<(), ServiceError> {
         let state = self.backend.local();
-        let days = catalog::UPLOAD_DAYS.get(&state);
-        if days == 0 {
-            return Ok(());
-        }
-        let since = now.earlier(DAY * days);
+        let days = retention_days(&self.backend, &state);
         let old = state.files.iter();
-        let old = old.filter(|(_, file)| file.uploaded < since);
+        let old = old.filter(|(number, file)| {
+            expiry(&state, days, (*number, file)).is_some_and(|at| at < now)
+        });
         let old: Vec<u64> = old.map(|(number, _)| number).collect();
-        for batch in old.chunks(EXPIRY_BATCH_SIZE) {
+        for batch in old.chunks(REMOVAL_BATCH_SIZE) {
             let remove = Command::Files(Change::Remove(batch.to_vec()));
             self.backend.execute(Request::as_node(remove)).await?;
         }

@@ -95,7 +95,8 @@ impl FileManager {
             _ => {}
         }
         let admission = state.files.admit(&owner, size, &limits(&state), now);
-        admission.map_err(|fault| SlotError::Full(fault, free_at(&state, fault, size)))?;
+        admission
+            .map_err(|fault| SlotError::Full(fault, free_at(&self.backend, &state, fault, size)))?;
         let slot = Slot {
             id: FileId(random_bytes().map_err(|_| SlotError::Internal)?),
             owner,
@@ -115,10 +116,15 @@ impl FileManager {
     }
 }
 
-fn free_at(state: &State, fault: FileRefusal, size: u64) -> Option<Timestamp> {
+fn free_at(
+    backend: &crate::Backend,
+    state: &State,
+    fault: FileRefusal,
+    size: u64,
+) -> Option<Timestamp> {
     match fault {
         FileRefusal::DailyQuotaExceeded(until) => Some(until),
-        FileRefusal::Full => space_available_at(state, size),
+        FileRefusal::Full => space_available_at(backend, state, size),
         FileRefusal::AlreadyExists => None,
     }
 }

@@ -2,27 +2,29 @@
 
 use std::io;
 
+use futures_util::future::join_all;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_state::messages::{
-    self, Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation, PostedRetraction, Purpose, Recipient,
-    RoomRetraction, TOMBSTONES_MAX, archives_with, room_index_key,
+    self, PostedRetraction, Purpose, Recipient, RoomRetraction, archives_with,
 };
-use hearth_state::rooms::Address;
-use hearth_state::{Command, Refusal, audit};
-use hearth_store::Order;
+use hearth_state::{Command, Refusal};
 use hearth_xml::{Element, ns};
 
 use super::MessageManager;
-use super::post::{check_content, new_stanza, reply_elements};
-use super::retraction::{RETRACTED_TEXT, RETRACTION_TEXT, Version, author_markers, tombstones_of};
+use super::correction::with_text;
+use super::group_copies::other_copies;
+use super::post::{Holder, check_content, new_stanza, nickname_holder, reply_elements};
+use super::retraction::{RETRACTED_TEXT, RETRACTION_TEXT, author_markers, batches, tombstones_of};
 use crate::archive::{
-    ArchiveError, Author, Extras, Owner, Presenter, Resolver, Stored, archive_reference, room_of,
+    ArchiveError, Author, Extras, Owner, Presenter, Stored, archive_reference, room_of,
 };
 use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
 
 /// What a client without XEP-0424 shows for a retraction.
 const RETRACTION_FALLBACK: &str = "The sender has retracted an earlier message.";
+/// How many copies of a message to a group are changed at a time.
+const CONCURRENT_COPIES: usize = 32;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ChangeError {
@@ -30,6 +32,12 @@ pub enum ChangeError {
     NotFound,
     #[error("{0}")]
     NotAllowed(&'static str),
+    #[error("{refused} of the {copies} copies of this message to a group are unchanged: {reason}")]
+    Incomplete {
+        refused: usize,
+        copies: usize,
+        reason: Box<Self>,
+    },
     #[error(transparent)]
     Service(#[from] ServiceError),
 }
@@ -40,6 +48,25 @@ impl From<io::Error> for ChangeError {
     }
 }
 
+/// Which message to change.
+#[derive(Clone)]
+enum Selector {
+    /// The archive and the id that the caller has named.
+    Named(Owner, String),
+    /// The number of another member's copy of such a message.
+    Copy(u64),
+}
+
+impl Selector {
+    /// Each copy has an idempotency key of its own.
+    fn caller(&self, caller: &Caller) -> Caller {
+        match self {
+            Self::Named(..) => caller.clone(),
+            Self::Copy(number) => caller.nth(usize::try_from(*number).unwrap_or(usize::MAX)),
+        }
+    }
+}
+
 /// A message that a caller may change.
 struct Target {
     original: Stored,
@@ -47,15 +74,23 @@ struct Target {
     author: BareJid,
     /// The recipient's current address. `None` if the account has been deleted, or the nickname is now another's.
     to: Option<Jid>,
+    /// See [`messages::Post::occupant`].
+    occupant: Option<BareJid>,
 }
 
 impl Presenter<'_> {
-    fn target(&self, owner: &Owner, id: &str) -> Result<Target, ChangeError> {
+    fn target(&self, selector: &Selector) -> Result<Target, ChangeError> {
         let (state, domain) = (&self.resolver.archive.state, self.resolver.domain);
-        self.viewer
-            .check(state, owner)
-            .map_err(ServiceError::from)?;
-        let original = self.message(owner, id)?.ok_or(ChangeError::NotFound)?;
+        let original = match selector {
+            Selector::Named(owner, id) => {
+                self.viewer
+                    .check(state, owner)
+                    .map_err(ServiceError::from)?;
+                self.message(owner, id)?
+            }
+            Selector::Copy(number) => self.resolver.get(*number)?,
+        };
+        let original = original.ok_or(ChangeError::NotFound)?;
         let user = |number| {
             Some(BareJid::new(
                 Some(state.messages.archives.owner(number)?),
@@ -69,18 +104,27 @@ impl Presenter<'_> {
                 (address == domain.as_str()).then(|| BareJid::new(None, domain))
             }
         };
-        let is_own = |author: &BareJid| match owner {
-            Owner::User(name) => author.local_user(domain).is_none_or(|own| own == *name),
-            Owner::Room(..) => true,
+        let is_own = |author: &BareJid| match selector {
+            Selector::Named(Owner::User(name), _) => {
+                author.local_user(domain).is_none_or(|own| own == *name)
+            }
+            _ => true,
         };
         let author = author.filter(|author| is_own(author) && self.viewer.sees_user(author));
         let author = author.ok_or(ChangeError::NotAllowed(
             "only its author can change a message",
         ))?;
         let message = original.message();
+        let mut occupant = None;
         let to = if message.to.domain() != domain.as_str() {
             let to = original.party(&message.to, domain);
-            (!self.has_changed_hands(&original, &to)?).then_some(to)
+            match nickname_holder(&self.resolver, &original, &to)? {
+                Holder::Same(user) => {
+                    occupant = user;
+                    Some(to)
+                }
+                Holder::Other => None,
+            }
         } else if message.to.bare == message.from.bare {
             Some(author.clone().into())
         } else {
@@ -94,30 +138,23 @@ impl Presenter<'_> {
             original,
             author,
             to,
+            occupant,
         })
     }
 
-    /// Whether a private message went to a nickname that somebody else has now.
-    fn has_changed_hands(&self, sent: &Stored, to: &Jid) -> io::Result<bool> {
-        let Resolver {
-            archive, domain, ..
-        } = self.resolver;
-        let room = room_of(&archive.state, &to.bare).zip(to.resource.as_ref());
-        let Some(occupant) = room.and_then(|(room, nick)| room.with_nick(nick).next()) else {
-            return Ok(false);
+    /// Whether an archive lists the message, and would not list a correction.
+    fn is_archiving_paused(&self, original: &Stored) -> bool {
+        let state = &self.resolver.archive.state;
+        let is_archiving = match original.is_groupchat() {
+            true => room_of(state, &original.message().to.bare)
+                .is_none_or(|room| room.settings.log_enabled),
+            false => state.messages.archives_chats(),
         };
-        let sent = archive.get(sent.id())?.map(Version::new);
-        let copy = sent.map(|sent| sent.recipients_copy(&self.resolver));
-        let (now, archives) = (&occupant.session.bare, &archive.state.messages.archives);
-        let is_recipient = |Version { found, .. }| match now.local_user(domain) {
-            Some(user) => found.index_keys.contains(&archives.index_key(&user, None)),
-            None => found.archived.message.to.bare == *now,
-        };
-        Ok(!copy.transpose()?.flatten().is_some_and(is_recipient))
+        state.messages.is_listed(original.id()) && !is_archiving
     }
 
-    /// The children of a correction, which replaces the whole message and so repeats its extras.
-    fn correction(&self, original: &Stored, body: &str) -> Result<Vec<Element>, ChangeError> {
+    /// A correction, and whether it changes the text.
+    fn correction(&self, original: &Stored, body: &str) -> Result<(Element, bool), ChangeError> {
         let resolver = &self.resolver;
         let latest = resolver.updates(original, false)?.latest()?;
         let content = latest.as_ref().unwrap_or(original).content();
@@ -132,14 +169,21 @@ impl Presenter<'_> {
                 "an encrypted message cannot be edited",
             ));
         }
+        if self.is_archiving_paused(original) {
+            return Err(ChangeError::NotAllowed(
+                "archiving is off, so the archive would keep the old text; retract the message and send a new one",
+            ));
+        }
         let id = resolver.ids.of(original.id());
         let client_id = original.content().0.attr("id").unwrap_or(&id);
-        let mut children = Extras::of(&content.0).to_elements(body);
-        children.push(Element::new("replace", ns::CORRECT).with_attr("id", client_id));
-        children.push(archive_reference(id));
+        let mut stanza = with_text(content, body);
+        let is_new = stanza.child("body", ns::CLIENT).map(Element::text)
+            != content.bodies().next().map(Element::text);
+        stanza.push(Element::new("replace", ns::CORRECT).with_attr("id", client_id));
+        stanza.push(archive_reference(id));
         let replied_to = resolver.replied_to(original)?;
-        children.extend(replied_to.iter().flat_map(|one| reply_elements(self, one)));
-        Ok(children)
+        let reply = replied_to.iter().flat_map(|one| reply_elements(self, one));
+        Ok((stanza.with_children(reply), is_new))
     }
 
     /// A retraction, in the current form and in that of version 0.3 of XEP-0424.
@@ -160,16 +204,46 @@ impl Presenter<'_> {
     }
 }
 
+/// Changes each copy of a message. A refusal for one member of a group does not keep the change from the others.
+async fn change_all<F: Future<Output = Result<(), ChangeError>>>(
+    copies: &[Selector],
+    change: impl Fn(Selector) -> F,
+    on_progress: impl Fn(),
+) -> Result<(), ChangeError> {
+    let (mut refused, mut reason) = (0, None);
+    for batch in copies.chunks(CONCURRENT_COPIES) {
+        let outcomes = join_all(batch.iter().cloned().map(&change)).await;
+        for error in outcomes.into_iter().filter_map(Result::err) {
+            if matches!(&error, ChangeError::Service(error) if !matches!(error, ServiceError::Refused(_)))
+            {
+                return Err(error);
+            }
+            refused += 1;
+            reason.get_or_insert(error);
+        }
+        on_progress();
+    }
+    match reason {
+        None => Ok(()),
+        Some(reason) if refused == copies.len() => Err(reason),
+        Some(reason) => Err(ChangeError::Incomplete {
+            refused,
+            copies: copies.len(),
+            reason: Box::new(reason),
+        }),
+    }
+}
+
 impl MessageManager {
     /// Runs `work` on a message of a user, of the server, or of any local author in a room.
     async fn with_target<T: Send + 'static>(
         &self,
         caller: &Caller,
-        (owner, id): (Owner, String),
+        selector: Selector,
         work: impl FnOnce(&Presenter, &Target) -> Result<T, ChangeError> + Send + 'static,
     ) -> Result<(Target, T), ChangeError> {
         let find = move |presenter: &Presenter| {
-            let target = presenter.target(&owner, &id)?;
+            let target = presenter.target(&selector)?;
             let found = work(presenter, &target)?;
             Ok((target, found))
         };
@@ -177,6 +251,24 @@ impl MessageManager {
         self.archive
             .present_with_unlisted(caller, state, move |presenter| Ok(find(presenter)))
             .await?
+    }
+
+    /// The named message, followed by its other copies if it was sent to a group.
+    async fn copies(
+        &self,
+        caller: &Caller,
+        owner: Owner,
+        id: String,
+    ) -> Result<Vec<Selector>, ChangeError> {
+        let named = Selector::Named(owner, id);
+        let find = |presenter: &Presenter, target: &Target| {
+            Ok(other_copies(&presenter.resolver, &target.original)?)
+        };
+        let (_, others) = self.with_target(caller, named.clone(), find).await?;
+        Ok([named]
+            .into_iter()
+            .chain(others.into_iter().map(Selector::Copy))
+            .collect())
     }
 
     /// Where the updates of a message go. In a room they have its nickname, which clients require.
@@ -198,7 +290,8 @@ impl MessageManager {
         Ok(recipient)
     }
 
-    /// Replaces the text of a message with a correction (XEP-0308).
+    /// Replaces the text of a message with a correction (XEP-0308), for all its recipients. `on_progress` is called
+    /// after each batch of them.
     ///
     /// # Errors
     /// See [`ChangeError`], and [`Self::post`].
@@ -208,22 +301,41 @@ impl MessageManager {
         owner: Owner,
         id: String,
         body: String,
+        on_progress: impl Fn(),
     ) -> Result<(), ChangeError> {
         check_content(&body, &Extras::default()).map_err(ServiceError::from)?;
+        let copies = self.copies(caller, owner, id).await?;
+        let edit = |copy| self.edit_copy(caller, copy, body.clone(), copies.len() > 1);
+        change_all(&copies, edit, on_progress).await
+    }
+
+    async fn edit_copy(
+        &self,
+        caller: &Caller,
+        copy: Selector,
+        body: String,
+        is_for_group: bool,
+    ) -> Result<(), ChangeError> {
+        let caller = &copy.caller(caller);
         let correction = move |presenter: &Presenter, target: &Target| {
             presenter.correction(&target.original, &body)
         };
-        let (target, children) = self.with_target(caller, (owner, id), correction).await?;
+        let (target, (stanza, is_new)) = self.with_target(caller, copy, correction).await?;
+        // An earlier attempt has changed this copy, or its member has been deleted.
+        if is_for_group && (!is_new || target.to.is_none()) {
+            return Ok(());
+        }
         let to = self.recipient_of(&target).await?;
-        let mut post = self.new_post(caller, target.author, to, new_stanza(children));
+        let mut post = self.new_post(caller, target.author, to, stanza);
+        post.occupant = target.occupant;
         // Before format 4, a message has no purpose, and the API cannot retract one.
         post.corrects = (post.purpose != Purpose::Unknown).then(|| target.original.id());
         self.send(caller, post).await?;
         Ok(())
     }
 
-    /// Replaces all versions of a message with tombstones, and tells the recipients (XEP-0424) unless
-    /// it has been removed already.
+    /// Replaces all versions and copies of a message with tombstones, and tells the recipients (XEP-0424) unless
+    /// it has been removed already. `on_progress` is called after each batch of copies.
     ///
     /// # Errors
     /// See [`ChangeError`].
@@ -232,13 +344,17 @@ impl MessageManager {
         caller: &Caller,
         owner: Owner,
         id: String,
+        on_progress: impl Fn(),
     ) -> Result<(), ChangeError> {
+        let copies = self.copies(caller, owner, id).await?;
+        change_all(&copies, |copy| self.retract_copy(caller, copy), on_progress).await
+    }
+
+    async fn retract_copy(&self, caller: &Caller, copy: Selector) -> Result<(), ChangeError> {
+        let caller = &copy.caller(caller);
         // An edit can be committed after the search for versions, but not after the retraction.
-        if self
-            .retract_versions(caller, owner.clone(), id.clone())
-            .await?
-        {
-            self.retract_versions(caller, owner, id).await?;
+        if self.retract_versions(caller, &copy).await? {
+            self.retract_versions(caller, &copy).await?;
         }
         Ok(())
     }
@@ -247,10 +363,8 @@ impl MessageManager {
     async fn retract_versions(
         &self,
         caller: &Caller,
-        owner: Owner,
-        id: String,
+        copy: &Selector,
     ) -> Result<bool, ChangeError> {
-        let details = format!("id = {id}");
         let prepare = |presenter: &Presenter, target: &Target| {
             let retraction = presenter.retraction(&target.original);
             let mut tombstones = tombstones_of(
@@ -263,7 +377,7 @@ impl MessageManager {
             Ok((retraction, tombstones))
         };
         let (target, (retraction, tombstones)) =
-            self.with_target(caller, (owner, id), prepare).await?;
+            self.with_target(caller, copy.clone(), prepare).await?;
         let has_original = !target.original.content().is_tombstone();
         let recipient = match self.recipient_of(&target).await {
             Err(ServiceError::Refused(_)) if !target.original.is_groupchat() => Recipient::Nobody,
@@ -277,10 +391,9 @@ impl MessageManager {
             }),
             _ => None,
         };
-        let text =
-            AuditText::with_details(format!("retracted a message of {}", target.author), details);
+        let summary = format!("retracted a message of {}", target.author);
         // The original comes last, so that a retry finds the versions that are left.
-        for (left, batch) in tombstones.chunks(TOMBSTONES_MAX).enumerate().rev() {
+        for (left, batch) in batches(&tombstones).enumerate().rev() {
             let to = if left == 0 && has_original {
                 recipient.clone()
             } else {
@@ -290,6 +403,7 @@ impl MessageManager {
             if let Recipient::Room(room) = &mut post.to {
                 room.body = RETRACTION_TEXT.into();
             }
+            post.occupant.clone_from(&target.occupant);
             post.retraction = Some(PostedRetraction {
                 tombstones: batch.to_vec(),
                 room: room.clone(),
@@ -297,76 +411,15 @@ impl MessageManager {
             let command = Command::Messages(messages::Command::Post(Box::new(post)));
             // Only the notice must not be repeated.
             let key = caller.idempotency_key.filter(|_| left == 0 && has_original);
-            self.backend
-                .execute(Request::audited(caller, text.clone(), command).with_key(key))
-                .await?;
+            let request = match copy {
+                Selector::Named(_, id) => {
+                    let text = AuditText::with_details(summary.clone(), format!("id = {id}"));
+                    Request::audited(caller, text, command)
+                }
+                Selector::Copy(_) => Request::unaudited(caller, command),
+            };
+            self.backend.execute(request.with_key(key)).await?;
         }
         Ok(has_original)
-    }
-
-    /// Erases the messages that a room has now, from its archive and its history. `on_progress` is called after
-    /// each log entry.
-    ///
-    /// # Errors
-    /// The caller is limited to one account, there is no such room, or the cluster is unavailable.
-    pub async fn clear_room(
-        &self,
-        caller: &Caller,
-        address: Address,
-        on_progress: impl Fn(),
-    ) -> Result<(), ServiceError> {
-        if caller.account().is_some() {
-            return Err(Refusal::LimitedToAccount.into());
-        }
-        let (state, jid) = (self.backend.read().await?, address.jid());
-        let room = room_of(&state, &jid).ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
-        let (key, mut numbers) = (
-            room_index_key(&jid, room.since, None),
-            state.messages.archived(),
-        );
-        let location = Some(MessageLocation::History(address));
-        let history = room.history.iter().map(|entry| Erasure {
-            message: entry.id,
-            location: location.clone(),
-        });
-        let mut erasures: Vec<_> = history.collect();
-        drop(state);
-        // Without the idempotency key, because a retry must continue where this request has failed.
-        let text = AuditText::new(format!("cleared the messages of MUC room {jid}"));
-        let note = Request::audited(caller, text, Command::Audit(audit::Command::WriteEntry));
-        self.backend.execute(note.with_key(None)).await?;
-        loop {
-            if !erasures.is_empty() {
-                let erase = Command::Messages(messages::Command::Erase(erasures));
-                self.backend
-                    .execute(Request::privileged(caller, erase))
-                    .await?;
-            }
-            on_progress();
-            let left = numbers.clone();
-            let found = self
-                .archive
-                .present_with_unlisted(caller, self.backend.local(), move |presenter| {
-                    let found = presenter.resolver.archive.index.find(
-                        key,
-                        left,
-                        Order::Ascending,
-                        MAX_ERASURES_PER_COMMAND,
-                    );
-                    Ok(found.map_err(ArchiveError::from)?)
-                })
-                .await?;
-            let Some(last) = found.last() else {
-                return Ok(());
-            };
-            numbers.start = last + 1;
-            erasures = found
-                .into_iter()
-                .map(|message| Erasure {
-                    message,
-                    location: None,
-                })
-                .collect();
-        }
     }
 }

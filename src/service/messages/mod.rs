@@ -3,11 +3,15 @@
 //! ```text
 //! post         messages that API callers send
 //! changes      their edits and retractions, and clearing a room
+//! correction   what an edit keeps of a message
+//! group_copies the copies of a message to a group
 //! read_state   their read markers
 //! retraction   retraction by the author (XEP-0424) or by a moderator (XEP-0425)
 //! ```
 
 mod changes;
+mod correction;
+mod group_copies;
 mod post;
 mod read_state;
 pub mod retraction;
@@ -19,7 +23,7 @@ use hearth_base::jid::Jid;
 use hearth_base::telemetry::trace;
 use hearth_cluster::{Delivery, RelayError};
 use hearth_state::budget::{affordable_inbound, affordable_messages};
-use hearth_state::messages::{Archived, Command as Message, NewMessage};
+use hearth_state::messages::{Archived, Audience, Command as Message, NewMessage};
 use hearth_state::sessions::{Announcement, Command as Session};
 use hearth_state::{Command, encoding};
 use hearth_store::{Keyspace, TableReader};
@@ -172,9 +176,9 @@ impl MessageManager {
         let lost = self.backend.cluster.lost_messages();
         let mut unread = messages.clone().into_iter();
         let read = trace::spawn_blocking(move || {
-            let kept = unread
-                .by_ref()
-                .filter(|id| !state.messages.erased.contains(*id) && lost.locate(*id).is_err());
+            let kept = unread.by_ref().filter(|id| {
+                state.messages.is_visible(*id, Audience::Participants) && lost.locate(*id).is_err()
+            });
             (read(table.as_ref(), kept, max_bytes), unread)
         });
         let (read, unread) = read.await.map_err(ServiceError::internal)?;

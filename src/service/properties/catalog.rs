@@ -99,6 +99,8 @@ properties! {
     ARCHIVE_CHATS: Flag = stored::ARCHIVE_CHATS, Flag::new(true);
     /// Days to keep the archived messages of chats and rooms; 0 keeps them forever. If unset, archive_days in the configuration file applies.
     ARCHIVE_MAX_AGE: OptionalInteger = stored::ARCHIVE_MAX_AGE, OptionalInteger(days(0)), trimmed;
+    /// Whether the compliance search keeps all messages and attachments until the retention ends, even if they are retracted or not archived.
+    RECORD_ALL: Flag = stored::RECORD_ALL, Flag::new(false);
     /// Days to keep audit log entries; 0 keeps them forever.
     AUDIT_DAYS: Integer<u32> = "securityAudit.daystolive", days(0);
     /// Days to keep entries of the change feed; -1 is unlimited.
@@ -288,8 +290,8 @@ properties! {
     UPLOAD_MAX_PER_DAY: Integer<u64> = "xmpp.upload.day.max", max_bytes(500 << 20);
     /// The maximum total size of all uploaded files, in bytes.
     UPLOAD_MAX_TOTAL: Integer<u64> = "xmpp.upload.total.max", max_bytes(10 << 30);
-    /// Days to keep uploaded files; 0 keeps them forever.
-    UPLOAD_DAYS: Integer<u32> = "xmpp.upload.days", days(365);
+    /// Days to keep uploaded files; 0 keeps them forever. While a retention is set for messages, only administrators can change it.
+    UPLOAD_DAYS: Integer<u32> = stored::UPLOAD_DAYS, days(365);
     /// The URIs of STUN and TURN servers for calls, such as turn:relay.example.org:3478.
     RELAY_SERVERS: List = "xmpp.relay.servers", List::new("", checks::relay_uri);
     /// The secret shared with the TURN servers (static-auth-secret in coturn).

@@ -261,6 +261,7 @@ pub static TOPICS: &[Topic] = &[
         settings: &[
             setting(&ARCHIVE_CHATS, "Archive one-to-one chats", Immediately),
             setting(&ARCHIVE_MAX_AGE, "Message retention", Immediately).stored_in(Days),
+            setting(&RECORD_ALL, "Record all messages", Immediately),
             setting(
                 &QUOTA_MESSAGE_BYTES,
                 "Message data per account and day",

@@ -159,6 +159,7 @@ impl Undeleter {
         Planner {
             state,
             history,
+            retention_days: crate::archive::retention_days(&self.backend, state),
             domain: self.backend.domain(),
         }
     }

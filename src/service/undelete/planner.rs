@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hearth_base::clock::{DAY, Timestamp};
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
 use hearth_state::communication_rules::{Action, Party, Rule};
@@ -14,7 +14,7 @@ use super::history::{History, Holder};
 use super::names::{Name, Renamer};
 use super::protocol::{Outcome, Status};
 use super::rights::{is_privileged_group, roles};
-use crate::properties::catalog::UPLOAD_DAYS;
+use crate::files;
 
 const NEW_HOLDER: &str = "the name has a new holder";
 
@@ -23,6 +23,8 @@ pub(super) struct Planner<'p> {
     /// It ends where `state` does.
     pub history: &'p History,
     pub domain: &'p Domain,
+    /// For how long messages are kept.
+    pub retention_days: u32,
 }
 
 impl Planner<'_> {
@@ -68,12 +70,12 @@ impl Planner<'_> {
     }
 
     pub(super) fn survey_file(&self, number: u64, file: &File) -> Outcome {
-        let days = UPLOAD_DAYS.get(self.state);
-        if self.state.files.with_id(&file.id).is_some() {
+        let expiry = files::expiry(self.state, self.retention_days, (number, file));
+        if self.state.files.with_id(&file.id).is_some() && self.state.files.orphan(file).is_none() {
             Status::Present.into()
         } else if self.history.removed_files.contains(&number) {
             Status::Skipped.because("an administrator has removed it")
-        } else if days > 0 && file.uploaded < Timestamp::now().earlier(DAY * days) {
+        } else if expiry.is_some_and(|at| at < Timestamp::now()) {
             Status::Skipped.because("it has expired")
         } else {
             Status::Planned.into()

@@ -71,6 +71,8 @@ pub enum Lookup {
     Content(Item),
     /// Whether users come from an LDAP directory.
     HasDirectory,
+    /// Whether this collection has a retention for messages that an administrator has chosen.
+    HasRetention(CollectionId),
     /// Whether the members of this group are administrators.
     IsAdminGroup(String),
     /// The welcome message for new accounts.
@@ -141,6 +143,7 @@ impl Lookup {
             Self::IsUp(..) => CollectionId::Nodes,
             Self::Privacy { .. } => CollectionId::Blocks,
             Self::Contact { .. } => CollectionId::Rosters,
+            Self::HasRetention(collection) => *collection,
             Self::IsAdmin(_)
             | Self::HasDirectory
             | Self::IsAdminGroup(_)

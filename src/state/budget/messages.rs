@@ -44,6 +44,8 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         Command::Restore(_) => Cost::bulk(size),
         Command::Purge { .. }
         | Command::Erase(_)
+        | Command::Withdraw(_)
+        | Command::Unlist(_)
         | Command::UnlistBefore(_)
         | Command::Discard(_) => Cost::default(),
     }

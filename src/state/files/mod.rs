@@ -265,6 +265,19 @@ impl Files {
         Some(file)
     }
 
+    fn give(&mut self, files: Vec<(u64, Arc<File>)>, owner: &Owner) {
+        for (number, mut file) in files {
+            Arc::make_mut(&mut file).owner = owner.clone();
+            self.insert(number, file);
+        }
+    }
+
+    /// The number of this file of a user, if it has passed to the server with the deletion of the account.
+    pub fn orphan(&self, file: &File) -> Option<u64> {
+        let number = *self.by_id.get(&file.id)?;
+        (file.owner.user().is_some() && self.get(number)?.owner.user().is_none()).then_some(number)
+    }
+
     /// Removes and returns all files of a user.
     fn take(&mut self, user: Localpart) -> Vec<(u64, Arc<File>)> {
         let numbers: Vec<u64> = self.by_owner.get(&Owner::User(user)).copied().collect();
@@ -316,6 +329,12 @@ impl Collection for Files {
         match effect {
             Effect::Undeleted(new) => {
                 if let Object::File(file) = &new.object
+                    && let Some(number) = self.orphan(file)
+                {
+                    self.remove(number);
+                    self.insert(number, Arc::clone(file));
+                }
+                if let Object::File(file) = &new.object
                     && self.with_id(&file.id).is_none()
                 {
                     self.insert(cx.index, Arc::clone(file));
@@ -325,16 +344,15 @@ impl Collection for Files {
                     };
                 }
             }
-            Effect::UserDeleted(name) => drop(self.take(name)),
+            Effect::UserDeleted(name) if !cx.rules().has_recording() => drop(self.take(name)),
+            Effect::FilesOrphaned { user, recorded_end } => {
+                let mut files = self.take(user);
+                files.retain(|(number, _)| *number < recorded_end);
+                self.give(files, &Owner::Domain(cx.domain.clone()));
+            }
             Effect::UserRenamed { from, to } => {
-                for (number, file) in self.take(from) {
-                    let owner = Owner::User(to.clone());
-                    let file = File {
-                        owner,
-                        ..File::clone(&file)
-                    };
-                    self.insert(number, file.into());
-                }
+                let files = self.take(from);
+                self.give(files, &Owner::User(to));
             }
             _ => {}
         }

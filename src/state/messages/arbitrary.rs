@@ -84,10 +84,14 @@ pub fn command() -> BoxedStrategy<Command> {
         (1..20_u64).prop_map(|before| Command::Purge { before }),
         (1..20_u64).prop_map(Command::UnlistBefore),
         vec(1..20_u64, 0..5).prop_map(Command::Discard),
+        vec(1..20_u64, 0..5).prop_map(Command::Unlist),
     ];
     let erasure = (1..20_u64, option::of(location()));
     let erasure = erasure.prop_map(|(message, location)| Erasure { message, location });
-    let erase = vec(erasure, 0..5).prop_map(Command::Erase);
+    let erase = (vec(erasure, 0..5), 0..3).prop_map(|(erasures, kind)| match kind {
+        0 => Command::Withdraw(erasures),
+        _ => Command::Erase(erasures),
+    });
     let restore = (0..2_u8, 0..3_u64, vec(restored(), 0..3));
     let restore = restore.prop_map(|(source, before, messages)| {
         Command::Restore(MessageImportBatch {
@@ -150,6 +154,7 @@ fn post() -> impl Strategy<Value = Post> {
         purpose,
         retraction,
         corrects: matches!(purpose, Purpose::Correction(_)).then_some(3),
+        occupant: None,
         from: hearth_base::jid::BareJid::new(from.as_ref(), &domain()),
         to,
         stanza,
@@ -167,6 +172,7 @@ fn retraction() -> impl Strategy<Value = Retraction> {
             message,
             publisher: None,
             feed: None,
+            original: None,
         },
         index_keys: Vec::new(),
         was_subject,

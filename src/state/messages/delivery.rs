@@ -128,7 +128,7 @@ impl Messages {
         (recipients, mut copied): (Vec<Arc<Session>>, Vec<Arc<Session>>),
     ) -> Output {
         let id = self.last + 1;
-        let index_keys = match message.handling.is_transient {
+        let index_keys = match message.handling.is_transient && !self.records_all() {
             true => Vec::new(),
             false => self.archives.assign_index_keys(&cx.domain, id, &message),
         };

@@ -49,14 +49,18 @@ impl Messages {
         self.offline.get(username).into_iter().flatten().copied()
     }
 
-    pub(super) fn erase(&mut self, erasures: Vec<Erasure>) -> Result<Output, Refusal> {
+    pub(super) fn erase(
+        &mut self,
+        erasures: Vec<Erasure>,
+        remove: fn(&mut Self, u64),
+    ) -> Result<Output, Refusal> {
         if erasures.len() > MAX_ERASURES_PER_COMMAND {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
         let mut output = Output::default();
         for Erasure { message, location } in erasures {
             if self.archived().contains(&message) {
-                self.erased.insert(message);
+                remove(self, message);
             }
             match location {
                 Some(MessageLocation::Offline { user, has_body }) => {

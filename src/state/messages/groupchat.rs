@@ -111,7 +111,7 @@ impl Messages {
             handling: new.handling,
         };
         let is_logged = room.settings.log_enabled && !new.handling.is_transient;
-        let index_keys = match is_logged {
+        let index_keys = match is_logged || cx.rules().unlists_all_unarchived() {
             true => index_keys(room, &message, &new.from.bare),
             false => Vec::new(),
         };
@@ -120,6 +120,12 @@ impl Messages {
             caller: new.caller.cloned(),
         });
         let (id, at, put) = self.archive(cx, message, Some(new.from.clone()), index_keys, feed);
+        if !is_logged {
+            self.unlist(cx, id);
+        }
+        if !room.settings.log_enabled {
+            self.note_gap(super::GapSource::Room(address.jid()));
+        }
         let woken = self
             .push
             .on_groupchat(cx, (id, new.stanza), room, &new.from.bare);
@@ -265,7 +271,7 @@ impl Messages {
     pub(super) fn archive_for_sender(&mut self, cx: &Context, message: Message) -> Output {
         let is_sender =
             |user: &Localpart| message.from.bare.local_user(&cx.domain).as_ref() == Some(user);
-        let index_keys = match message.handling.is_transient {
+        let index_keys = match message.handling.is_transient && !self.records_all() {
             true => Vec::new(),
             false => {
                 self.archives

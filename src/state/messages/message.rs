@@ -46,6 +46,20 @@ pub struct Archived {
     /// archives.
     #[serde(with = "Since::<3>")]
     pub feed: Option<FeedInfo>,
+    /// The stanza of a recorded message that a tombstone has replaced. Only the compliance search may show it.
+    #[serde(with = "Since::<5>")]
+    pub original: Option<Arc<str>>,
+}
+
+impl Archived {
+    /// The message as it was sent, if that was recorded.
+    #[must_use]
+    pub fn with_original(mut self) -> Self {
+        if let Some(original) = &self.original {
+            self.message.stanza = Arc::clone(original);
+        }
+        self
+    }
 }
 
 /// What the message feed reports about the sending of a message.

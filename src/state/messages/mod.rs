@@ -8,6 +8,7 @@ pub mod arbitrary;
 mod archives;
 mod backfill;
 mod components;
+mod coverage;
 pub(crate) mod delivery;
 mod erased;
 mod erasure;
@@ -28,6 +29,7 @@ mod snapshot;
 mod tests;
 mod times;
 mod unlisted;
+mod visibility;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -37,6 +39,7 @@ pub use archives::{
 };
 pub use backfill::{Backfill, Segment};
 pub use components::Inbound;
+pub use coverage::{Coverage, Gap, GapSource};
 pub use erased::Erased;
 pub use erasure::{Erasure, MAX_ERASURES_PER_COMMAND, MessageLocation};
 pub(crate) use groupchat::occupant_lookups;
@@ -60,6 +63,7 @@ pub use retraction::{
 use serde::{Deserialize, Serialize};
 pub use skipped::ArchiveOwner;
 pub use times::{ArchiveClock, MAX_CLOCK_JUMP_MS};
+pub use visibility::Audience;
 
 use super::communication_rules::Target;
 use super::encoding::{self, DecodeError};
@@ -117,9 +121,15 @@ pub enum Command {
     /// Hides all messages before this number from archive queries.
     #[serde(serialize_with = "Since::<4>::variant")]
     UnlistBefore(u64),
-    /// Erases those of these messages that are unlisted. The proposer has checked that they were delivered.
+    /// Withdraws those of these messages that are unlisted. The proposer has checked that they were delivered.
     #[serde(serialize_with = "Since::<4>::variant")]
     Discard(Vec<u64>),
+    /// Like `Erase`, but only hides the messages that are recorded.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Withdraw(Vec<Erasure>),
+    /// Unlists messages of older formats. The proposer has checked that they are in no archive.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Unlist(Vec<u64>),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -134,6 +144,7 @@ pub struct Messages {
     /// The messages whose record in the archive was overwritten with a tombstone.
     pub retracted: Erased,
     unlisted: unlisted::Unlisted,
+    visibility: visibility::Visibility,
     pub times: ArchiveClock,
     /// The newest message that clients may know by its number. Format 1 exposed all numbers.
     last_exposed_number: Option<u64>,
@@ -145,6 +156,7 @@ pub struct Messages {
     restored: Option<restore::Progress>,
     pub skipped: skipped::Skipped,
     pub backfill: Backfill,
+    pub coverage: Coverage,
     /// For the daily quota.
     sent: OrdMap<Localpart, DailyUsage>,
     /// The same for remote domains.
@@ -192,10 +204,12 @@ impl Messages {
         }
         self.purged = purged;
         self.times.forget_before(purged + 1);
+        self.coverage.forget_before(purged + 1);
         self.backfill.forget_before(purged + 1);
         self.erased.forget_before(purged + 1);
         self.retracted.forget_before(purged + 1);
-        self.unlisted.chats.forget_before(purged + 1);
+        self.unlisted.messages.forget_before(purged + 1);
+        self.visibility.forget_before(purged + 1);
         let is_old = |messages: &Vector<u64>| messages.front().is_some_and(|id| *id <= purged);
         let old = self.offline.iter().filter(|(_, messages)| is_old(messages));
         let old: Vec<Localpart> = old.map(|(user, _)| user.clone()).collect();
@@ -312,16 +326,22 @@ impl Messages {
             self.last_exposed_number.get_or_insert(self.last);
         }
         self.last += 1;
+        self.coverage.on_message(cx, self.last);
         let at = match cx.rules().corrects_archive_clock() {
             false => self.times.next_in_order(cx.at),
             true if self.backfill.contains(self.last) => cx.at,
             true => self.times.next(self.last, cx.at),
         };
+        self.apply_recording_policy(cx);
+        if message.handling.is_transient && publisher.is_none() {
+            self.unlist(cx, self.last);
+        }
         let archived = Archived {
             at,
             message,
             publisher,
             feed: feed.filter(|_| cx.rules().has_message_feed()),
+            original: None,
         };
         if cx.rules().indexes_message_purposes() {
             purpose::add_index_keys(&archived, &mut index_keys);
@@ -446,6 +466,8 @@ impl Collection for Messages {
             Command::Remove(removal) => return vec![Lookup::Room(removal.room.address.clone())],
             Command::Purge { .. }
             | Command::Erase(_)
+            | Command::Withdraw(_)
+            | Command::Unlist(_)
             | Command::UnlistBefore(_)
             | Command::Discard(_) => return Vec::new(),
             Command::Restore(restoration) => return restore::lookups(cx, restoration),
@@ -465,6 +487,7 @@ impl Collection for Messages {
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
             Lookup::DailyUsage(user) => LookupResult::DailyUsage(self.daily_usage(user)),
+            Lookup::HasRetention(_) => LookupResult::Is(self.has_record()),
             _ => LookupResult::Unknown,
         }
     }
@@ -492,7 +515,11 @@ impl Collection for Messages {
             Command::Receive(inbound) => self.receive(cx, *inbound, reads),
             Command::ReceiveRemote(inbound) => self.receive_remote(cx, *inbound, reads),
             Command::Push(command) => self.push.execute(cx, *command, reads),
-            Command::Erase(erasures) => self.erase(erasures),
+            Command::Erase(erasures) => self.erase(erasures, |all, one| {
+                all.erased.insert(one);
+            }),
+            Command::Withdraw(erasures) => self.erase(erasures, Self::withdraw),
+            Command::Unlist(messages) => self.unlist_legacy(cx, &messages),
             Command::UnlistBefore(number) => Ok(self.unlist_before(number)),
             Command::Discard(messages) => self.discard(&messages),
             Command::Restore(restoration) => self.restore(cx, restoration, reads),
@@ -573,8 +600,22 @@ impl Collection for Messages {
                     self.archives.restore(account.name.clone(), number);
                 }
             }
-            Effect::UserDeleted(name) => return self.delete(cx, &name),
-            Effect::UserRenamed { from, to } => self.rename(&from, &to),
+            Effect::RecordingSet(is_on) => self.visibility.set_recording(cx, is_on),
+            Effect::UserDeleted(user) => {
+                let mut output = self.delete(cx, &user);
+                if cx.rules().has_recording() {
+                    let recorded_end = self.recorded_files_end();
+                    output
+                        .effects
+                        .push(Effect::FilesOrphaned { user, recorded_end });
+                }
+                return output;
+            }
+            Effect::UserRenamed { from, to } => {
+                let archive = self.archives.number(&from);
+                self.coverage.on_rename(cx, archive, &to, self.last);
+                self.rename(&from, &to);
+            }
             _ => {}
         }
         Output::default()

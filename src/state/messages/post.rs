@@ -41,6 +41,9 @@ pub struct Post {
     /// The number of the message that the stanza corrects, which must not have been removed.
     #[serde(with = "Since::<4>")]
     pub corrects: Option<u64>,
+    /// The user who must still have the nickname of a [`Recipient::Occupant`].
+    #[serde(with = "Since::<5>")]
+    pub occupant: Option<BareJid>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -199,7 +202,10 @@ impl Messages {
             }
             _ => {}
         }
-        let is_removed = |number| self.retracted.contains(number) || self.erased.contains(number);
+        let is_removed = |number| {
+            self.retracted.contains(number)
+                || !self.is_visible(number, super::Audience::Participants)
+        };
         if post.corrects.is_some_and(is_removed) {
             return Err(Refusal::MessageRemoved);
         }
@@ -387,6 +393,11 @@ impl Messages {
         let room = room.ok_or_else(|| Refusal::RoomNotFound(address.jid().to_string()))?;
         let speaker = room.occupant_of(&post.from).ok_or(Refusal::NotAnOccupant)?;
         let message = post.message_to(Jid::new(address.jid(), Some(nick.clone())));
+        if let Some(meant) = &post.occupant
+            && room.with_nick(nick).any(|one| one.session.bare != *meant)
+        {
+            return Err(Refusal::UserNotFound(message.to.to_string()));
+        }
         let new = NewMessage {
             number: 0,
             to: message.to.clone(),

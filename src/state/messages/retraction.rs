@@ -82,6 +82,7 @@ pub fn is_same_message(one: &[u8], other: &[u8]) -> bool {
     let envelope = |record: &[u8]| {
         let mut archived: Archived = encoding::decode(record).ok()?;
         archived.message.stanza = Arc::default();
+        archived.original = None;
         Some(archived)
     };
     envelope(one).is_some_and(|one| Some(one) == envelope(other))
@@ -148,11 +149,14 @@ impl Messages {
                 output.append(self.announce_moderation(cx, reads, room.address, serial, notice)?);
             }
         }
-        for tombstone in tombstones {
+        for mut tombstone in tombstones {
             if tombstone.message > self.purged
                 && !self.erased.contains(tombstone.message)
                 && self.retracted.insert(tombstone.message)
             {
+                if !self.keep_on_record(tombstone.message) {
+                    tombstone.archived.original = None;
+                }
                 output.table.push(TablePut {
                     table: Table::Archive,
                     key: tombstone.message,
@@ -189,7 +193,7 @@ impl Messages {
             handling: Handling::default(),
         };
         let mut index_keys = Vec::new();
-        if room.settings.log_enabled {
+        if room.settings.log_enabled || cx.rules().unlists_all_unarchived() {
             index_keys.push(room_index_key(&jid, room.since, None));
         }
         if let Some(user) = from.bare.local_user(&cx.domain) {
@@ -201,6 +205,9 @@ impl Messages {
             self.charge(cx, user, cost);
         }
         let (id, at, put) = self.archive(cx, message, None, index_keys, None);
+        if !room.settings.log_enabled {
+            self.unlist(cx, id);
+        }
         let entry = GroupchatMessage {
             author: None,
             id,

@@ -55,6 +55,10 @@ enum Record {
     Unlisted(unlisted::Header),
     #[serde(serialize_with = "Since::<4>::variant")]
     UnlistedChats((u64, erased::Page)),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Coverage(super::coverage::Record),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Visibility(super::visibility::Record),
 }
 
 impl Messages {
@@ -95,9 +99,11 @@ impl Messages {
         let records = records.chain(received).chain(push);
         let unlisted =
             Some(self.unlisted.header).filter(|header| *header != unlisted::Header::default());
-        let chats = self.unlisted.chats.pages();
+        let chats = self.unlisted.messages.pages();
         let chats = chats.map(|(number, page)| Record::UnlistedChats((number, page.clone())));
         let records = records.chain(unlisted.map(Record::Unlisted)).chain(chats);
+        let records = records.chain(self.coverage.records().map(Record::Coverage));
+        let records = records.chain(self.visibility.records().map(Record::Visibility));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -132,11 +138,13 @@ impl Messages {
             Record::Sent((username, usage)) => drop(self.sent.insert(username, usage)),
             Record::Received((peer, usage)) => drop(self.received.insert(peer, usage)),
             Record::Push((user, all)) => self.push.set(&user, all),
+            Record::Coverage(record) => self.coverage.restore(record),
+            Record::Visibility(record) => self.visibility.restore(record),
             Record::Import(record) => self.load_import_record(record),
             Record::Archive(username, number) => self.archives.restore(username, number),
             Record::Retracted((number, page)) => self.retracted.restore(number, page),
             Record::Unlisted(header) => self.unlisted.header = header,
-            Record::UnlistedChats((number, page)) => self.unlisted.chats.restore(number, page),
+            Record::UnlistedChats((number, page)) => self.unlisted.messages.restore(number, page),
             Record::Erased((number, page)) => self.erased.restore(number, page),
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Unlisted messages: those that are in the archive's table only to be delivered, and that no archive query returns.
 //!
-//! A message is unlisted if it was sent while chats were not archived, or if it is older than the retention period and
-//! has not been purged. It keeps its index keys, so that the message feed, a retraction and an erasure still find it.
+//! A message is unlisted if a hint, its room or the policy for chats keeps it out of the archives, or if it is older than the
+//! retention period and has not been purged. It keeps its index keys, so that a retraction and an erasure still find it.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -10,7 +10,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::{Erased, MAX_ERASURES_PER_COMMAND, Messages};
-use crate::{Exceeded, Output, Refusal, State};
+use crate::{Context, Exceeded, Output, Refusal, State};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Header {
@@ -18,15 +18,15 @@ pub(super) struct Header {
     pub includes_chats: bool,
     /// All messages before this number are unlisted.
     pub before: u64,
-    /// The newest message that was discarded, or 0.
+    /// The newest message of the feed that was discarded, or 0.
     pub discarded: u64,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Unlisted {
     pub header: Header,
-    /// The unlisted one-to-one messages that have not been discarded.
-    pub chats: Erased,
+    /// The unlisted messages that have not been discarded.
+    pub messages: Erased,
 }
 
 impl Messages {
@@ -40,15 +40,8 @@ impl Messages {
         all.start.max(self.unlisted.header.before)..all.end
     }
 
-    /// Whether archive queries may return this message.
-    pub fn is_listed(&self, message: u64) -> bool {
-        self.retained().contains(&message)
-            && !self.unlisted.chats.contains(message)
-            && !self.erased.contains(message)
-    }
-
-    pub fn unlisted_chats(&self) -> &Erased {
-        &self.unlisted.chats
+    pub fn unlisted(&self) -> &Erased {
+        &self.unlisted.messages
     }
 
     /// The unlisted messages from this number on that are still stored, oldest first.
@@ -58,7 +51,7 @@ impl Messages {
             Some(self.erased.next_kept(one + 1))
         });
         kept.take_while(move |one| *one < border)
-            .chain(self.unlisted.chats.iter_from(first.max(border)))
+            .chain(self.unlisted.messages.iter_from(first.max(border)))
     }
 
     /// The newest message that retention has removed, or 0. The message feed is complete only after it.
@@ -69,8 +62,33 @@ impl Messages {
     /// Applies the archiving policy to the newest message, which is a one-to-one message.
     pub(super) fn apply_archiving_policy(&mut self) {
         if !self.archives_chats() {
-            self.unlisted.chats.insert(self.last);
+            self.unlisted.messages.insert(self.last);
+            self.note_gap(super::GapSource::Chats);
         }
+    }
+
+    /// Keeps a message out of the archives and the feed.
+    pub(super) fn unlist(&mut self, cx: &Context, message: u64) {
+        if cx.rules().unlists_all_unarchived() {
+            self.unlisted.messages.insert(message);
+            self.visibility.off_feed.insert(message);
+        }
+    }
+
+    pub(super) fn unlist_legacy(
+        &mut self,
+        cx: &Context,
+        messages: &[u64],
+    ) -> Result<Output, Refusal> {
+        if messages.len() > MAX_ERASURES_PER_COMMAND {
+            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
+        }
+        for &message in messages {
+            if message < self.first_classified() && self.is_listed(message) {
+                self.unlist(cx, message);
+            }
+        }
+        Ok(Output::default())
     }
 
     pub(super) fn unlist_before(&mut self, number: u64) -> Output {
@@ -85,9 +103,13 @@ impl Messages {
         }
         for &message in messages {
             if self.archived().contains(&message) && !self.is_listed(message) {
-                self.erased.insert(message);
-                self.unlisted.chats.remove(message);
-                self.unlisted.header.discarded = self.unlisted.header.discarded.max(message);
+                self.withdraw(message);
+                self.unlisted.messages.remove(message);
+                if self.visibility.off_feed.contains(message) {
+                    self.visibility.off_feed.remove(message);
+                } else {
+                    self.unlisted.header.discarded = self.unlisted.header.discarded.max(message);
+                }
             }
         }
         Ok(Output::default())

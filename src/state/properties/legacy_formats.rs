@@ -32,6 +32,10 @@ impl Properties {
                 self.stored.remove(key);
             }
         }
+        // Until now it had no effect, and was not guarded.
+        if introduces(FormatRules::has_recording) {
+            self.stored.remove(super::RECORD_ALL);
+        }
         if let Some(stored) = self.stored.remove(CLUSTER_KEY) {
             self.adopt_cluster_key(CLUSTER_KEY, &stored.value);
         }

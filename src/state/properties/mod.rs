@@ -78,6 +78,10 @@ pub const GUESTS_ENABLED: &str = "xmpp.auth.anonymous";
 pub const ARCHIVE_CHATS: &str = "conversation.messageArchiving";
 pub const ARCHIVE_MAX_AGE: &str = "conversation.maxAge";
 pub const ARCHIVING_POLICY: [&str; 2] = [ARCHIVE_CHATS, ARCHIVE_MAX_AGE];
+/// Whether all messages and files are kept for the compliance search.
+pub const RECORD_ALL: &str = "conversation.recordAll";
+/// For how many days uploaded files are kept.
+pub const UPLOAD_DAYS: &str = "xmpp.upload.days";
 
 /// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
@@ -205,6 +209,10 @@ impl Properties {
         let is_on = self.value(WELCOME_ENABLED) == Some("true");
         let text = self.value(WELCOME).filter(|_| is_on);
         text.filter(|text| !text.trim().is_empty())
+    }
+
+    fn records_all(&self) -> bool {
+        self.value(RECORD_ALL).and_then(boolean::parse) == Some(true)
     }
 
     fn archives_chats(&self) -> bool {
@@ -386,6 +394,10 @@ impl Collection for Properties {
             Lookup::SharedSecret => {
                 LookupResult::Text(self.value(SHARED_SECRET).map(str::to_owned))
             }
+            Lookup::HasRetention(_) => LookupResult::Is(
+                self.value(ARCHIVE_MAX_AGE)
+                    .is_some_and(|days| !days.trim().is_empty()),
+            ),
             Lookup::HasDirectory => LookupResult::Is(self.has_directory()),
             Lookup::IsAdminGroup(name) => LookupResult::Is(self.is_admin_group(name)),
             _ => LookupResult::Unknown,
@@ -413,7 +425,11 @@ impl Collection for Properties {
         });
         let is_seed = matches!(command, Command::Seed(_));
         let archived_chats = self.archives_chats();
+        let recorded_all = self.records_all();
         let mut output = self.apply_command(cx, command)?;
+        if cx.rules().has_recording() && self.records_all() != recorded_all {
+            output.effects.push(Effect::RecordingSet(!recorded_all));
+        }
         if cx.rules().has_archiving_policy() && self.archives_chats() != archived_chats {
             output
                 .effects

@@ -25,6 +25,18 @@ pub(crate) fn must_be_stored(stanza: &Element) -> bool {
     is_for_user && is_worth_storing(stanza)
 }
 
+/// Whether a message that would bypass the log has to go through it, because all messages are recorded.
+pub(crate) fn must_be_recorded(stanza: &Element, service: &Service) -> bool {
+    let is_protocol = || {
+        stanza.attr("type") == Some("error")
+            || stanza.child("result", ns::MAM).is_some()
+            || stanza.child("event", ns::PUBSUB_EVENT).is_some()
+    };
+    !is_automatic(stanza)
+        && service.local().messages.records_all()
+        && (has_body(stanza) || !is_protocol())
+}
+
 /// Everything but chat states is stored, between users and in rooms, unless a hint says otherwise
 /// (XEP-0160 §3, XEP-0334).
 pub(crate) fn is_worth_storing(stanza: &Element) -> bool {

@@ -20,7 +20,7 @@ use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::handling::{is_automatic, is_logged, must_be_stored};
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
-use crate::message::{except_retraction, new_message, remove_forged, send_unlogged};
+use crate::message::{except_retraction, new_message, remove_forged, send_unstored};
 use crate::muc;
 use crate::presence::{self, subscriptions};
 use crate::retraction::is_retraction;
@@ -143,28 +143,19 @@ impl Inbox {
         (to, owner): (Jid, DomainOwner),
         mut stanza: Element,
     ) -> MessageOutcome {
-        let handled = if is_stored(owner, &stanza) {
-            // The errors of pending messages come first.
-            if self.pending.is_empty() && is_for_nobody(&sender.server, &to).await {
-                let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
-                return MessageOutcome::Done(error.reply_to(&stanza));
-            }
-            match sender.retract_in_chat(&mut stanza, Some(&to)).await {
-                Ok(()) => {
-                    return MessageOutcome::Logged(new_message(
-                        sender.service(),
-                        stanza,
-                        to,
-                        self.count,
-                    ));
-                }
-                failed => failed,
-            }
-        } else {
+        if !is_stored(owner, &stanza) {
             self.note_route(&sender.server, &to).await;
-            send_unlogged(&sender.server.router, &sender.jid, &to, &stanza)
-        };
-        MessageOutcome::Done(handled.err().and_then(|error| error.reply_to(&stanza)))
+            return send_unstored(&sender.server.router, &sender.jid, to, stanza, self.count);
+        }
+        // The errors of pending messages come first.
+        if self.pending.is_empty() && is_for_nobody(&sender.server, &to).await {
+            let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
+            return MessageOutcome::Done(error.reply_to(&stanza));
+        }
+        match sender.retract_in_chat(&mut stanza, Some(&to)).await {
+            Ok(()) => MessageOutcome::Logged(new_message(sender.service(), stanza, to, self.count)),
+            Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
+        }
     }
 
     /// Refuses a message that exceeds the budget of a log entry, or for which the disks have no room.

@@ -23,7 +23,8 @@ use hearth_xml::{Element, StanzaText};
 use crate::blocking::check_recipient;
 use crate::carbons::{Direction, copy, sender_carbon_sessions};
 use crate::delivery::handling::{
-    handling, is_chat_state, is_conversational, is_logged, is_private, must_be_stored,
+    handling, is_chat_state, is_conversational, is_logged, is_private, must_be_recorded,
+    must_be_stored,
 };
 use crate::delivery::outbox::Outgoing;
 use crate::delivery::submission::MessageOutcome;
@@ -55,12 +56,13 @@ impl Session {
             return MessageOutcome::Done(error.reply_to(&stanza));
         }
         remove_forged(&mut stanza, &self.jid, self.service().domain());
+        let is_kept = || is_logged(&stanza) || must_be_recorded(&stanza, self.service());
         let is_stored = match owner {
             DomainOwner::Accounts => must_be_stored(&stanza),
-            DomainOwner::Component => is_logged(&stanza),
+            DomainOwner::Component => is_kept(),
             DomainOwner::Remote => {
                 let state = self.service().local();
-                is_logged(&stanza)
+                is_kept()
                     && self
                         .server
                         .router
@@ -72,8 +74,7 @@ impl Session {
         if is_stored {
             return MessageOutcome::Logged(new_message(self.service(), stanza, to, number));
         }
-        let sent = send_unlogged(&self.server.router, &self.jid, &to, &stanza);
-        MessageOutcome::Done(sent.err().and_then(|error| error.reply_to(&stanza)))
+        send_unstored(&self.server.router, &self.jid, to, stanza, number)
     }
 
     /// Turns a message that exceeds the budget of a log entry into an error for its sender.
@@ -89,13 +90,36 @@ impl Session {
     }
 }
 
+/// Handles a message that no archive or offline queue is meant to have.
+pub(crate) fn send_unstored(
+    router: &Router,
+    from: &Jid,
+    to: Jid,
+    stanza: Element,
+    number: u64,
+) -> MessageOutcome {
+    match send_unlogged(router, from, &to, &stanza) {
+        Ok(Unlogged::Handled) => MessageOutcome::Done(None),
+        Ok(Unlogged::MustBeRecorded) => {
+            MessageOutcome::Logged(new_message(&router.service, stanza, to, number))
+        }
+        Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
+    }
+}
+
+enum Unlogged {
+    Handled,
+    /// It has a recipient, and was not sent.
+    MustBeRecorded,
+}
+
 /// Sends a message that bypasses the log, to whoever can receive it now.
-pub(crate) fn send_unlogged(
+fn send_unlogged(
     router: &Router,
     from: &Jid,
     to: &Jid,
     stanza: &Element,
-) -> Result<(), StanzaError> {
+) -> Result<Unlogged, StanzaError> {
     let state = router.service.local();
     let stanza = stanza
         .clone()
@@ -104,9 +128,16 @@ pub(crate) fn send_unlogged(
     match router.service.owner_of(&state, to.domain()) {
         DomainOwner::Accounts => {}
         DomainOwner::Component if is_chat_state(&stanza) => {
-            return router.route(&state, to, &stanza).or(Ok(()));
+            return router
+                .route(&state, to, &stanza)
+                .or(Ok(()))
+                .map(|()| Unlogged::Handled);
         }
-        _ => return router.route(&state, to, &stanza),
+        _ => {
+            return router
+                .route(&state, to, &stanza)
+                .map(|()| Unlogged::Handled);
+        }
     }
     let sessions: Vec<_> = state.sessions.of_jid(&to.bare).cloned().collect();
     let kind = stanza.attr("type").unwrap_or_default();
@@ -122,9 +153,12 @@ pub(crate) fn send_unlogged(
         // must be bounced.
         return match kind {
             "groupchat" => Err(StanzaCondition::ServiceUnavailable.into()),
-            _ => Ok(()),
+            _ => Ok(Unlogged::Handled),
         };
     };
+    if must_be_recorded(&stanza, &router.service) {
+        return Ok(Unlogged::MustBeRecorded);
+    }
     let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
     router.deliver(&found, &outgoing);
     if is_conversational(&stanza) && !is_private(&stanza) {
@@ -137,11 +171,11 @@ pub(crate) fn send_unlogged(
             }
         }
     }
-    Ok(())
+    Ok(Unlogged::Handled)
 }
 
 /// A message as it enters the log. A groupchat message to another domain is in no archive and is not
-/// copied, because the room there reflects it.
+/// copied, because the room there reflects it. Nor do archives have a message that is logged only to be recorded.
 pub(crate) fn new_message(
     service: &Service,
     mut stanza: Element,
@@ -149,8 +183,9 @@ pub(crate) fn new_message(
     number: u64,
 ) -> NewMessage {
     let mut handling = handling(&stanza, service);
-    if stanza.attr("type") == Some("groupchat") {
-        (handling.is_transient, handling.is_private) = (true, true);
+    if !must_be_stored(&stanza) {
+        handling.is_transient = true;
+        handling.is_private |= !handling.is_chat;
     }
     stanza.remove_attr("from");
     NewMessage {

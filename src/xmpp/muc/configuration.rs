@@ -278,7 +278,7 @@ pub(crate) async fn set(sender: &Sender, to: &Jid, query: &Element) -> Result<()
             // Apply the settings first: the affiliation changes may remove the caller's ownership.
             service
                 .rooms
-                .configure_room(address.clone(), by, settings)
+                .configure_room(&sender.caller(), address.clone(), by, settings)
                 .await?;
             if changes.is_empty() {
                 return Ok(());

@@ -13,7 +13,7 @@ use hearth_xml::{Element, StanzaText};
 
 use super::occupant::occupant_id_of;
 use super::{address, approvals, invitations, retraction};
-use crate::delivery::handling::{handling, has_hint, is_worth_storing};
+use crate::delivery::handling::{handling, has_hint, is_worth_storing, must_be_recorded};
 use crate::delivery::submission::MessageOutcome;
 use crate::retraction::is_retraction;
 use crate::sender::Sender;
@@ -54,7 +54,9 @@ pub(crate) async fn send(
         (None, Some(subject)) if is_groupchat => Some(RoomMessageKind::Subject(subject)),
         (Some(body), _) if is_groupchat => Some(RoomMessageKind::Body(body)),
         (Some(_), _) => Some(RoomMessageKind::Private),
-        (None, _) if !is_worth_storing(&stanza) => None,
+        (None, _) if !is_worth_storing(&stanza) && !must_be_recorded(&stanza, sender.service()) => {
+            None
+        }
         (None, _) if !is_groupchat => Some(RoomMessageKind::Private),
         // The history keeps only messages with a body, and occupants who rejoin need the
         // retraction.

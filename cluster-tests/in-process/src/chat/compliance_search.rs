@@ -3,9 +3,10 @@
 use std::io::ErrorKind;
 
 use cluster_tests::Response;
-use hearth_base::clock::DAY_MS;
+use hearth_base::clock::{DAY, DAY_MS};
 
 use super::support::*;
+use crate::harness::Clock;
 
 const REMOTE: &str = "tom@partner.example";
 const MARCH_1_2026: i64 = 1_772_323_200_000;
@@ -50,7 +51,7 @@ fn step(api: &ChatApi, request: Value) -> Response {
 
 /// The messages of all steps of a search.
 #[track_caller]
-fn search(api: &ChatApi, criteria: Value) -> Value {
+pub(super) fn search(api: &ChatApi, criteria: Value) -> Value {
     let (mut request, mut found) = (json!({"criteria": criteria}), Vec::new());
     loop {
         let mut page = step(api, request.clone()).ok();
@@ -67,6 +68,10 @@ fn export(api: &ChatApi, criteria: Value, format: &str) -> Response {
         "/archive/export",
         json!({"criteria": criteria, "format": format}),
     )
+}
+
+fn warnings(api: &ChatApi, criteria: Value) -> String {
+    step(api, json!({"criteria": criteria})).ok()["warnings"].to_string()
 }
 
 fn searches_started(audit: &mut Audit) -> usize {
@@ -150,6 +155,12 @@ fn invalid_criteria_are_refused() {
         json!({"with": [ann]}),
         json!({"rooms": [jid(&ann)]}),
         json!({"text": " "}),
+        json!({"text": "\"wire transfer"}),
+        json!({"text": "wire \"\""}),
+        json!({"text": "*"}),
+        json!({"text": "OR wire"}),
+        json!({"text": "wire OR"}),
+        json!({"text": "wire OR AND bribe"}),
         json!({"text": "x".repeat(201)}),
     ] {
         case(&criteria);
@@ -178,6 +189,8 @@ fn renamed_and_deleted_users_are_found_but_erased_messages_are_not() {
     assert_json!(found(ann), ["sent", "received", "public"]);
     assert_json!(found("renamed"), ["sent", "received", "public"]);
     assert_json!(found(bob), ["sent", "received"]);
+    delete_user(&node, "renamed");
+    assert_json!(found("renamed"), ["sent", "received", "public"]);
     let page = step(&api, json!({"criteria": {"participants": [bob]}})).ok();
     assert!(mentions(&page["warnings"][0], &format!("no account {bob}")));
 }
@@ -200,6 +213,19 @@ fn messages_outside_the_archives_are_not_found() {
     }
     let found = search(&api, json!({"participants": [author.name]}));
     assert_json!(found.each("body"), ["archived: true"]);
+
+    let gaps = |criteria| {
+        let warnings = warnings(&api, criteria);
+        [
+            "all one-to-one messages from",
+            &format!("messages in {room} from"),
+        ]
+        .map(|gap| warnings.contains(gap))
+    };
+    assert_eq!(gaps(json!({})), [true, true]);
+    assert_eq!(gaps(json!({"rooms": ["other"]})), [true, false]);
+    assert_eq!(gaps(json!({"end": "2001-01-01"})), [false, false]);
+    assert_eq!(gaps(json!({"start": "2999-01-01"})), [false, false]);
 }
 
 #[test]
@@ -318,4 +344,113 @@ fn a_formatted_body_cannot_hide_a_text() {
     ann.message(&ann.jid, &(body("sell *now*") + HTML)).settle();
     let found = search(&api, json!({"participants": [ann.name], "text": "sell"}));
     assert_json!(found.each("body"), ["lunch?\nsell now", "sell *now*"]);
+}
+
+#[test]
+fn operators_are_understood_or_named() {
+    let (node, api) = start();
+    api.send(
+        CALLER,
+        &node.account(),
+        "the Wire\n transfer is a bribe for insiders: کتاب علی ١٢٣٤",
+    );
+    for (text, count) in [
+        ("\"wire transfer\"", 1),
+        ("“wire trans”*", 1),
+        ("\"transfer wire\"", 0),
+        ("insider* AND wire", 1),
+        ("kickback OR gift OR \"a bribe\"", 1),
+        ("cash kickback OR bribe", 0),
+        ("kickback \"OR\" bribe", 0),
+        ("كتاب علي 1234 ۱۲۳۴", 1),
+        ("1235", 0),
+    ] {
+        case(&text);
+        assert_eq!(search(&api, json!({"text": text})).items().len(), count);
+        assert_eq!(warnings(&api, json!({"text": text})), "[]");
+    }
+    for text in [
+        "a NOT b",
+        "-a",
+        "(a OR b)",
+        "br*be",
+        "br?be",
+        "\"a b\"~2",
+        "\"a b*\"",
+        "from:ann",
+        "a or b",
+    ] {
+        case(&text);
+        assert!(warnings(&api, json!({"text": text})).contains("searched literally"));
+    }
+}
+
+#[test]
+fn metadata_is_searched_and_other_payloads_are_named() {
+    const JSON: &str =
+        r#"<json xmlns='urn:xmpp:json:0'>{"isin":"XS01","city":"Z\u00fcrich","lots":4711}</json>"#;
+    let (node, api) = start();
+    let ann = node.online();
+    ann.message(
+        &ann.jid,
+        &format!("{JSON}<order xmlns='urn:example:order'/>{STORE}"),
+    )
+    .settle();
+    let criteria = json!({"text": "xs01 zurich 4711"});
+    let [found] = exactly(&search(&api, criteria.clone()));
+    assert_eq!(found["metadata"]["city"], "Zürich");
+    assert_json!(found["payloads"], ["urn:example:order"]);
+    for format in ["csv", "transcript"] {
+        let file = export(&api, criteria.clone(), format).text();
+        assert!(file.contains("XS01") && file.contains("(not searched): urn:example:order"));
+    }
+}
+
+#[test]
+fn every_format_states_the_query_and_the_gaps() {
+    let (node, api) = start();
+    node.set_property("conversation.maxAge", "30");
+    let (text, start) = ("wire* bribe OR gift", "2001-01-01");
+    let criteria = json!({"participants": ["anm"], "text": text, "start": start});
+    let fields = [("participants", "anm"), ("text", text), ("start", start)];
+    let csv = export(&api, criteria.clone(), "csv").text();
+    assert_eq!(csv.lines().count(), 2);
+    for output in [
+        csv,
+        export(&api, criteria.clone(), "transcript").text(),
+        step(&api, json!({"criteria": criteria})).text(),
+        node.console()
+            .submit("compliance", "search", &fields)
+            .text(),
+    ] {
+        let output = output.replace("&quot;", "").replace(['"', '\\'], "");
+        for part in [
+            "contains wire AND (bribe OR gift)",
+            "start = 2001-01-01T00:00:00",
+            "no account anm",
+            "older than 30 days",
+            "payloads other than metadata",
+        ] {
+            assert!(output.contains(part), "{part}: {output}");
+        }
+    }
+}
+
+#[test]
+fn an_expired_period_is_named() {
+    let clock = Clock::exclusive();
+    let (node, api) = start();
+    node.set_property("conversation.maxAge", "7");
+    let ann = node.account();
+    for (text, days) in [("old", 6), ("new", 2)] {
+        api.send(CALLER, &ann, text);
+        assert_eq!(warnings(&api, json!({})), "[]");
+        clock.advance(days * DAY);
+        node.run_worker("archive-retention");
+        node.run_worker("archive-cleanup");
+    }
+    let [kept] = exactly(&search(&api, json!({})));
+    let time = kept["time"].str();
+    assert!(warnings(&api, json!({})).contains(&format!("before {time} have expired")));
+    assert_eq!(warnings(&api, json!({"start": time})), "[]");
 }

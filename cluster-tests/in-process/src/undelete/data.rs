@@ -202,3 +202,15 @@ fn a_room_with_unreadable_messages_does_not_stop_the_accounts() {
         &["failed\n    the archive cannot be read"],
     );
 }
+
+#[test]
+fn recorded_files_return_to_their_undeleted_account() {
+    let node = node_with(&["ann"]);
+    node.set_property("conversation.recordAll", "true");
+    upload(&node, "ann", "contract");
+    let (before, backup) = (files(&node), Backup::of(&node));
+    delete_users(&node, &["ann"]);
+    assert_ne!(files(&node), before);
+    backup.undelete_missing(&node);
+    assert_eq!(files(&node), before);
+}

@@ -17,6 +17,7 @@ fn further_reading(check: Check) -> Option<(&'static str, &'static str)> {
         Check::Damage => ("Damage and repair", "operations/repair.md"),
         Check::Migration | Check::Versions => ("Upgrading", "operations/upgrading.md"),
         Check::ArchiveIndex => ("The archive's index", "guides/archive.md#index"),
+        Check::AttachmentRetention => ("Attachments", "guides/archive.md#attachments"),
         Check::DiskSpace => ("Disk space", "operations/storage.md#disk-space"),
         Check::ArchiveSize | Check::ArchiveRetention => {
             ("Retention", "guides/archive.md#retention")

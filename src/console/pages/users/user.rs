@@ -248,6 +248,7 @@ fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
             li { "group memberships: " b { (state.groups.of(&jid).count()) } }
             li { "contacts: " b { (state.rosters.of(name).count()) } ", and the user's entries in other rosters" }
             li { "sole ownership of rooms, which passes to an administrator: " b { (solely_owned.count()) } }
+            li { "uploaded files, which messages may link to, unless they are recorded" }
             li { "offline messages, vCard, private XML storage and published items" }
         }
         form.form method="post" action="user" {

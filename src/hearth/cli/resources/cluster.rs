@@ -96,6 +96,12 @@ static VERBS: &[Verb] = &[
         get("/cluster/retention").own(),
     ),
     verb(
+        "discard-unarchived",
+        "Delete the unarchived messages that releases before 0.5 have kept",
+        post("/cluster/retention/discard").own(),
+    )
+    .care(ConfirmPolicy::Ask),
+    verb(
         "confirm-retention",
         "Apply shorter archive limits after a restore or a recovery, and delete the messages beyond them",
         post("/cluster/retention/confirmation").own(),

@@ -7,9 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::parties::Parties;
-use crate::archive::{Attachment, Extras, Resolver, Stored};
-
-const XHTML_IM: &str = "http://jabber.org/protocol/xhtml-im";
+use crate::archive::content::XHTML_IM;
+use crate::archive::{Attachment, Extras, Metadata, Resolver, Stored};
 
 /// One version of a message, as it was sent.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -36,9 +35,14 @@ pub struct FoundMessage {
     pub body: Option<String>,
     /// The files that the message links to.
     pub attachments: Vec<Attachment>,
+    /// The JSON object for applications (XEP-0432).
+    pub metadata: Option<Metadata>,
+    /// The namespaces of its other payloads, whose content is not searched.
+    #[serde(default)]
+    pub payloads: Vec<String>,
     /// Whether the message is end-to-end encrypted.
     pub encrypted: bool,
-    /// Whether the author or a moderator has removed its content.
+    /// Whether the author or a moderator has removed it. Only a recorded message then still has its content.
     pub retracted: bool,
     /// Whether it replaces the text of an earlier message.
     pub correction: bool,
@@ -69,10 +73,11 @@ fn with_formatted(plain: Option<String>, formatted: String) -> Option<String> {
 }
 
 impl FoundMessage {
-    /// `None` if the record has nothing that a person reads. No element that a sender adds can hide a text.
+    /// `None` if the record has neither content nor a payload. No element that a sender adds can hide a text.
     pub(super) fn of(one: &Stored, parties: Parties, resolver: &Resolver) -> Option<Self> {
         let (archived, content) = (&one.found.archived, one.content());
-        let is_removed = resolver.archive.state.messages.retracted.contains(one.id());
+        let is_retracted = resolver.archive.state.messages.retracted.contains(one.id());
+        let is_removed = is_retracted && archived.original.is_none();
         let text_of = |name: &str| {
             let elements = content
                 .0
@@ -90,15 +95,24 @@ impl FoundMessage {
             text_of("subject"),
             with_formatted(text_of("body"), formatted),
         );
-        let attachments = match is_removed {
-            true => Vec::new(),
-            false => Extras::of(&content.0).attachments,
+        let Extras {
+            attachments,
+            metadata,
+            ..
+        } = match is_removed {
+            true => Extras::default(),
+            false => Extras::of(&content.0),
         };
-        let has_content = subject.is_some()
-            || body.is_some()
-            || !attachments.is_empty()
-            || content.is_encrypted();
-        let retracted = is_removed || content.is_tombstone() && !has_content;
+        let payloads = content.payloads().filter(|_| !is_removed);
+        let mut payloads: Vec<_> = payloads.map(|one| one.namespace().to_owned()).collect();
+        let is_metadata = |name: &String| {
+            metadata.is_some() && [ns::JSON_MESSAGE, ns::JSON].contains(&name.as_str())
+        };
+        if let Some(position) = payloads.iter().position(is_metadata) {
+            payloads.remove(position);
+        }
+        let has_content = content.has_content() || content.payloads().next().is_some();
+        let retracted = is_retracted || content.is_tombstone() && !has_content;
         let caller = archived.feed.as_ref().and_then(|feed| feed.caller.as_ref());
         (has_content || retracted).then(|| Self {
             id: resolver.ids.of(one.id()),
@@ -115,6 +129,8 @@ impl FoundMessage {
             subject,
             body,
             attachments,
+            metadata,
+            payloads,
             encrypted: content.is_encrypted(),
             retracted,
             correction: content.corrects().is_some(),
@@ -132,6 +148,19 @@ impl FoundMessage {
         self.attachments.iter().map(line).collect()
     }
 
+    /// A labelled line for the metadata and for each other payload.
+    pub fn data_lines(&self) -> Vec<String> {
+        let metadata = self
+            .metadata
+            .iter()
+            .map(|json| format!("Metadata: {}", json.as_str().replace(['\r', '\n'], " ")));
+        let payloads = self
+            .payloads
+            .iter()
+            .map(|name| format!("Payload (not searched): {name}"));
+        metadata.chain(payloads).collect()
+    }
+
     /// Those of `correction`, `encrypted` and `retracted` that apply.
     pub fn flags(&self) -> Vec<&'static str> {
         let all = [
@@ -144,9 +173,24 @@ impl FoundMessage {
             .collect()
     }
 
-    pub(super) fn searchable_text(&self) -> String {
+    pub(super) fn searchable_parts(&self) -> Vec<String> {
         let mut parts = self.attachment_lines();
         parts.extend(self.subject.iter().chain(&self.body).cloned());
-        parts.join("\n")
+        if let Some(json) = &self.metadata {
+            parts.push(json.as_str().to_owned());
+            parts.extend(json_strings(json.as_str()));
+        }
+        parts
     }
+}
+
+/// The keys and string values of a JSON text, with their escapes decoded. Unlike a parsed object, it includes repeated keys.
+fn json_strings(mut json: &str) -> impl Iterator<Item = String> {
+    std::iter::from_fn(move || {
+        json = json.get(json.find('"')?..)?;
+        let mut strings = serde_json::Deserializer::from_str(json).into_iter::<String>();
+        let string = strings.next()?.ok()?;
+        json = json.get(strings.byte_offset()..)?;
+        Some(string)
+    })
 }

@@ -5,6 +5,8 @@
 //!
 //! ```text
 //! criteria   what to search for
+//! query      the syntax of the search text
+//! gaps       what a search does not cover
 //! cursor     what is left to read
 //! scanner    one step
 //! parties    who wrote a record to whom
@@ -17,7 +19,9 @@ mod criteria;
 mod cursor;
 mod download;
 mod found;
+mod gaps;
 mod parties;
+mod query;
 mod report;
 mod scanner;
 
@@ -26,6 +30,7 @@ use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
+use hearth_state::messages::Audience;
 use hearth_state::{Command, Refusal, audit};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -57,8 +62,27 @@ pub struct SearchStep {
     pub progress: u64,
     /// The cursor for the next step; null once the search is complete.
     pub next: Option<String>,
-    /// Reasons why the search may find less than expected, such as a name that no account has.
+    /// Reasons why the search may find less than expected, such as an unknown name or a period that was not archived.
     pub warnings: Vec<String>,
+    /// The criteria as the server has understood them, one in each line.
+    #[serde(default)]
+    pub query: Vec<String>,
+    /// The kinds of content that the search does not cover in any period.
+    #[serde(default, rename = "notSearched")]
+    pub not_searched: Vec<String>,
+}
+
+impl SearchStep {
+    /// The parsed query and what is not searched, as sentences for people.
+    pub fn scope(&self) -> Vec<String> {
+        if self.query.is_empty() {
+            return vec!["The node runs an older release, which searches for operators literally and reports no gaps.".to_owned()];
+        }
+        vec![
+            format!("Query: {}.", self.query.join("; ")),
+            format!("Not searched: {}.", self.not_searched.join("; ")),
+        ]
+    }
 }
 
 impl ArchiveManager {
@@ -81,17 +105,23 @@ impl ArchiveManager {
         let state = self.backend.read().await?;
         let filter = Filter::parse(criteria, self, &state)?;
         let (key, cluster) = (state.properties.cluster_key(), self.backend.backups.cluster);
-        let signer = Signer::new(key, &(cluster, &caller.name, caller.via, criteria))?;
+        let mut signer = Signer::new(key, &(cluster, &caller.name, caller.via, criteria))?;
+        if filter.text.as_ref().is_some_and(|text| text.has_operators) {
+            signer.require_operators();
+        }
         let cursor = after
             .map(|text| signer.verify(text, Timestamp::now()))
             .transpose()?;
         if cursor.is_none() {
             self.audit_search(caller, criteria).await?;
         }
-        let warnings = filter.warnings(&state, self.backend.domain());
+        let (query, days) = (filter.describe(), self.retention_days_in(&state));
+        let mut warnings = filter.warnings(&state, self.backend.domain());
+        warnings.extend(gaps::unarchived(&filter, &state.messages));
+        warnings.extend(gaps::untracked(&filter, &state.messages));
         let backend = Arc::clone(&self.backend);
         let work = move |all: &Presenter| -> io::Result<_> {
-            let archive = all.resolver.archive.listed();
+            let archive = all.resolver.archive.seen_by(Audience::Compliance);
             let scanner = Scanner {
                 resolver: Resolver::new(&archive, backend.domain()),
                 index: &backend.archive_index,
@@ -104,10 +134,12 @@ impl ArchiveManager {
             };
             let mut cursor: Cursor = cursor.map_or_else(|| scanner.start(), Ok)?;
             let messages = scanner.step(&mut cursor, limit)?;
-            Ok((messages, cursor))
+            let expired = gaps::expired(&filter, &archive.state.messages, &scanner.timeline, days)?;
+            Ok((messages, cursor, expired))
         };
         let done = self.present_within(&STEPS, caller, state, work).await?;
-        let (messages, cursor) = done.map_err(ArchiveError::from)?;
+        let (messages, cursor, expired) = done.map_err(ArchiveError::from)?;
+        warnings.extend(expired);
         Ok(SearchStep {
             messages,
             progress: cursor.progress(),
@@ -115,6 +147,8 @@ impl ArchiveManager {
                 .then(|| signer.sign(&cursor))
                 .transpose()?,
             warnings,
+            query,
+            not_searched: gaps::not_searched(),
         })
     }
 

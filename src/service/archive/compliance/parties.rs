@@ -71,7 +71,7 @@ impl Parties {
     }
 }
 
-/// Transient messages and those of rooms without logging are stored without the keys of an archive.
+/// Before format 5, a message that was not archived was not unlisted, and only lacked the keys of an archive.
 fn is_in_an_archive(one: &Stored) -> bool {
     match one.is_groupchat() {
         true => !one.sender_keys().is_empty(),

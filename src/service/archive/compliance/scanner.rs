@@ -6,7 +6,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
-use hearth_state::messages::{Messages, Segment, archives_with};
+use hearth_state::messages::{Audience, Messages, Segment, archives_with};
 use hearth_store::ArchiveIndex;
 
 use super::FoundMessage;
@@ -26,7 +26,7 @@ const BATCH_SIZE: usize = 64;
 const SAME_TIME_MAX: usize = 1024;
 
 pub(super) struct Scanner<'a> {
-    /// It sees only listed messages.
+    /// It sees the listed and the recorded messages.
     pub resolver: Resolver<'a>,
     pub index: &'a ArchiveIndex,
     pub timeline: Timeline<'a>,
@@ -81,8 +81,10 @@ impl Scanner<'_> {
             }
             for (id, record, index_keys) in batch {
                 ids.start = id + 1;
-                if messages.is_listed(id) && messages.backfill.is_in(&segment, id) {
-                    let archived = decode(id, &record)?;
+                if messages.is_visible(id, Audience::Compliance)
+                    && messages.backfill.is_in(&segment, id)
+                {
+                    let archived = decode(id, &record)?.with_original();
                     let one = Stored::from(IndexedMessage {
                         id,
                         archived,
@@ -123,7 +125,9 @@ impl Scanner<'_> {
         Ok(Parties::of(one, &self.resolver)?
             .filter(|parties| self.filter.matches_parties(parties, accounts))
             .and_then(|parties| FoundMessage::of(one, parties, &self.resolver))
-            .filter(|found| words.is_none_or(|words| words.matches_text(&found.searchable_text()))))
+            .filter(|found| {
+                words.is_none_or(|words| words.filter.matches_parts(&found.searchable_parts()))
+            }))
     }
 
     /// Whether the search also finds an earlier record of this message. An import stores a second one for a user whose

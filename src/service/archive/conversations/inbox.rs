@@ -8,7 +8,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use hearth_base::jid::BareJid;
+use hearth_base::jid::{BareJid, Jid};
 use hearth_state::messages::Erased;
 use hearth_state::{Exceeded, IndexKey, Refusal, pubsub};
 use hearth_store::Order;
@@ -40,7 +40,9 @@ struct Basis {
     /// It differs for a later account with the same name.
     archive: IndexKey,
     archived: Range<u64>,
-    removed: [Erased; 2],
+    removed: [Erased; 3],
+    /// How many imported messages wait for the user. They are unread until they are delivered.
+    imported_offline: usize,
     rooms: BTreeMap<IndexKey, BareJid>,
     synced_markers: Option<Arc<pubsub::Node>>,
 }
@@ -73,7 +75,13 @@ impl Inbox {
             log_index: state.index,
             archive: state.messages.archives.index_key(user, None),
             archived: state.messages.retained(),
-            removed: [&state.messages.erased, &state.messages.retracted].map(Erased::clone),
+            removed: [
+                &state.messages.erased,
+                &state.messages.retracted,
+                state.messages.hidden(),
+            ]
+            .map(Erased::clone),
+            imported_offline: state.messages.imported_offline(user).count(),
             rooms: rooms_of(state, &BareJid::new(Some(user), summariser.resolver.domain)),
             synced_markers: summariser.synced_markers().cloned(),
         };
@@ -130,7 +138,7 @@ impl Inbox {
         let messages = archive
             .index
             .find(new.archive, newer.clone(), Order::Ascending, limit)?;
-        if messages.len() == limit {
+        if messages.len() == limit || old.imported_offline != new.imported_offline {
             return Ok(None);
         }
         let chats = archive
@@ -217,5 +225,5 @@ fn changed_markers(old: &Basis, new: &Basis) -> impl Iterator<Item = BareJid> {
     let changed = &markers(old) ^ &markers(new);
     changed
         .into_iter()
-        .filter_map(|(_, id)| BareJid::parse(&id).ok())
+        .filter_map(|(_, id)| Some(Jid::parse(&id).ok()?.bare))
 }

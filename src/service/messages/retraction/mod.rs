@@ -12,7 +12,7 @@ use std::io;
 use hearth_base::jid::{BareJid, Jid};
 use hearth_base::telemetry::trace;
 use hearth_state::messages::{
-    self, ModerationNotice, Removal, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone,
+    self, ModerationNotice, Removal, Retraction, RoomRetraction, Tombstone,
 };
 use hearth_state::rooms::Address;
 use hearth_state::{Command, State};
@@ -22,7 +22,7 @@ use tokio::sync::Semaphore;
 pub use self::moderation::{Moderation, Moderator};
 use self::search::RetractionSearch;
 pub use self::version::author_markers;
-pub(super) use self::version::{Version, tombstones_of};
+pub(super) use self::version::{Version, batches, tombstones_of};
 use super::MessageManager;
 use crate::archive::{ArchiveError, ArchiveIds, scan};
 use crate::backend;
@@ -111,7 +111,7 @@ impl MessageManager {
             markers,
         } = request;
         let tombstones = self.prepare_tombstones(&by.bare, &conversation, markers, find);
-        for batch in tombstones.await?.chunks(TOMBSTONES_MAX) {
+        for batch in batches(&tombstones.await?) {
             let room = match &conversation {
                 Conversation::Room(address) => Some(RoomRetraction {
                     address: address.clone(),
@@ -234,7 +234,7 @@ impl MessageManager {
             .first()
             .is_some_and(|one| state.messages.retracted.contains(one.message));
         let mut notice = (!is_announced).then(|| moderation.notice(&original));
-        let batches = tombstones.chunks(TOMBSTONES_MAX);
+        let batches = batches(&tombstones);
         let mut removals: Vec<_> = batches.map(|batch| removal(batch, notice.take())).collect();
         if let [_, .., latest] = &tombstones[..] {
             let notice = moderation.notice_for_correction(&ids.of(latest.message), original);
@@ -263,7 +263,9 @@ impl MessageManager {
         };
         let prepare = move || -> Result<Vec<Tombstone>, RetractionError> {
             let versions = find(&search)?.into_iter();
-            Ok(versions.map(|one| one.into_tombstone(&markers)).collect())
+            Ok(versions
+                .map(|one| one.into_tombstone(&markers, &search.archive.state.messages))
+                .collect())
         };
         let prepared = trace::spawn_blocking(prepare).await;
         prepared.map_err(ServiceError::internal)?

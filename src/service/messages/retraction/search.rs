@@ -315,6 +315,7 @@ fn from_history(address: &Address, room: &Room, number: u64) -> Option<IndexedMe
         message,
         publisher: Some(entry.from.clone()),
         feed: None,
+        original: None,
     };
     Some(IndexedMessage {
         id: number,

@@ -3,7 +3,7 @@
 use std::io;
 
 use hearth_base::clock::Timestamp;
-use hearth_state::messages::{Tombstone, find_author_key};
+use hearth_state::messages::{Messages, TOMBSTONES_MAX, Tombstone, find_author_key};
 use hearth_xml::{Element, StanzaText, ns};
 
 use crate::archive::{Content, IndexedMessage, Resolver, Stored};
@@ -11,6 +11,18 @@ use crate::archive::{Content, IndexedMessage, Resolver, Stored};
 /// The longest id that a tombstone repeats, in bytes. Clients choose ids, so a longer one could carry
 /// the text that is being removed.
 const ID_MAX: usize = 128;
+
+/// How many bytes of recorded stanzas one log entry carries, unless a single one is larger.
+const BATCH_BYTES: usize = 512 << 10;
+
+/// Splits tombstones into log entries.
+pub(in crate::messages) fn batches(tombstones: &[Tombstone]) -> std::slice::Chunks<'_, Tombstone> {
+    let originals = tombstones
+        .iter()
+        .filter_map(|one| one.archived.original.as_deref());
+    let largest = originals.map(str::len).fold(1, usize::max);
+    tombstones.chunks((BATCH_BYTES / largest).clamp(1, TOMBSTONES_MAX))
+}
 
 /// Returns an id if a tombstone may repeat it.
 fn repeatable(id: Option<&str>) -> Option<&str> {
@@ -51,7 +63,7 @@ pub(in crate::messages) fn tombstones_of(
         tombstones.extend(
             copy.into_iter()
                 .chain([own])
-                .map(|one| one.into_tombstone(markers)),
+                .map(|one| one.into_tombstone(markers, &resolver.archive.state.messages)),
         );
     }
     Ok(tombstones)
@@ -97,7 +109,7 @@ impl Version {
     }
 
     /// Keeps only what clients need to recognize the message, and adds `markers`.
-    pub(crate) fn into_tombstone(self, markers: &[Element]) -> Tombstone {
+    pub(crate) fn into_tombstone(self, markers: &[Element], messages: &Messages) -> Tombstone {
         let has = |name, namespace| self.content.0.child(name, namespace).is_some();
         let references = [
             ("origin-id", ns::STANZA_ID),
@@ -117,7 +129,11 @@ impl Version {
             .with_children(markers.iter().cloned());
         let was_subject = has("subject", ns::CLIENT) && !has("body", ns::CLIENT);
         let mut archived = self.found.archived;
-        archived.message.stanza = StanzaText::new(stanza).as_str().into();
+        let sent = std::mem::replace(
+            &mut archived.message.stanza,
+            StanzaText::new(stanza).as_str().into(),
+        );
+        archived.original = messages.is_recorded(self.found.id).then_some(sent);
         Tombstone {
             message: self.found.id,
             archived,

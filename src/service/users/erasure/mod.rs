@@ -9,10 +9,10 @@ use hearth_base::telemetry::trace;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::audit::Command as Audit;
 use hearth_state::lockouts::Command as Lockout;
-use hearth_state::messages::{Command as Message, Erasure};
+use hearth_state::messages::{Audience, Command as Message, Erasure};
 use hearth_state::pubsub::{Command as PubSub, Fault, Retraction};
 use hearth_state::users::Command as User;
-use hearth_state::{Authority, Command, Refusal, State};
+use hearth_state::{Authority, Command, Refusal, State, files};
 use tokio::sync::mpsc;
 
 use self::search::ErasureSearch;
@@ -21,6 +21,7 @@ use super::exists;
 use crate::Backend;
 use crate::archive::ArchiveError;
 use crate::backend::Request;
+use crate::files::REMOVAL_BATCH_SIZE;
 use crate::{AuditText, Caller, ServiceError};
 
 /// Counts of the data stored for a user.
@@ -61,7 +62,7 @@ impl UserDataCounts {
             blocked: state.blocks.of(username).count() as u64,
             files: state
                 .files
-                .of(&hearth_state::files::Owner::User(username.clone()))
+                .of(&files::Owner::User(username.clone()))
                 .count() as u64,
             published: state
                 .pubsub
@@ -109,6 +110,10 @@ impl UserManager {
         include_sent: bool,
         on_progress: impl Fn(),
     ) -> Result<UserDataCounts, ServiceError> {
+        if !caller.authority.is_administrator() && self.backend.read().await?.messages.has_record()
+        {
+            return Err(Refusal::AdministratorsOnly.into());
+        }
         // An empty erasure is refused while nodes run an old release, so this fails before anything
         // changes.
         self.erase_messages(caller, Vec::new()).await?;
@@ -149,6 +154,7 @@ impl UserManager {
                 .execute(Request::privileged(caller, erase))
                 .await?;
         }
+        self.erase_files(caller, &state, &username).await?;
         let erase = async |batch| {
             on_progress();
             self.erase_messages(caller, batch).await
@@ -167,6 +173,24 @@ impl UserManager {
             .execute(Request::audited(&caller.nth(1), text, delete))
             .await?;
         Ok(UserDataCounts { messages, ..found })
+    }
+
+    /// Removes the user's files, of which a deletion would leave those that are recorded.
+    async fn erase_files(
+        &self,
+        caller: &Caller,
+        state: &State,
+        username: &Localpart,
+    ) -> Result<(), ServiceError> {
+        let owner = files::Owner::User(username.clone());
+        let numbers: Vec<u64> = state.files.of(&owner).map(|(number, _)| number).collect();
+        for batch in numbers.chunks(REMOVAL_BATCH_SIZE) {
+            let remove = Command::Files(files::Command::Remove(batch.to_vec()));
+            self.backend
+                .execute(Request::privileged(caller, remove))
+                .await?;
+        }
+        Ok(())
     }
 
     /// Retracts the user's items in the nodes of others.
@@ -228,7 +252,7 @@ impl UserManager {
     ) -> Result<MessageCounts, ServiceError> {
         let (batches, mut found) = mpsc::channel(1);
         let find_user_messages = ErasureSearch {
-            archive: self.archive.open(state).await?,
+            archive: self.archive.open(state).await?.seen_by(Audience::Erasure),
             username: username.clone(),
             jid: self.backend.jid(username),
             include_sent,

@@ -158,7 +158,10 @@ impl SearchRun<'_> {
         } = self.search;
         for found in archive.written_elsewhere(username, jid) {
             let found = found?;
-            if !history_ids.contains(&found.id) {
+            // A recorded message with a storage hint is in the user's archive too.
+            let is_counted = found.archived.message.handling.is_transient
+                && self.owners(&found).any(|owner| owner == username);
+            if !history_ids.contains(&found.id) && !is_counted {
                 self.counts.written += 1;
                 self.add_found(&found)?;
             }

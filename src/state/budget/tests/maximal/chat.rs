@@ -60,6 +60,7 @@ fn removal(input: Input) -> messages::Removal {
         message: number as u64 + 1,
         archived: messages::Archived {
             feed: None,
+            original: None,
             at: Timestamp(1),
             message: archived(input),
             publisher: None,
@@ -101,6 +102,7 @@ fn post(input: Input, to: messages::Recipient) -> Command {
         purpose: messages::Purpose::Text,
         retraction: None,
         corrects: None,
+        occupant: None,
     })))
 }
 
@@ -129,6 +131,7 @@ fn message_builders() -> Vec<Builder> {
                 caller: "API key portal".into(),
                 purpose: messages::Purpose::Other,
                 corrects: None,
+                occupant: None,
                 retraction: Some(messages::PostedRetraction {
                     tombstones,
                     room: None,
@@ -148,6 +151,14 @@ fn message_builders() -> Vec<Builder> {
             };
             messages::Command::Erase(input.list(erasure)).into()
         },
+        |input| {
+            let erasure = |number| messages::Erasure {
+                message: number as u64 + 1,
+                location: None,
+            };
+            messages::Command::Withdraw(input.list(erasure)).into()
+        },
+        |input| messages::Command::Unlist(input.list(|number| number as u64)).into(),
         |input| messages::Command::Discard(input.list(|number| number as u64)).into(),
     ]
 }
