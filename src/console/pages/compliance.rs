@@ -48,7 +48,7 @@ const FIELDS: [[&str; 4]; 6] = [
         "text",
         "text",
         "Words",
-        "A message must contain all of them.",
+        "All must occur. You can use \"a phrase\", OR and a trailing *.",
     ],
 ];
 
@@ -145,7 +145,7 @@ fn page(call: &Call, values: &Fields, results: Markup) -> PageContent {
     };
     let main = html! {
         h1 { (TITLE) }
-        p.lead { "Search the archived messages of all users and rooms. All fields are optional. Each search and each download is recorded in the audit log. Words in encrypted messages cannot be found." }
+        p.lead { "Search the archived messages of all users and rooms. All fields are optional. Each search and each download is recorded in the audit log." }
         (call.form("form", PAGE, "search", fields))
         (results)
     };
@@ -161,6 +161,7 @@ fn results(call: &Call, step: &SearchStep) -> Markup {
     };
     html! {
         h2 { "Results" }
+        @for line in step.scope() { p.hint { (line) } }
         @for warning in &step.warnings { p.notice { span { (warning) } } }
         form.tools method="post" action=(DOWNLOAD) {
             (hidden)
@@ -207,6 +208,7 @@ fn row(message: &FoundMessage) -> Markup {
                 @if let Some(subject) = &message.subject { div { span.tag { "subject" } " " bdi { (subject) } } }
                 @if let Some(body) = &message.body { div dir="auto" { (body) } }
                 @for attachment in message.attachment_lines() { div { span.tag { "attachment" } " " bdi { (attachment) } } }
+                @for line in message.data_lines() { div.quiet { bdi { (line) } } }
             }
         }
     }

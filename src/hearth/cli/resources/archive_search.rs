@@ -51,7 +51,11 @@ fn arguments() -> Vec<Arg> {
         )
         .requires("participant"),
         many("room", "ROOM", "Only messages in this room; repeatable"),
-        one("text", "WORDS", "Only messages with all of these words"),
+        one(
+            "text",
+            "WORDS",
+            "Only messages with all of these words; understands quoted phrases, OR and a trailing *",
+        ),
         one(
             "format",
             "FORMAT",
@@ -95,7 +99,7 @@ fn search(shell: &CommandContext, _: &Verb, matches: &ArgMatches) -> Result<(), 
     let mut writer = ReportWriter::new(format.as_deref().unwrap_or("transcript").parse()?);
     let mut write_to = |out: &mut dyn Write, is_terminal: bool| {
         for_each_step(shell, &criteria, is_terminal, |step| {
-            Ok(out.write_all(writer.write(&criteria, step).as_bytes())?)
+            Ok(out.write_all(writer.write(step).as_bytes())?)
         })
     };
     let Some(name) = file else {
@@ -125,6 +129,9 @@ fn for_each_step(
     loop {
         let body = json!({ "criteria": criteria, "after": after, "limit": STEP_MAX });
         let step: SearchStep = shell.client.execute(&request.clone().json(&body))?.json()?;
+        for line in step.scope().iter().filter(|_| after.is_none()) {
+            eprintln!("hearth: {line}");
+        }
         for warning in step.warnings.iter().filter(|_| after.is_none()) {
             eprintln!("hearth: warning: {warning}");
         }

@@ -9,12 +9,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::parties::{Parties, Party};
+use super::query::TextQuery;
 use crate::Invalid;
-use crate::archive::{ArchiveManager, TextFilter, check_text, room_of};
+use crate::archive::{ArchiveManager, check_text, room_of};
 use crate::rooms::services;
 
 /// The maximum number of names in each list.
 const NAMES_MAX: usize = 50;
+/// For how many of the accounts that were renamed to one name the earlier messages are found. It bounds the cursor.
+const HOLDERS_MAX: usize = 32;
 /// The longest name and the longest time, in bytes.
 const NAME_MAX: usize = 2047;
 const TIME_MAX: usize = 64;
@@ -36,7 +39,7 @@ pub struct SearchCriteria {
     /// Only messages in any of these rooms, by name or JID, up to 50.
     #[serde(default)]
     pub rooms: Vec<String>,
-    /// Only messages that contain all of these words, ignoring case and accents.
+    /// Only messages that contain all of these words or quoted phrases, ignoring case and accents. `OR` joins alternatives, and a word can end in `*`.
     pub text: Option<String>,
 }
 
@@ -66,9 +69,9 @@ pub(super) struct Filter {
     pub start: Option<Timestamp>,
     pub end: Option<Timestamp>,
     participants: Vec<BareJid>,
-    with: Vec<BareJid>,
-    rooms: Vec<BareJid>,
-    pub text: Option<TextFilter>,
+    pub with: Vec<BareJid>,
+    pub rooms: Vec<BareJid>,
+    pub text: Option<TextQuery>,
 }
 
 /// The archive numbers of the accounts that a filter names. They find messages from before a rename.
@@ -92,7 +95,7 @@ impl Filter {
             participants: parse_names(&criteria.participants, "participants", person)?,
             with: parse_names(&criteria.with, "with", person)?,
             rooms: parse_names(&criteria.rooms, "rooms", room)?,
-            text: TextFilter::parse(criteria.text.as_deref().unwrap_or_default())?,
+            text: criteria.text.as_deref().map(TextQuery::parse).transpose()?,
         };
         let rule = if filter
             .start
@@ -102,17 +105,29 @@ impl Filter {
             "the period ends before it starts"
         } else if filter.participants.is_empty() && !filter.with.is_empty() {
             "\"with\" names the other side of a conversation, so it needs at least one participant"
-        } else if criteria.text.is_some() && filter.text.is_none() {
-            "the search text has no words; omit it to find any text"
         } else {
             return Ok(filter);
         };
         Err(Invalid::Request(rule.into()))
     }
 
+    /// The criteria as they were understood.
+    pub(super) fn describe(&self) -> Vec<String> {
+        let names = |jids: &[BareJid]| jids.iter().map(ToString::to_string).collect();
+        let parsed = SearchCriteria {
+            start: self.start.map(Timestamp::to_stamp),
+            end: self.end.map(Timestamp::to_stamp),
+            participants: names(&self.participants),
+            with: names(&self.with),
+            rooms: names(&self.rooms),
+            text: self.text.as_ref().map(|text| text.description.clone()),
+        };
+        parsed.describe()
+    }
+
     /// Unknown names are no error, because deleted accounts and rooms can have messages.
     pub(super) fn warnings(&self, state: &State, domain: &Domain) -> Vec<String> {
-        const UNKNOWN: &str = "Check the spelling, unless it was deleted or renamed.";
+        const UNKNOWN: &str = "Check the spelling, or, if it was deleted or renamed, also search for its other names.";
         let users = self
             .participants
             .iter()
@@ -126,11 +141,12 @@ impl Filter {
             self.rooms
                 .iter()
                 .filter_map(|jid| match room_of(state, jid) {
-                    Some(room) if room.settings.log_enabled => None,
+                    Some(room) if room.settings.log_enabled || state.messages.records_all() => None,
                     Some(_) => Some(format!("The room {jid} does not log new messages.")),
                     None => Some(format!("This server has no room {jid}. {UNKNOWN}")),
                 }),
         );
+        warnings.extend(self.text.iter().flat_map(|text| text.warnings.clone()));
         let archive = state.required_keys(Table::Archive);
         if archive.lost.overlaps(&archive.range) {
             warnings.push(
@@ -138,7 +154,10 @@ impl Filter {
                     .to_owned(),
             );
         }
-        if self.rooms.is_empty() && !state.messages.archives_chats() {
+        if self.rooms.is_empty()
+            && !state.messages.archives_chats()
+            && !state.messages.records_all()
+        {
             warnings.push("New one-to-one messages are not archived.".to_owned());
         }
         warnings
@@ -147,10 +166,14 @@ impl Filter {
     pub(super) fn accounts(&self, state: &State, domain: &Domain) -> Accounts {
         let numbers = |jids: &[BareJid]| -> Vec<u64> {
             let names = jids.iter().filter_map(|jid| jid.local_name(domain));
+            let renamed = names.clone().flat_map(|name| {
+                let newest = state.messages.coverage.renamed_to(name).into_iter().rev();
+                newest.take(HOLDERS_MAX)
+            });
             let keys: Vec<_> = names
                 .map(|name| state.messages.archives.index_key(name, None))
                 .collect();
-            archives_with(&keys).collect()
+            archives_with(&keys).chain(renamed).collect()
         };
         Accounts {
             participants: numbers(&self.participants),
@@ -168,7 +191,7 @@ impl Filter {
             && self
                 .text
                 .as_ref()
-                .is_none_or(|text| text.may_match(archived))
+                .is_none_or(|text| text.filter.may_match(archived))
     }
 
     pub(super) fn matches_parties(

@@ -69,6 +69,11 @@ impl Signer {
         Ok(Self(mac.chain_update(context)))
     }
 
+    /// Makes a node of 0.4, which would search for the operators as words, refuse the cursors.
+    pub(super) fn require_operators(&mut self) {
+        self.0.update(b"operators");
+    }
+
     pub(super) fn sign(&self, cursor: &Cursor) -> Result<String, ServiceError> {
         let mut bytes = postcard::to_stdvec(cursor).map_err(ServiceError::internal)?;
         let signature = self.0.clone().chain_update(&bytes).finalize();

@@ -87,7 +87,7 @@ impl ReportStream {
             if !(self.may_read)() {
                 return Err(aborted("the caller's credential has changed or expired"));
             }
-            let text = self.writer.write(&self.criteria, &step);
+            let text = self.writer.write(&step);
             self.cursor = step.next;
             if !text.is_empty() {
                 return Ok(Some((text.into(), self)));

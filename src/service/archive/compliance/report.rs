@@ -6,7 +6,7 @@ use hearth_base::single_line::{escaped, one_line};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::{FoundMessage, FoundType, SearchCriteria, SearchStep};
+use super::{FoundMessage, FoundType, SearchStep};
 use crate::Invalid;
 
 const COLUMNS: [&str; 13] = [
@@ -65,11 +65,14 @@ impl ReportWriter {
     }
 
     /// The text for the next step. That of the first has the header, and that of the last the end line.
-    pub fn write(&mut self, criteria: &SearchCriteria, step: &SearchStep) -> String {
+    pub fn write(&mut self, step: &SearchStep) -> String {
         let mut text = match (self.count, self.format) {
             (Some(_), _) => String::new(),
             (None, ReportFormat::Csv) => format!("{BYTE_ORDER_MARK}{}", csv_row(COLUMNS)),
-            (None, ReportFormat::Transcript) => transcript_header(criteria, &step.warnings),
+            (None, ReportFormat::Transcript) => paragraph(
+                "Compliance search (times are in UTC)".to_owned(),
+                notes(step),
+            ),
         };
         text.extend(step.messages.iter().map(|message| match self.format {
             ReportFormat::Csv => csv_message(message),
@@ -78,17 +81,20 @@ impl ReportWriter {
         let count = self.count.unwrap_or(0) + step.messages.len();
         self.count = Some(count);
         if step.next.is_none() {
-            text.push_str(&self.end_line(count));
+            text.push_str(&self.end_line(count, step));
         }
         text
     }
 
-    fn end_line(&self, count: usize) -> String {
+    /// In CSV it also has the notes, because programs take every other row for a message.
+    fn end_line(&self, count: usize, step: &SearchStep) -> String {
+        let notes = one_line(notes(step).collect::<Vec<_>>().join(" "));
         let summary = format!("Search complete. Messages found: {count}");
         match self.format {
             ReportFormat::Transcript => format!("{summary}\n"),
             ReportFormat::Csv => csv_row(COLUMNS.map(|column| match column {
                 "type" => "end",
+                "subject" => notes.as_str(),
                 "body" => summary.as_str(),
                 _ => "",
             })),
@@ -97,6 +103,8 @@ impl ReportWriter {
 }
 
 fn csv_message(message: &FoundMessage) -> String {
+    let mut attachments = message.attachment_lines();
+    attachments.extend(message.data_lines());
     csv_row([
         &message.time,
         match message.kind {
@@ -110,7 +118,7 @@ fn csv_message(message: &FoundMessage) -> String {
         message.nick.as_deref().unwrap_or_default(),
         message.subject.as_deref().unwrap_or_default(),
         message.body.as_deref().unwrap_or_default(),
-        &message.attachment_lines().join("\n"),
+        &attachments.join("\n"),
         &message.flags().join(" "),
         &message.id,
         message.corrects.as_deref().unwrap_or_default(),
@@ -140,10 +148,12 @@ fn csv_cell(text: &str) -> String {
     cell
 }
 
-fn transcript_header(criteria: &SearchCriteria, warnings: &[String]) -> String {
-    let warnings = warnings.iter().map(|warning| format!("Warning: {warning}"));
-    let details = criteria.describe().into_iter().chain(warnings);
-    paragraph("Compliance search (times are in UTC)".to_owned(), details)
+fn notes(step: &SearchStep) -> impl Iterator<Item = String> {
+    let warnings = step
+        .warnings
+        .iter()
+        .map(|warning| format!("Warning: {warning}"));
+    step.scope().into_iter().chain(warnings)
 }
 
 fn transcript_message(message: &FoundMessage) -> String {
@@ -177,6 +187,7 @@ fn transcript_message(message: &FoundMessage) -> String {
     ] {
         lines.extend(values.iter().map(|value| format!("{label}: {value}")));
     }
+    lines.extend(message.data_lines());
     let body = message.body.as_deref().unwrap_or_default().lines();
     paragraph(
         heading.join(" "),
