@@ -119,7 +119,7 @@ def test_nothing_is_purged_while_a_member_is_too_old_to_state_its_limits(cleanup
 
 def test_unarchived_messages_of_format_4_stay_until_they_are_discarded_or_cleared(cleanup):
     clock = Clock()
-    node = Node("[cluster]\nformat = 4\n", faults=[clock])
+    node = Node("[cluster]\nformat = 4\n", faults=[clock]).serving()
     cleanup.callback(node.kill)
     create_user(node, "ann")
     rooms = {name: create_room(node, jid("ann"), logEnabled=name == "logged") for name in ("logged", "unlogged", "cleared")}
