@@ -1,10 +1,9 @@
 //! JSON bodies for sending, reading and moderating messages.
 
-use hearth_service::archive::{Attachment, ChatMessage};
+use hearth_service::archive::{Attachment, ChatMessage, Metadata};
 use hearth_service::feed::{ChangesLostEvent, FeedEvent, MessageEvent};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 
 use super::changes::StreamPosition;
 
@@ -27,7 +26,7 @@ pub(crate) struct MessageRequest {
     #[serde(default)]
     pub attachments: Vec<Attachment>,
     /// A JSON object of up to 16 KiB for applications, which clients do not show.
-    pub metadata: Option<Map<String, Value>>,
+    pub metadata: Option<Metadata>,
     /// The archive id of the message that this one replies to, in the same conversation.
     pub reply_to: Option<String>,
     /// The thread that the message belongs to, up to 256 bytes.
@@ -62,7 +61,7 @@ pub(crate) struct FileLink {
 pub(crate) struct SentMessage {
     /// How many users have accepted the message; 1 for a room.
     pub accepted: u64,
-    /// The archive id. For a group, that of the first member's copy.
+    /// The archive id. For a group, that of the first member's copy; editing or retracting it changes all copies.
     pub id: String,
     /// How many of the accepting users have no connected client that gets it.
     pub offline: u64,

@@ -64,7 +64,7 @@ async fn message(call: &Call, owner: Owner) -> Result<Response> {
         .archive
         .read_message(&call.caller, owner, id.to_owned())
         .await?;
-    Ok(Response::json(
+    Ok(Response::exact_json(
         StatusCode::OK,
         &found.ok_or_else(|| unknown_message(id))?,
     ))
@@ -84,9 +84,9 @@ pub(crate) async fn conversations(call: Call) -> Result<Response> {
     // That command fails on any other field of a page.
     if call.is_from_cli_0_3 {
         let page = serde_json::json!({ "conversations": page.conversations, "next": page.next });
-        return Ok(Response::json(StatusCode::OK, &page));
+        return Ok(Response::exact_json(StatusCode::OK, &page));
     }
-    Ok(Response::json(StatusCode::OK, &page))
+    Ok(Response::exact_json(StatusCode::OK, &page))
 }
 
 async fn page(call: &Call, owner: Owner) -> Result<Response> {
@@ -116,7 +116,7 @@ async fn page(call: &Call, owner: Owner) -> Result<Response> {
         messages: found.messages,
         next: found.next,
     };
-    Ok(Response::json(StatusCode::OK, &body))
+    Ok(Response::exact_json(StatusCode::OK, &body))
 }
 
 /// An empty parameter counts as absent.

@@ -203,6 +203,15 @@ impl Response {
         Self::json_in_field_order(status, &json!(body))
     }
 
+    /// Like [`Response::json`], for a body with messages, whose metadata must keep its numbers.
+    pub(crate) fn exact_json(status: StatusCode, body: &impl Serialize) -> Self {
+        Self::Body {
+            status,
+            content_type: "application/json",
+            bytes: hearth_service::exact_json::to_string(body).into_bytes().into(),
+        }
+    }
+
     /// Like [`Response::json`], but cheaper, for a body whose fields are declared in sorted order.
     pub(crate) fn json_in_field_order(status: StatusCode, body: &impl Serialize) -> Self {
         Self::Body {

@@ -4,6 +4,11 @@ use hearth_state::FormatRules;
 use hearth_state::messages::{Archived, Purpose, Reference};
 use hearth_xml::{Element, StanzaText, ns};
 
+use super::extras::attachment;
+
+/// The formatted version of a body (XEP-0071).
+pub(crate) const XHTML_IM: &str = "http://jabber.org/protocol/xhtml-im";
+
 /// The namespaces of elements that say something about a message or a conversation, and are no payload.
 const SIGNALS: [&str; 19] = [
     ns::CARBONS,
@@ -60,9 +65,24 @@ fn retraction(stanza: &Element) -> Option<&Element> {
     current.or_else(|| stanza.child("apply-to", ns::FASTEN))
 }
 
+/// Whether a child of a message is something that a person reads: a text, a subject or a file, in the clear or encrypted.
+fn is_content(child: &Element) -> bool {
+    child.is("body", ns::CLIENT)
+        || child.is("subject", ns::CLIENT)
+        || child.is("html", XHTML_IM) && !child.text_content().trim().is_empty()
+        || attachment(child).is_some()
+        || is_ciphertext(child)
+}
+
+fn has_content(stanza: &Element) -> bool {
+    stanza.children().any(is_content)
+}
+
 fn is_written(stanza: &Element) -> bool {
-    (stanza.child("body", ns::CLIENT).is_some() || is_encrypted(stanza))
-        && retraction(stanza).is_none()
+    let sets_room_subject = stanza.attr("type") == Some("groupchat")
+        && stanza.child("subject", ns::CLIENT).is_some()
+        && stanza.child("body", ns::CLIENT).is_none();
+    has_content(stanza) && retraction(stanza).is_none() && !sets_room_subject
 }
 
 fn is_tombstone(stanza: &Element) -> bool {
@@ -70,12 +90,12 @@ fn is_tombstone(stanza: &Element) -> bool {
 }
 
 /// OMEMO messages without a payload only exchange keys.
-fn is_encrypted(stanza: &Element) -> bool {
-    stanza.children().any(|child| match child.name() {
+fn is_ciphertext(child: &Element) -> bool {
+    match child.name() {
         "encrypted" => child.children().any(|part| part.name() == "payload"),
         "openpgp" => true,
         _ => child.is("x", "jabber:x:encrypted"),
-    })
+    }
 }
 
 impl Content {
@@ -95,7 +115,24 @@ impl Content {
         children.filter(|child| child.is("body", ns::CLIENT))
     }
 
-    /// Whether a person wrote it, in contrast to a receipt, a marker or a retraction request.
+    /// Whether it has something that a person reads. No element that a sender adds can change that.
+    pub(crate) fn has_content(&self) -> bool {
+        has_content(&self.0)
+    }
+
+    /// The children from other namespaces than the stanza's, without signals and OMEMO's elements.
+    pub(crate) fn extensions(&self) -> impl Iterator<Item = &Element> {
+        let children = self.0.children();
+        children
+            .filter(|child| child.name() != "encrypted" && !SIGNALS.contains(&child.namespace()))
+    }
+
+    /// The extensions that are no content, such as metadata.
+    pub(crate) fn payloads(&self) -> impl Iterator<Item = &Element> {
+        self.extensions().filter(|child| !is_content(child))
+    }
+
+    /// Whether it has content, other than the fallback text of a retraction or the new subject of a room.
     pub(crate) fn is_written(&self) -> bool {
         is_written(&self.0)
     }
@@ -107,9 +144,7 @@ impl Content {
 
     /// Whether it is a version of a text or a payload, and not only about another message.
     pub(crate) fn is_message(&self) -> bool {
-        let is_payload =
-            |child: &Element| child.name() != "encrypted" && !SIGNALS.contains(&child.namespace());
-        let has_payload = || retraction(&self.0).is_none() && self.0.children().any(is_payload);
+        let has_payload = || retraction(&self.0).is_none() && self.payloads().next().is_some();
         self.reacts_to().is_none() && (self.is_listed() || has_payload())
     }
 
@@ -118,7 +153,7 @@ impl Content {
     }
 
     pub(crate) fn is_encrypted(&self) -> bool {
-        is_encrypted(&self.0)
+        self.0.children().any(is_ciphertext)
     }
 
     /// Whether it has the mark of a private message between the occupants of a room (XEP-0045 §7.5).
@@ -156,12 +191,22 @@ impl Content {
         self.child_id("displayed", ns::MARKERS)
     }
 
+    /// See [`all_occupants`].
+    pub(crate) fn marks_all_occupants(&self) -> bool {
+        self.0.child("all-occupants", ns::HEARTH_CHAT).is_some()
+    }
+
     /// The archive ids of the messages that it claims to refer to. See [`archive_reference`].
     pub(crate) fn archive_references(&self) -> impl Iterator<Item = &str> {
         let children = self.0.children();
         let references = children.filter(|child| child.is("reference", ns::HEARTH_CHAT));
         references.filter_map(|one| one.attr("id"))
     }
+}
+
+/// The API adds this to the marker for a private message if it also covers the earlier ones of the room's other occupants.
+pub(crate) fn all_occupants() -> Element {
+    Element::new("all-occupants", ns::HEARTH_CHAT)
 }
 
 /// The API adds this to a stanza that names a message by its client id, which would have to be searched for.

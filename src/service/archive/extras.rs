@@ -7,8 +7,8 @@ use std::ops::Range;
 use hearth_xml::{Element, ns};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 
+use super::Metadata;
 use crate::Invalid;
 
 const ATTACHMENTS_MAX: usize = 20;
@@ -35,7 +35,7 @@ pub struct Extras {
     /// The files that the message links to (XEP-0066, XEP-0447).
     pub attachments: Vec<Attachment>,
     /// A JSON object for applications, which clients do not show (XEP-0432).
-    pub metadata: Option<Map<String, Value>>,
+    pub metadata: Option<Metadata>,
     /// The thread that the message belongs to.
     pub thread: Option<String>,
 }
@@ -63,10 +63,13 @@ impl Extras {
         !self.attachments.is_empty() || self.metadata.is_some()
     }
 
-    fn metadata_text(&self) -> Option<String> {
-        self.metadata
-            .clone()
-            .map(|object| Value::Object(object).to_string())
+    /// Whether [`Self::to_elements`] writes this element for one of the attachments.
+    pub(crate) fn is_link(element: &Element) -> bool {
+        element.is("x", ns::OOB) && attachment(element).is_some()
+    }
+
+    fn metadata_text(&self) -> Option<&str> {
+        self.metadata.as_ref().map(Metadata::as_str)
     }
 
     pub(crate) fn check(&self) -> Result<(), Invalid> {
@@ -91,7 +94,7 @@ impl Extras {
             return Err(Invalid::Request("thread is empty".into()));
         }
         check_text(self.thread.as_deref(), THREAD_MAX, "thread")?;
-        check_text(self.metadata_text().as_deref(), METADATA_MAX, "metadata")
+        check_text(self.metadata_text(), METADATA_MAX, "metadata")
     }
 
     /// The children of a stanza with this text. The body also has the URLs, for clients that do not show
@@ -160,7 +163,7 @@ fn is_web_url(url: &str) -> bool {
     rest.is_some_and(|rest| !rest.is_empty() && !rest.contains(char::is_whitespace))
 }
 
-fn attachment(element: &Element) -> Option<Attachment> {
+pub(super) fn attachment(element: &Element) -> Option<Attachment> {
     let (url, description) = if element.is("x", ns::OOB) {
         (
             element.child("url", ns::OOB)?.text(),
@@ -225,7 +228,7 @@ mod tests {
         };
         Extras {
             attachments: urls.iter().map(attachment).collect(),
-            metadata: json!({"order": [1, "<&>"]}).as_object().cloned(),
+            metadata: serde_json::from_value(json!({"order": [1, "<&>"]})).unwrap(),
             thread: Some("t".into()),
         }
     }

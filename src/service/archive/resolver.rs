@@ -91,9 +91,15 @@ impl<'a> Resolver<'a> {
         client_ids.chain([self.ids.of(one.id())]).collect()
     }
 
-    /// The id by which a reply, a marker or a retraction names a message: the stanza id in a room, and
-    /// elsewhere the client's.
+    /// The id by which a marker (XEP-0333) or a retraction (XEP-0424) names a message: the stanza id in a room, and
+    /// elsewhere the `id` attribute.
     pub(crate) fn name(&self, one: &Stored) -> String {
+        let id = one.content().0.attr("id").filter(|_| !one.is_groupchat());
+        id.map_or_else(|| self.name_in_reply(one), str::to_owned)
+    }
+
+    /// Like [`Self::name`], but a reply prefers the origin id (XEP-0461).
+    pub(crate) fn name_in_reply(&self, one: &Stored) -> String {
         let client_id = one
             .content()
             .client_ids()

@@ -8,6 +8,7 @@ use hearth_state::IndexKey;
 use hearth_state::messages::{
     Message, Purpose, archives_with, author_archive, conversation_keys_in,
 };
+use hearth_xml::ns;
 
 use super::{Content, IndexedMessage};
 
@@ -53,8 +54,13 @@ impl Stored {
 
     /// Never [`Purpose::Unknown`].
     pub(crate) fn purpose(&self) -> Purpose {
+        let mentions = |namespace| self.message().stanza.contains(namespace);
         match self.message().handling.purpose {
             Purpose::Unknown => self.content().purpose(),
+            // Release 0.4 has stored a file without a text as a payload.
+            Purpose::Other if mentions(ns::OOB) || mentions(ns::FILE_SHARING) => {
+                self.content().purpose()
+            }
             known => known,
         }
     }

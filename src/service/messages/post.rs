@@ -1,6 +1,7 @@
 //! Sends messages on behalf of API callers: to a user, to the members of a group, to a room or one of its
 //! occupants, and to components and other servers.
 
+use std::io;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Resource};
@@ -15,13 +16,17 @@ use uuid::Uuid;
 
 use super::MessageManager;
 use crate::archive::{
-    ArchiveError, Extras, Owner, Presenter, Stored, archive_reference, check_text, purpose, room_of,
+    ArchiveError, Extras, Owner, Presenter, Resolver, Stored, archive_reference, check_text,
+    purpose, room_of,
 };
 use crate::backend::Request;
 use crate::domains::{self, DomainOwner};
 use crate::reach::{Reach, reach};
 use crate::rooms::{HISTORY_LENGTH, occupant_id_element};
 use crate::{Caller, Invalid, ServiceError};
+
+const OTHER_OCCUPANT: &str =
+    "replyTo is not a message from or to the occupant who has this nickname now";
 
 /// Where a message goes.
 #[derive(Clone, Copy, Debug)]
@@ -86,14 +91,13 @@ impl MessageManager {
         // Without it, some clients do not say that they have displayed the message.
         let has_body = children.iter().any(|child| child.is("body", ns::CLIENT));
         children.extend(has_body.then(|| Element::new("markable", ns::MARKERS)));
-        if let Some(id) = message.reply_to {
-            children.extend(Box::pin(self.reply(caller, &from, &to, id)).await?);
-        }
-        self.send(
-            caller,
-            self.new_post(caller, from, to, new_stanza(children)),
-        )
-        .await
+        let (reply, occupant) = match message.reply_to {
+            Some(id) => Box::pin(self.reply(caller, &from, &to, id)).await?,
+            None => (Vec::new(), None),
+        };
+        children.extend(reply);
+        let post = self.new_post(caller, from, to, new_stanza(children));
+        self.send(caller, Post { occupant, ..post }).await
     }
 
     /// Completes a stanza for its recipient.
@@ -111,7 +115,10 @@ impl MessageManager {
             }
             other => matches!(other, Recipient::Room(_)),
         };
-        stanza.set_attr("type", if is_for_room { "groupchat" } else { "chat" });
+        // A correction keeps the type of its message.
+        if is_for_room || stanza.attr("type") != Some("normal") {
+            stanza.set_attr("type", if is_for_room { "groupchat" } else { "chat" });
+        }
         let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
         let is_bodiless = body.is_none();
         match &mut to {
@@ -136,6 +143,7 @@ impl MessageManager {
             caller: caller.name.as_str().into(),
             retraction: None,
             corrects: None,
+            occupant: None,
         }
     }
 
@@ -267,14 +275,15 @@ impl MessageManager {
         accepts.then_some(()).ok_or(Refusal::Blocked)
     }
 
-    /// The elements that make a message a reply to the one with this archive id (XEP-0461).
+    /// The elements that make a message a reply to the one with this archive id (XEP-0461), and its
+    /// [`Post::occupant`].
     async fn reply(
         &self,
         caller: &Caller,
         from: &BareJid,
         to: &Recipient,
         id: &str,
-    ) -> Result<Vec<Element>, ServiceError> {
+    ) -> Result<(Vec<Element>, Option<BareJid>), ServiceError> {
         let (state, domain) = (self.backend.read().await?, self.backend.domain());
         let unknown =
             || Invalid::Request("replyTo is not the id of a message in this conversation".into());
@@ -301,6 +310,12 @@ impl MessageManager {
             Owner::User(user) => Some(state.messages.archives.index_key(user, contact.as_ref())),
             Owner::Room(..) => None,
         };
+        let occupant = match to {
+            Recipient::Occupant((address, nick)) => {
+                Some(Jid::new(address.jid(), Some(nick.clone())))
+            }
+            _ => None,
+        };
         let id = id.to_owned();
         self.archive
             .present_with_unlisted(caller, Arc::clone(&state), move |presenter| {
@@ -310,13 +325,47 @@ impl MessageManager {
                         conversation_keys_in(&one.found.index_keys).any(|key| key == chat)
                     })
                 };
-                Ok(reply_elements(
-                    presenter,
-                    &found.filter(is_in_chat).ok_or_else(unknown)?,
-                ))
+                let original = found.filter(is_in_chat).ok_or_else(unknown)?;
+                let holder =
+                    occupant.map(|to| nickname_holder(&presenter.resolver, &original, &to));
+                let occupant = match holder.transpose().map_err(ArchiveError::from)? {
+                    None => None,
+                    Some(Holder::Same(user)) => user,
+                    Some(Holder::Other) => {
+                        return Err(Invalid::Request(OTHER_OCCUPANT.into()).into());
+                    }
+                };
+                Ok((reply_elements(presenter, &original), occupant))
             })
             .await
     }
+}
+
+/// Who has a nickname now, compared with the other party of a private message.
+pub(super) enum Holder {
+    /// With the value for [`Post::occupant`], which makes the log entry check it again.
+    Same(Option<BareJid>),
+    /// Somebody else, or nobody.
+    Other,
+}
+
+/// Only the occupants of local rooms are known, so any other address counts as the same. Blocks.
+pub(super) fn nickname_holder(
+    resolver: &Resolver,
+    message: &Stored,
+    address: &Jid,
+) -> io::Result<Holder> {
+    let state = &resolver.archive.state;
+    let Some((room, nick)) = room_of(state, &address.bare).zip(address.resource.as_ref()) else {
+        return Ok(Holder::Same(None));
+    };
+    let holder = room.with_nick(nick).next().map(|one| &one.session.bare);
+    Ok(match holder {
+        Some(user) if resolver.is_exchanged_with(message, user)? => {
+            Holder::Same(state.rules().checks_nickname_holder().then(|| user.clone()))
+        }
+        _ => Holder::Other,
+    })
 }
 
 pub(super) fn new_stanza(children: impl IntoIterator<Item = Element>) -> Element {
@@ -331,7 +380,7 @@ pub(super) fn reply_elements(presenter: &Presenter, original: &Stored) -> Vec<El
         false => original.party(from, resolver.domain),
     };
     let reply = Element::new("reply", ns::REPLY)
-        .with_attr("id", resolver.name(original))
+        .with_attr("id", resolver.name_in_reply(original))
         .with_attr("to", author.to_string());
     vec![reply, archive_reference(resolver.ids.of(original.id()))]
 }

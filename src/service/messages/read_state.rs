@@ -6,14 +6,17 @@
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_base::telemetry::trace;
 use hearth_state::messages::Recipient;
 use hearth_state::pubsub::{self, Actor, NewItem, Publication};
-use hearth_state::{Command, Refusal};
+use hearth_state::{Command, Refusal, State};
 use hearth_xml::{Element, ns};
 
 use super::post::new_stanza;
 use super::{ChangeError, MessageManager};
-use crate::archive::{Owner, Presenter, Summariser};
+use crate::archive::{
+    Owner, Presenter, Summariser, all_occupants, archive_reference, rank, synced_stanza_id,
+};
 use crate::backend::Request;
 use crate::{Caller, Invalid, ServiceError};
 
@@ -23,8 +26,8 @@ struct Mark {
     with: Jid,
     /// The number of the last message that is read.
     number: u64,
-    /// The id by which a chat marker names it.
-    name: String,
+    /// The children of the chat marker.
+    marker: Vec<Element>,
     /// Its stanza id, and the archive that this is from. `None` if the user's clients know of it already.
     stanza_id: Option<(String, BareJid)>,
 }
@@ -66,12 +69,7 @@ impl MessageManager {
         for (n, mark) in marks.into_iter().enumerate() {
             let with = mark.with;
             // The marker comes first, because its log entry checks the caller's permissions.
-            let marker = Element::new("displayed", ns::MARKERS).with_attr("id", mark.name);
-            let private = with
-                .resource
-                .is_some()
-                .then(|| Element::new("x", ns::MUC_USER));
-            let stanza = new_stanza([marker].into_iter().chain(private));
+            let stanza = new_stanza(mark.marker);
             let post = self.new_post(
                 caller,
                 jid.clone(),
@@ -85,6 +83,54 @@ impl MessageManager {
             }
         }
         Ok(())
+    }
+
+    /// The displayed state only moves forward (XEP-0490). If a client publishes an item that names an earlier message than
+    /// the stored one does, or an unknown message, the item gets the stored payload. Other nodes are not affected.
+    ///
+    /// # Errors
+    /// The disk fails, or the cluster is unavailable.
+    pub async fn keep_later_marker(
+        &self,
+        address: &pubsub::Address,
+        item: &mut NewItem,
+    ) -> Result<(), ServiceError> {
+        if !matches!(&address.host, pubsub::Host::Account(user) if *address == pubsub::Address::of_account(user, ns::DISPLAYED_SYNC))
+        {
+            return Ok(());
+        }
+        let state = self.backend.read().await?;
+        let Some(stored) = state
+            .pubsub
+            .get(address)
+            .and_then(|node| node.item(&item.id))
+            .cloned()
+        else {
+            return Ok(());
+        };
+        let tables = Arc::clone(&self.backend.tables);
+        let read = trace::spawn_blocking(move || crate::pubsub::read(&*tables, stored)).await;
+        if let Some((_, stored)) = read.map_err(ServiceError::internal)??
+            && self.goes_back(&state, &stored, &item.payload)
+        {
+            item.payload = stored;
+        }
+        Ok(())
+    }
+
+    fn goes_back(&self, state: &State, old: &str, new: &str) -> bool {
+        let (ids, [old, new]) = (self.archive.ids(state), [old, new].map(synced_stanza_id));
+        // The ids of a room at another server cannot be compared.
+        let by = new
+            .as_ref()
+            .and_then(|new| Jid::parse(new.attr("by")?).ok());
+        let is_foreign = by.is_some_and(|by| {
+            by.domain() != self.backend.domain().as_str()
+                && state.services.get(by.domain()).is_none()
+        });
+        let position =
+            |stanza_id: Option<Element>| Some(rank(state, ids.number(stanza_id?.attr("id")?)?));
+        !is_foreign && position(new) < position(old)
     }
 
     /// Publishes the mark as a client would. The conversation is read even if the node refuses it.
@@ -135,9 +181,11 @@ fn marks(
     up_to: Option<&str>,
 ) -> Result<Vec<Mark>, ChangeError> {
     let (resolver, mut ends) = (&presenter.resolver, Vec::new());
+    let mut is_for_all = true;
     for address in addresses.iter().flatten() {
         if ends.is_empty() {
             ends = summariser.ends(address)?;
+            is_for_all = address.resource.is_none();
         }
     }
     ends.retain(|end| presenter.viewer.sees(&resolver.archive.state, &end.last));
@@ -147,8 +195,12 @@ fn marks(
     if let Some(id) = up_to {
         let named = resolver.by_id(id)?.filter(|one| one.content().is_listed());
         let end = named.as_ref().and_then(|one| {
-            ends.iter()
-                .position(|end| one.found.index_keys.contains(&end.key))
+            ends.iter().position(|end| {
+                one.found.index_keys.contains(&end.key)
+                    && (is_for_all
+                        || summariser.contact(one).resource
+                            == summariser.contact(&end.last).resource)
+            })
         });
         let unknown =
             || Invalid::Request("upTo is not the id of a message in this conversation".into());
@@ -168,9 +220,18 @@ fn marks(
             false => BareJid::new(Some(summariser.user), resolver.domain),
         };
         let is_synced = summariser.is_synced(&with, end.last.id())?;
+        let mut marker =
+            vec![Element::new("displayed", ns::MARKERS).with_attr("id", resolver.name(&end.last))];
+        if !end.last.is_groupchat() {
+            marker.push(archive_reference(resolver.ids.of(end.last.id())));
+        }
+        if with.resource.is_some() {
+            marker.push(Element::new("x", ns::MUC_USER));
+            marker.extend(is_for_all.then(all_occupants));
+        }
         marks.push(Mark {
             number: end.last.id(),
-            name: resolver.name(&end.last),
+            marker,
             stanza_id: (!is_synced).then(|| (resolver.ids.of(end.last.id()), by)),
             with,
         });

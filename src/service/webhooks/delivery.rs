@@ -16,7 +16,6 @@ use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::webhooks::{Command as Change, DeliveryStatus, Failure, Progress, Webhook};
 use hearth_state::{Command, State};
-use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
@@ -355,7 +354,7 @@ impl Delivery {
             events,
             next: next.position.to_string(),
         };
-        let body = json!(delivery).to_string();
+        let body = crate::exact_json::to_string(&delivery);
         // Use the current secret, so that a rotation that preceded the event applies to it.
         let now = self.manager.backend.local().webhooks.get(self.id).cloned();
         let webhook = now.unwrap_or_else(|| Arc::clone(&self.webhook));

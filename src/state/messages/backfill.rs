@@ -44,6 +44,11 @@ impl Backfill {
         self.range_of(id).is_some()
     }
 
+    /// Whether the message is backfilled, or one of the imported ones with which the archive starts.
+    pub fn is_imported(&self, id: u64) -> bool {
+        id <= self.summary.head || self.contains(id)
+    }
+
     fn range_of(&self, id: u64) -> Option<Range<u64>> {
         let (start, end) = self.ranges.get_prev(&id)?;
         (id < *end).then_some(*start..*end)

@@ -107,6 +107,12 @@ pub(super) fn lookups(cx: &Context, batch: &MessageImportBatch) -> Vec<Lookup> {
 }
 
 impl Messages {
+    /// The imported messages that still wait for this user.
+    pub fn imported_offline(&self, user: &Localpart) -> impl Iterator<Item = u64> {
+        let offline = self.offline.get(user).into_iter().flatten().copied();
+        offline.filter(|id| self.backfill.is_imported(*id))
+    }
+
     /// How many messages of this import were stored or skipped.
     fn restored(&self, source: &ImportId) -> u64 {
         let own = self.restored.filter(|(known, _)| known == source);

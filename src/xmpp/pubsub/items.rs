@@ -50,6 +50,9 @@ impl NodeRequest<'_> {
             self.check_visible(&address)?;
         }
         let service = self.sender.service();
+        if let Some(item) = &mut item {
+            Box::pin(service.messages.keep_later_marker(&address, item)).await?;
+        }
         let publication = Publication {
             by: self.sender.actor(),
             item,

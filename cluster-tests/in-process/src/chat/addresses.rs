@@ -279,3 +279,61 @@ fn the_servers_domain_its_services_and_unknown_domains_are_no_recipients() {
     }
     assert_json!(api.archived(&ann), []);
 }
+
+#[test]
+fn a_private_reply_follows_the_occupant_and_not_the_nickname() {
+    let (node, api) = start();
+    let (talk, successor) = (Dialogue::new(&node, Kind::Room), node.online());
+    let (room, bob) = (&talk.archive, &talk.bob.name);
+    let [old, new, desk] = &["Ann", "Anna", "Bob"].map(|nick| format!("{room}/{nick}"));
+    talk.ann.message(desk, &body("my balance?")).settle();
+    let asked = api.archived(bob)[0]["id"].str().to_owned();
+    let answered = api.send_with(bob, old, "a moment", json!({"replyTo": asked}));
+    talk.ann.leave(room, "Ann");
+    successor.join(room, "Ann");
+    talk.ann.join(room, "Anna");
+    for id in [asked, answered] {
+        let reply = |to| api.submit(draft(bob, to, "12").with(json!({"replyTo": id})));
+        reply(old).fails(INVALID);
+        reply(new).with_status(201);
+    }
+    assert_no_message(&successor);
+}
+
+#[test]
+fn private_messages_are_read_for_each_occupant() {
+    let (node, api) = start();
+    let (talk, cyd, successor) = (
+        Dialogue::new(&node, Kind::Room),
+        node.online(),
+        node.online(),
+    );
+    let (room, bob) = (&talk.archive, &talk.bob.name);
+    let ask = |user: &User| {
+        user.message_with_id(&format!("{room}/Bob"), "same", &body("help"))
+            .settle();
+    };
+    let unread = || api.read(&conversations_path(bob))["unread"].take();
+    let mark = |nick: &str| api.mark_read(bob, &format!("{room}%2F{nick}"));
+    cyd.join(room, "Cyd");
+    ask(&talk.ann);
+    ask(&cyd);
+    api.send(bob, &format!("{room}/Cyd"), "answer");
+    assert_eq!(unread(), 1);
+    ask(&cyd);
+    talk.bob
+        .message(&format!("{room}/Cyd"), &displayed("same"))
+        .settle();
+    assert_eq!(unread(), 1);
+
+    talk.ann.leave(room, "Ann");
+    successor.join(room, "Ann");
+    ask(&successor);
+    ask(&cyd);
+    assert_eq!(unread(), 3);
+    mark("Ann").ok();
+    assert_eq!(unread(), 2);
+    mark("Nobody").with_status(404);
+    api.mark_read(bob, room).ok();
+    assert_eq!(unread(), 0);
+}

@@ -265,3 +265,49 @@ fn a_retry_of_a_reply_with_extras_is_delivered_once() {
         assert_json!(talk.versions().each("body"), ["question", "answer"]);
     }
 }
+
+#[test]
+fn a_file_without_a_text_is_a_message() {
+    let (node, api) = start();
+    let url = "https://files.example/a.jpg";
+    for talk in Dialogue::each_kind(&node) {
+        let start = api.position();
+        talk.write(&format!("<x xmlns='jabber:x:oob'><url>{url}</url></x>"));
+        talk.write(&format!(
+            "<file-sharing xmlns='urn:xmpp:sfs:0'><sources>\
+             <url-data xmlns='http://jabber.org/protocol/url-data' target='{url}'/></sources></file-sharing>"
+        ));
+        assert_json!(talk.inbox(), [null, 2]);
+        for messages in [talk.versions(), api.events(&start).each("data")] {
+            assert_json!(messages.each("attachments"), [[{"url": url}], [{"url": url}]]);
+        }
+    }
+}
+
+#[test]
+fn the_numbers_in_metadata_keep_their_digits() {
+    let (node, api) = start();
+    let ([ann, bob], start) = (&accounts(&node), api.position());
+    let numbers = "[-93.31137037688033,1.10,123456789012345678901234567890]";
+    let request = format!(
+        "{{\"from\":\"{ann}\",\"to\":\"{bob}\",\"body\":\"x\",\"metadata\":{{\n\"n\": {numbers}}}}}"
+    );
+    let request = Some(("application/json", request.as_bytes()));
+    let sent = node
+        .api()
+        .send("POST", "/messages", request)
+        .with_status(201);
+    api.edit(ann, sent["id"].str(), "y").ok();
+    for response in [
+        api.get(&message_path(bob, sent["id"].str())),
+        api.get(&archive_path(bob)),
+        api.get(&conversations_path(bob)),
+        api.query("after", start).get("/messages"),
+    ] {
+        let text = String::from_utf8(response.body).unwrap();
+        assert!(
+            text.contains(&format!("\"metadata\":{{\"n\":{numbers}}}")),
+            "{text}"
+        );
+    }
+}

@@ -63,13 +63,16 @@ fn markers_and_own_messages_lower_the_unread_count() {
             assert_json!(talk.inbox(), ["number 4", 3]);
         }
 
-        let (by, id) = (&talk.to_bob, sent[3].stanza_id());
-        let publish = format!(
-            "<publish node='{SYNC}'><item id='{peer}'><displayed xmlns='{SYNC}'>\
-             <stanza-id xmlns='urn:xmpp:sid:0' by='{by}' id='{id}'/></displayed></item></publish>"
-        );
-        bob.change("", &pubsub(&publish));
-        assert_json!(talk.inbox(), ["number 4", 1]);
+        let by = &talk.to_bob;
+        // Neither an older nor an unknown message moves the synchronised marker back.
+        for id in [sent[3].stanza_id(), sent[2].stanza_id(), "unknown"] {
+            let publish = format!(
+                "<publish node='{SYNC}'><item id='{peer}'><displayed xmlns='{SYNC}'>\
+                 <stanza-id xmlns='urn:xmpp:sid:0' by='{by}' id='{id}'/></displayed></item></publish>"
+            );
+            bob.change("", &pubsub(&publish));
+            assert_json!(talk.inbox(), ["number 4", 1]);
+        }
 
         talk.answer(&body("reply"));
         assert_json!(talk.inbox(), ["reply", 0]);
@@ -319,4 +322,45 @@ fn a_helpdesk_pages_through_many_conversations_and_every_page_has_the_total() {
         pick_each(&page["conversations"], &["with", "unread"]),
         [[customer(2), 2], [customer(0), 0]]
     );
+}
+
+#[test]
+fn an_imported_message_is_unread_only_while_it_waits() {
+    let (node, api) = start();
+    let (ann, at) = (jid(&node.account()), hearth_base::clock::Timestamp::now());
+    let room = node.create_room(&ann);
+    let line = |from: &str, to: &str, text: &str| {
+        let stanza = format!("<message xmlns='jabber:client'><body>{text}</body></message>");
+        json!({"at": at, "from": from, "to": to, "stanza": stanza, "waits": text == "waits"})
+    };
+    let mut messages =
+        vec![line(&format!("{room}/Ann"), &room, "old").with(json!({"said_by": ann}))];
+    for name in ["early", "late"] {
+        messages.extend(["old", "waits"].map(|text| line(&ann, &jid(name), text)));
+    }
+    let begin =
+        json!({"source": "dump", "domain": DOMAIN, "messages": messages.len(), "about": []});
+    let mut lines = vec![json!({"begin": begin}).to_string()];
+    lines.extend(
+        messages
+            .iter()
+            .map(|one| json!({"message": one}).to_string()),
+    );
+    lines.push(json!({"end": {"about": []}}).to_string());
+    let (dump, import) = (lines.join("\n"), node.api().query("id", "ab".repeat(32)));
+    // The second run backfills the messages of the account that was missing.
+    for name in ["early", "late"] {
+        node.create_user(name);
+        affiliate(&node, &room, "members", name);
+        let dump = Some(("application/x-ndjson", dump.as_bytes()));
+        import.send("POST", "/import", dump).ok();
+        api.send(&ann, name, "live");
+        assert_json!(
+            api.conversations(name),
+            [[ann, "live", 2], [room, "old", 0]]
+        );
+        let client = node.log_in(name, "r");
+        client.send("<presence/>").expect(message().having("delay"));
+        assert_json!(api.conversations(name)[0], [ann, "live", 1]);
+    }
 }

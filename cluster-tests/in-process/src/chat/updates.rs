@@ -691,3 +691,84 @@ fn a_webhook_without_updates_gets_only_new_texts() {
         ]
     );
 }
+
+#[test]
+fn a_change_reaches_all_copies_of_a_message_to_a_group() {
+    let (node, api) = start();
+    let ([office, ann, bob], cyd) = (&accounts(&node), node.online());
+    let group = node.create_group(&[ann, bob, &cyd.name]);
+    let request = json!({"from": office, "group": group, "body": "nine"});
+    let [_, sent, _] = [(); 3].map(|()| api.submit(request.clone()).with_status(201));
+    let id = sent["id"].str();
+    let assert_texts = |texts: Value| {
+        for (member, text) in [ann, bob, &cyd.name].into_iter().zip(texts.items()) {
+            assert_json!(api.updates().bodies(member), ["nine", text, "nine"]);
+        }
+    };
+    api.idempotent("edit").edit(office, id, "ten").ok();
+    assert_texts(json!(["ten", "ten", "ten"]));
+
+    block(&cyd, &jid(office));
+    for _ in 0..2 {
+        let error = api.edit(office, id, "noon").with_status(409);
+        assert!(mentions(&error, "1 of the 3 copies"), "{error}");
+    }
+    assert_texts(json!(["noon", "noon", "ten"]));
+    assert_json!(api.bodies(ann), ["nine", "nine", "nine", "ten", "noon"]);
+
+    let bobs = api.archived(bob)[1]["id"].take();
+    api.retract(bob, bobs.str()).fails(NOT_ALLOWED);
+    let mut audit = Audit::follow(&node);
+    api.idempotent("retract").retract(office, bobs.str()).ok();
+    assert_eq!(audit.summaries().items().len(), 1);
+    assert_texts(json!([null, null, null]));
+}
+
+#[test]
+fn an_edit_keeps_the_type_and_the_other_payloads() {
+    let node = TestNode::start();
+    let talk = Dialogue::new(&node, Kind::Chat);
+    talk.ann.send(&format!(
+        "<message to='{0}' id='m' type='normal'><subject>Plan</subject><body>Bob, hi</body>\
+         <reference xmlns='urn:xmpp:reference:0' type='mention' begin='0' end='3' uri='xmpp:{0}'/>\
+         <spoiler xmlns='urn:xmpp:spoiler:0'/><order xmlns='urn:example'>7</order>\
+         <html xmlns='http://jabber.org/protocol/xhtml-im'><p>Bob, hi</p></html></message>",
+        talk.to_bob
+    ));
+    let edit = talk.edit(By::Api, &talk.bob.expect(message().id("m")), "Grüße, Bob");
+    assert_eq!(edit.attr("type"), "normal");
+    assert_eq!(edit.one("subject").text, "Plan");
+    assert_eq!(edit.one("order").text, "7");
+    assert!(edit.has("spoiler") && !edit.has("html"));
+    let mention = edit.all("reference")[0];
+    assert_eq!([mention.attr("begin"), mention.attr("end")], ["7", "10"]);
+}
+
+#[test]
+fn markers_and_retractions_name_the_id_attribute_and_replies_the_origin_id() {
+    let (node, api) = start();
+    let talk = Dialogue::new(&node, Kind::Chat);
+    talk.bob.change("", ENABLE_CARBONS);
+    let origin = "<origin-id xmlns='urn:xmpp:sid:0' id='origin'/>";
+    let sent = talk.write_with_id("attribute", &(body("text") + origin));
+    api.mark_read(&talk.bob.name, &talk.ann.name).ok();
+    let marker = talk.bob.expect(message().having("sent"));
+    assert_eq!(marker.one("displayed").attr("id"), "attribute");
+    let reply = talk.post(json!({"body": "more", "replyTo": sent.stanza_id()}));
+    assert_eq!(reply.one("reply").attr("id"), "origin");
+    let retraction = talk.retract(By::Api, &sent);
+    assert_eq!(retraction.all("retract")[0].attr("id"), "attribute");
+    assert_eq!(retraction.one("apply-to").attr("id"), "origin");
+}
+
+#[test]
+fn an_archived_message_cannot_be_edited_while_archiving_is_off() {
+    let (node, api) = start();
+    let [ann, bob] = &accounts(&node);
+    let archived = api.send(ann, bob, "archived");
+    node.set_property("conversation.messageArchiving", "false");
+    api.edit(ann, &archived, "new").fails(NOT_ALLOWED);
+    api.edit(ann, &api.send(ann, bob, "unarchived"), "new").ok();
+    api.retract(ann, &archived).ok();
+    assert_json!(api.updates().bodies(bob), [null]);
+}

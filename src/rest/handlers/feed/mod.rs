@@ -84,7 +84,7 @@ async fn poll(call: Call, topic: Topic) -> Result<Response> {
             Ok(match topic {
                 Topic::Changes(_) => Response::json(StatusCode::OK, &ChangeBatch { events, next }),
                 Topic::Messages(_) => {
-                    Response::json(StatusCode::OK, &MessageBatch { events, next })
+                    Response::exact_json(StatusCode::OK, &MessageBatch { events, next })
                 }
             })
         }

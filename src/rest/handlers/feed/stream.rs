@@ -10,12 +10,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_base::position::Position;
+use hearth_service::exact_json;
 use hearth_service::feed::{
     Batch, ChangesLostEvent, FollowError, PositionExpired, Subscription, Topic,
 };
 use hearth_service::{Caller, Service, ServiceError};
 use serde::Serialize;
-use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
@@ -91,7 +91,7 @@ pub(crate) async fn open(call: Call, topic: Topic) -> Result<Response> {
 }
 
 fn frame(id: &impl Display, data: &impl Serialize) -> String {
-    format!("id: {id}\ndata: {}\n\n", json!(data))
+    format!("id: {id}\ndata: {}\n\n", exact_json::to_string(data))
 }
 
 fn position_event(name: &str, position: &Position) -> String {

@@ -2,10 +2,12 @@
 //!
 //! ```text
 //! summary   computes both for one conversation
+//! progress  decides which of its messages are read
 //! inbox     keeps the summaries of all conversations of a user
 //! ```
 
 mod inbox;
+mod progress;
 mod summary;
 
 use std::io;
@@ -22,7 +24,7 @@ use serde::Serialize;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use self::inbox::Inbox;
-pub(crate) use self::summary::Summariser;
+pub(crate) use self::summary::{Summariser, rank, synced_stanza_id};
 use super::viewer::room_of;
 use super::{ArchiveError, ArchiveManager, ChatMessage, Owner, PAGE_READS_MAX, Presenter, Stored};
 use crate::{AuditText, Caller, ServiceError};
@@ -211,7 +213,8 @@ pub(crate) struct ConversationEnd {
 }
 
 impl Summariser<'_> {
-    /// The ends of the user's conversations with an address. A room has one for its private messages too.
+    /// The ends of the user's conversations with an address. A room has one for its private messages too,
+    /// and an occupant JID stands for those with that nickname.
     pub(crate) fn ends(&self, with: &Jid) -> io::Result<Vec<ConversationEnd>> {
         let room =
             room_of(&self.resolver.archive.state, &with.bare).filter(|_| with.resource.is_none());
@@ -225,6 +228,7 @@ impl Summariser<'_> {
         for (key, room) in room.into_iter().chain([(self.chat_key(&with.bare), None)]) {
             if let Some(summary) = self.summarise(key, room)?
                 && let Some(last) = self.resolver.get(summary.last.1)?
+                && let Some(last) = self.end_with(with, last)?
             {
                 ends.push(ConversationEnd {
                     key,
@@ -234,6 +238,16 @@ impl Summariser<'_> {
             }
         }
         Ok(ends)
+    }
+
+    /// Narrows the end of a conversation to one occupant. The resource of any other contact is ignored.
+    fn end_with(&self, with: &Jid, last: Stored) -> io::Result<Option<Stored>> {
+        if with.resource.is_none() {
+            return Ok(Some(last));
+        }
+        let is_room = self.contact(&last).resource.is_some()
+            || room_of(&self.resolver.archive.state, &with.bare).is_some();
+        Ok(self.last_with(with)?.or((!is_room).then_some(last)))
     }
 
     /// Whether the user's clients know that this message, or a later one, has been displayed.

@@ -1,28 +1,35 @@
 //! The last message and the unread count of one conversation, from the archive. All functions block.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::iter;
 use std::ops::Range;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid, Localpart};
-use hearth_state::messages::{Purpose, Reference, Segment, room_index_key, room_texts_key};
-use hearth_state::{IndexKey, pubsub};
+use hearth_state::messages::{Purpose, Segment, room_index_key, room_texts_key};
+use hearth_state::{IndexKey, State, pubsub};
 use hearth_store::{Order, TableReader};
 use hearth_xml::{Element, ns};
 
+use super::progress::ReadProgress;
 use crate::archive::resolver::Resolver;
 use crate::archive::stored::Stored;
 use crate::archive::viewer::room_of;
 
 /// Counting unread messages stops here.
 const UNREAD_MAX: usize = 100;
+/// How many private messages in a room are examined. One occupant's can be unread behind any number that are read.
+const PRIVATE_MESSAGES_MAX: usize = 1_000;
 /// How many numbers are fetched from the index at a time: few at first, because most conversations are read.
 const FETCHED: Range<usize> = 4..256;
 
 /// Sorts messages by age. Those of a later import are older than their numbers suggest.
 pub(super) type Rank = (bool, u64);
+
+pub(crate) fn rank(state: &State, id: u64) -> Rank {
+    (!state.messages.backfill.contains(id), id)
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Summary {
@@ -41,10 +48,7 @@ pub(crate) struct Summariser<'a> {
 
 impl Summariser<'_> {
     pub(super) fn rank(&self, id: u64) -> Rank {
-        (
-            !self.resolver.archive.state.messages.backfill.contains(id),
-            id,
-        )
+        rank(&self.resolver.archive.state, id)
     }
 
     /// The index key of the user's chat with a contact.
@@ -57,7 +61,7 @@ impl Summariser<'_> {
             .index_key(self.user, Some(contact))
     }
 
-    fn is_own(&self, one: &Stored) -> bool {
+    pub(super) fn is_own(&self, one: &Stored) -> bool {
         let (archives, keys) = (
             &self.resolver.archive.state.messages.archives,
             &one.found.index_keys,
@@ -131,6 +135,24 @@ impl Summariser<'_> {
         }))
     }
 
+    /// The newest private message that was exchanged with this occupant JID.
+    pub(super) fn last_with(&self, occupant: &Jid) -> io::Result<Option<Stored>> {
+        let mut texts = 0;
+        for id in self.newest_first(self.chat_key(&occupant.bare), false)? {
+            match self
+                .resolver
+                .get(id?)?
+                .filter(|one| one.purpose() == Purpose::Text)
+            {
+                Some(one) if self.contact(&one) == *occupant => return Ok(Some(one)),
+                Some(_) if texts == PRIVATE_MESSAGES_MAX => break,
+                Some(_) => texts += 1,
+                None => {}
+            }
+        }
+        Ok(None)
+    }
+
     /// Counts back to the user's own last message, or to the newest one that a marker names (XEP-0333,
     /// XEP-0490). `None` if the conversation has no message to list.
     pub(super) fn summarise(
@@ -147,7 +169,7 @@ impl Summariser<'_> {
             },
         );
         let mut examine = |id: u64| examined = examined.start.min(id)..examined.end.max(id + 1);
-        let (mut displayed, mut synced, mut is_read) = (BTreeSet::new(), None, false);
+        let (mut progress, mut read) = (ReadProgress::new(self), 0);
         for id in self.newest_first(key, room.is_some())? {
             let Some(one) = self.resolver.get(id?)? else {
                 continue;
@@ -157,8 +179,7 @@ impl Summariser<'_> {
                 Purpose::Text => true,
                 Purpose::Correction(_) => false,
                 _ => {
-                    let marker = self.is_own(&one).then(|| one.content().displayed());
-                    displayed.extend(marker.flatten().map(Reference::of));
+                    progress.note_signal(&one)?;
                     continue;
                 }
             };
@@ -168,18 +189,9 @@ impl Summariser<'_> {
                     Some(original) => examine(original.id()),
                     None => last = Some(one.id()),
                 }
-                synced = self.synced_marker(&self.contact(&one))?;
             }
-            let is_displayed = || {
-                self.resolver
-                    .names(&one)
-                    .iter()
-                    .any(|name| displayed.contains(&Reference::of(name)))
-            };
-            is_read = is_read
-                || is_text && self.is_own(&one)
-                || synced.is_some_and(|read| self.rank(one.id()) <= self.rank(read))
-                || !displayed.is_empty() && is_displayed();
+            let is_read = progress.note_message(&one)?;
+            read += usize::from(is_text && is_read);
             if is_text
                 && !is_read
                 && !self
@@ -192,7 +204,9 @@ impl Summariser<'_> {
             {
                 unread.push(one.id());
             }
-            if last.is_some() && (is_read || unread.len() == UNREAD_MAX) {
+            let is_at_limit =
+                unread.len() == UNREAD_MAX || read + unread.len() >= PRIVATE_MESSAGES_MAX;
+            if last.is_some() && (progress.is_complete_at(one.id()) || is_at_limit) {
                 break;
             }
         }
@@ -252,9 +266,17 @@ impl Summariser<'_> {
         let published =
             crate::pubsub::read(self.tables, Arc::clone(item)).map_err(io::Error::other)?;
         Ok(published.and_then(|(_, payload)| {
-            let displayed = Element::stored(&payload).ok()?;
-            let stanza_id = displayed.child("stanza-id", ns::STANZA_ID)?;
-            self.resolver.ids.number(stanza_id.attr("id")?)
+            self.resolver
+                .ids
+                .number(synced_stanza_id(&payload)?.attr("id")?)
         }))
     }
+}
+
+/// The `<stanza-id/>` in the payload of a synchronised marker (XEP-0490).
+pub(crate) fn synced_stanza_id(payload: &str) -> Option<Element> {
+    Element::stored(payload)
+        .ok()?
+        .child("stanza-id", ns::STANZA_ID)
+        .cloned()
 }
