@@ -84,7 +84,7 @@ def test_what_has_to_be_decided_comes_first(folders):
     status, accounts_in_ldap = report(DATA / "openfire-ldap-pg_dump.sql.gz")
     assert status == 1 and "ldap.adminPassword" in json.dumps(accounts_in_ldap["decideFirst"])
     status, fresh = report(folders / "new-installation", "--security-xml", folders / "new-installation/conf/security.xml")
-    assert status == 1 and undecided(fresh) == {CHATS} and fresh["passwords"]["readable"] == 1
+    assert status == 1 and undecided(fresh) == {AUTH, CHATS} and fresh["passwords"]["readable"] == 1
     assert undecided(report(folders / "hsqldb-copied-while-running")[1]) == {AUTH, ROOMS}
 
 
