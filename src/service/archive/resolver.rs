@@ -249,12 +249,19 @@ impl Updates<'_> {
     fn candidates(&self, purpose: Purpose) -> io::Result<Vec<u64>> {
         let (resolver, original) = (self.resolver, &self.original.found);
         let newer = original.id + 1..resolver.archived().end;
-        let mut found = match purpose.index_key(&original.archived, &original.index_keys) {
-            Some(key) => resolver
-                .archive
-                .index
-                .find(key, newer, Order::Descending, READS_MAX)?,
-            None => Vec::new(),
+        let key = purpose.index_key(&original.archived, &original.index_keys);
+        let mut found = match (key, self.original.second_archive_key()) {
+            // The copies of a message to a group have one id, and so their updates can have one key.
+            (Some(key), Some(archive)) => {
+                scan::with_both_keys(resolver.archive, [key, archive], newer, READS_MAX)?
+            }
+            (Some(key), None) => {
+                resolver
+                    .archive
+                    .index
+                    .find(key, newer, Order::Descending, READS_MAX)?
+            }
+            (None, _) => Vec::new(),
         };
         let legacy = self.legacy.iter().rev().filter(|(own, _)| *own == purpose);
         found.extend(legacy.map(|(_, number)| *number));

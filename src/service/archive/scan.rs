@@ -100,3 +100,24 @@ impl<'a> Scan<'a> {
         Ok(())
     }
 }
+
+/// The newest `limit` numbers that have both index keys. Each lookup skips what the other key lacks, so the rarer
+/// key determines the cost.
+pub(crate) fn with_both_keys(
+    archive: &Archive,
+    [first, second]: [IndexKey; 2],
+    Range { start, mut end }: Range<u64>,
+    limit: usize,
+) -> io::Result<Vec<u64>> {
+    let newest = |key, end| archive.index.find(key, start..end, Order::Descending, 1);
+    let mut found = Vec::new();
+    while found.len() < limit
+        && start < end
+        && let Some(one) = newest(first, end)?.pop()
+        && let Some(other) = newest(second, one + 1)?.pop()
+    {
+        found.extend((one == other).then_some(one));
+        end = one.min(other + 1);
+    }
+    Ok(found)
+}

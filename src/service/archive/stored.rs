@@ -106,6 +106,13 @@ impl Stored {
         }
     }
 
+    /// If two archives list it, the index key of the newer one. The keys of its updates derive from the older one alone.
+    pub(crate) fn second_archive_key(&self) -> Option<IndexKey> {
+        let keys = self.found.index_keys.iter().copied();
+        let whole = keys.filter(|key| archives_with(&[*key]).next().is_some());
+        BTreeSet::from_iter(whole).into_iter().nth(1)
+    }
+
     /// Like [`Self::conversation_keys`], but in a room only for the messages of the same sender.
     pub(crate) fn sender_keys(&self) -> Vec<IndexKey> {
         match self.is_groupchat() {
