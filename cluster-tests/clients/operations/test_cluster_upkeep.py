@@ -45,6 +45,7 @@ def test_a_replacement_that_founds_its_own_cluster_is_reported_and_stops_no_memb
     two.restart()
     assert groups(two) == {"Before"}
     for node in (two, replaced):
+        eventually(lambda node=node: node.api("GET", "/system/readiness").ok, "that the restarted node is ready")
         expect(node, "foreign_cluster", "critical", "founded separately")
     replaced.halt()
     replaced.command = right
