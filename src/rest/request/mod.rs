@@ -208,7 +208,9 @@ impl Response {
         Self::Body {
             status,
             content_type: "application/json",
-            bytes: hearth_service::exact_json::to_string(body).into_bytes().into(),
+            bytes: hearth_service::exact_json::to_string(body)
+                .into_bytes()
+                .into(),
         }
     }
 

@@ -48,12 +48,14 @@ const OPENFIRE_PREFIXES: [&str; 11] = [
 pub fn warning(key: &str) -> Option<String> {
     let key = canonical_key(key);
     let ignored = || format!("{key} is an Openfire property that has no effect in Hearth");
+    let suggest = |real: &str| format!("{key} has no effect; did you mean {real}?");
     if let Some(known) = registry::find(key) {
         return known.declared.is_none().then(ignored);
     }
     let first = key.split('.').next().unwrap_or_default();
     if OPENFIRE_PREFIXES.contains(&first) {
-        return Some(ignored());
+        let respelled = KEYS.iter().find(|real| real.eq_ignore_ascii_case(key));
+        return Some(respelled.map_or_else(ignored, |real| suggest(real)));
     }
     // Applications set their own properties at a high rate, and comparing with every key is slow.
     let (initial, last_word) = (
@@ -68,7 +70,7 @@ pub fn warning(key: &str) -> Option<String> {
         .take_while(|real| real.len() <= key.len() + MAX_EDITS)
         .filter(is_alike);
     match similar.map(|real| (distance(real), real)).min() {
-        Some((..=MAX_EDITS, real)) => Some(format!("{key} has no effect; did you mean {real}?")),
+        Some((..=MAX_EDITS, real)) => Some(suggest(real)),
         _ => PREFIXES
             .contains(first)
             .then(|| format!("{key} is not a property that Hearth knows, so it has no effect")),
@@ -120,6 +122,10 @@ mod tests {
             ("xmpp.client.idel", "did you mean xmpp.client.idle?"),
             ("mpp.client.idle", "did you mean xmpp.client.idle?"),
             ("hazelcast.startup.delay.seconds", "an Openfire property"),
+            (
+                "conversation.recordall",
+                "did you mean conversation.recordAll?",
+            ),
             ("LDAP.basedn", "did you mean ldap.baseDN?"),
             ("conversation.roomArchiving", "an Openfire property"),
             ("xmpp.jmx.port", "an Openfire property"),

@@ -83,6 +83,29 @@ fn only_the_search_shows_what_is_only_recorded_until_an_administrator_erases_it(
 }
 
 #[test]
+fn the_search_shows_the_reason_and_the_author_of_an_invitation() {
+    let (node, api) = start();
+    node.set_property(RECORD_ALL, "true");
+    let (ann, bob) = (node.online(), node.online());
+    let (from, to) = (jid(&ann.name), jid(&bob.name));
+    let invite = format!("<invite from='{from}'><reason>two</reason></invite>");
+    let direct = "<x xmlns='jabber:x:conference' jid='room@muc.example' reason='one'/>";
+    ann.message(&to, direct)
+        .message(
+            &to,
+            &format!("<x xmlns='http://jabber.org/protocol/muc#user'>{invite}</x>{direct}"),
+        )
+        .settle();
+    assert_eq!(
+        found(&api).each("body"),
+        json!([
+            "Invitation: one",
+            format!("Invitation by {from}: two\nInvitation: one")
+        ])
+    );
+}
+
+#[test]
 fn recorded_files_outlive_their_account_until_the_retention_ends() {
     let clock = Clock::exclusive();
     let (node, api) = start();

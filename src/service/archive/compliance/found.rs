@@ -72,6 +72,21 @@ fn with_formatted(plain: Option<String>, formatted: String) -> Option<String> {
     }
 }
 
+/// The text of an invitation to a room. One that a room forwards (XEP-0045) names its author only in there.
+fn invitation_texts(message: &Element) -> impl Iterator<Item = String> {
+    let mediated = || {
+        let invite = message
+            .child("x", ns::MUC_USER)?
+            .child("invite", ns::MUC_USER)?;
+        let reason = invite.child("reason", ns::MUC_USER)?.text();
+        Some(format!("Invitation by {}: {reason}", invite.attr("from")?))
+    };
+    let direct = || message.child("x", "jabber:x:conference")?.attr("reason");
+    mediated()
+        .into_iter()
+        .chain(direct().map(|reason| format!("Invitation: {reason}")))
+}
+
 impl FoundMessage {
     /// `None` if the record has neither content nor a payload. No element that a sender adds can hide a text.
     pub(super) fn of(one: &Stored, parties: Parties, resolver: &Resolver) -> Option<Self> {
@@ -95,6 +110,11 @@ impl FoundMessage {
             text_of("subject"),
             with_formatted(text_of("body"), formatted),
         );
+        let invitation = invitation_texts(&content.0).filter(|_| !is_removed);
+        let body = body
+            .into_iter()
+            .chain(invitation)
+            .reduce(|one, other| format!("{one}\n{other}"));
         let Extras {
             attachments,
             metadata,
