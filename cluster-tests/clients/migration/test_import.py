@@ -85,7 +85,7 @@ def test_what_has_to_be_decided_comes_first(folders):
     assert status == 1 and "ldap.adminPassword" in json.dumps(accounts_in_ldap["decideFirst"])
     status, fresh = report(folders / "new-installation", "--security-xml", folders / "new-installation/conf/security.xml")
     assert status == 1 and undecided(fresh) == {AUTH, CHATS} and fresh["passwords"]["readable"] == 1
-    assert undecided(report(folders / "hsqldb-copied-while-running")[1]) == {AUTH, ROOMS}
+    assert undecided(report(folders / "hsqldb-copied-while-running")[1]) == {AUTH, CHATS}
 
 
 def test_a_file_that_cannot_be_read_names_its_cause(tmp_path):
