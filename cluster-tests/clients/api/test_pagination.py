@@ -74,7 +74,7 @@ def test_every_list_ends_at_limit_1_with_the_items_of_the_whole_list(filled):
             counts[template.removeprefix("/restapi/v1")] = len(paged)
             assert len(paged) == len(whole), path
             # These lists have live values, such as the time of a node.
-            if not re.search("nodes$|sessions|webhooks", template):
+            if not re.search("nodes$|sessions|webhooks|incidents", template):
                 assert paged == whole, path
     room = "/chatrooms/{roomName}"
     for template in ("/clustering/nodes", "/federation/domains", f"{room}/occupants", f"{room}/participants", f"{room}/chathistory"):

@@ -8,6 +8,7 @@ use super::communication_rules::{CommunicationRule, CommunicationRules};
 use super::components::{Component, Components};
 use super::devices::{Device, Devices};
 use super::federation::{FederationLink, FederationLinks, FederationRule, FederationRules};
+use super::incidents::{ClusterIncident, ClusterIncidents};
 use super::jobs::{Job, JobFailure, JobFailures, Jobs};
 use super::keys::{ApiKey, ApiKeys};
 use super::login_tokens::{LoginToken, LoginTokens};
@@ -52,6 +53,7 @@ json_list!(OidcBindings, bindings, OidcBinding);
 json_list!(PermissionsList, rights, UserPermissions);
 json_list!(PushRegistrations, registrations, PushRegistration);
 json_list!(SharedBookmarks, bookmarks, SharedBookmark);
+json_list!(ClusterIncidents, incidents, ClusterIncident);
 json_list!(Silences, silences, Silence);
 json_list!(Webhooks, webhooks, Webhook);
 

@@ -1,6 +1,5 @@
 //! The cluster's current and past incidents.
 
-use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_service::cluster::history::Period;
 use hearth_service::cluster::incidents::{Incident, Subject};
@@ -29,8 +28,7 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
     let end = period.end.unwrap_or(Timestamp(i64::MAX));
     let found = call.service.cluster.incidents(start, end).await;
     let incidents = found.into_iter().map(incident).collect();
-    let body = ClusterIncidents { incidents };
-    Ok(Response::json(StatusCode::OK, &body))
+    Ok(Response::json_list(ClusterIncidents { incidents }))
 }
 
 fn incident(incident: Incident) -> ClusterIncident {
