@@ -17,8 +17,13 @@ const issuer = `https://127.0.0.1:${server.address().port}`;
 const state = { accounts: {}, tamper: null, keyFetches: 0 };
 let keys, provider, handle;
 
+// The key is imported again, because Node 20 can deadlock when it exports a key that it has just generated.
+function generate(type, options) {
+  const { privateKey } = crypto.generateKeyPairSync(type, { ...options, privateKeyEncoding: { type: "pkcs8", format: "pem" } });
+  return { kid: crypto.randomUUID(), privateKey: crypto.createPrivateKey(privateKey) };
+}
+
 function rotate() {
-  const generate = (type, options) => ({ kid: crypto.randomUUID(), ...crypto.generateKeyPairSync(type, options) });
   const rsa = generate("rsa", { modulusLength: 2048 });
   keys = { RS256: rsa, PS256: rsa, ES256: generate("ec", { namedCurve: "P-256" }), EdDSA: generate("ed25519") };
   provider = new Provider(issuer, {
