@@ -302,6 +302,8 @@ since! {
     hands_over_positions,
     /// A drain records the maintenance of its node, with a deadline.
     records_maintenance,
+    /// A release that knows this format exchanges incident records, whichever format its cluster writes.
+    keeps_incident_records,
     /// The state has the zone of each member, and the leader that an operator has chosen.
     stores_placement,
     /// Operators can mute the notifications about a health check or a node.

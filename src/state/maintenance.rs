@@ -25,8 +25,8 @@ pub struct Maintenance {
 }
 
 impl Maintenance {
-    pub fn is_overdue(&self, now: Timestamp) -> bool {
-        self.deadline < now
+    pub fn is_overdue(&self, at: Timestamp) -> bool {
+        self.deadline < at
     }
 
     /// Ends this maintenance, unless the node is drained again first.

@@ -223,8 +223,8 @@ impl Nodes {
     }
 
     /// The silences that have not expired, oldest first.
-    pub fn silences(&self, now: Timestamp) -> impl Iterator<Item = &Silence> {
-        self.silences.active(now)
+    pub fn silences(&self, at: Timestamp) -> impl Iterator<Item = &Silence> {
+        self.silences.active(at)
     }
 
     pub(crate) fn lost(&self, table: Table) -> KeyRanges {

@@ -53,8 +53,8 @@ impl Silences {
         self.0.values()
     }
 
-    pub(crate) fn active(&self, now: Timestamp) -> impl Iterator<Item = &Silence> {
-        self.iter().filter(move |silence| now < silence.end)
+    pub(crate) fn active(&self, at: Timestamp) -> impl Iterator<Item = &Silence> {
+        self.iter().filter(move |silence| at < silence.end)
     }
 
     pub(crate) fn put(&mut self, silence: Silence) {

@@ -188,7 +188,9 @@ def test_a_session_outlives_its_token_and_can_still_be_revoked(nodes, user):
 
 @pytest.mark.parametrize("body", [pytest.param({}, marks=pytest.mark.smoke), {"name": "laptop"}], ids=["token", "app password"])
 def test_an_administrators_token_opens_neither_the_api_nor_the_console(node, body):
-    token = request_token(node, "admin", body, **AS_ADMINISTRATOR).json()["password"]
+    response = request_token(node, "admin", body, **AS_ADMINISTRATOR)
+    assert response.status_code == 201, response.text
+    token = response.json()["password"]
     assert plain(node, "admin", token) == "success"
     for password, status, page in [(token, 401, "login"), (PASSWORD, 200, "about")]:
         assert node.api("GET", "/users", auth=("admin", password), headers={"Authorization": None}).status_code == status

@@ -6,14 +6,12 @@ use std::collections::BTreeMap;
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::telemetry::health::{Check, Severity};
+use hearth_state::FormatRules;
 use serde::{Deserialize, Serialize};
 
 use super::records::{Announcement, Phase, Record, Records, after};
 use super::{IncidentKey, Round, Tracker, describe};
 use crate::{MemberStatus, Overview};
-
-/// Releases that know this format keep incident records, whichever format their cluster uses.
-const FIRST_FORMAT_WITH_RECORDS: u32 = 5;
 
 /// The way in which notifications are delivered. Each has its own sending node, because a node may be able to use only one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -203,8 +201,10 @@ impl Overview {
     pub fn is_sender_of(&self, medium: Medium, alert: &Alert) -> bool {
         let announcer = self.announcer(medium).and_then(|one| one.report.as_ref());
         self.is_announcer(medium)
-            || announcer.is_some_and(|own| own.known_format < FIRST_FORMAT_WITH_RECORDS)
-                && alert.key == IncidentKey::new(Check::Quorum, Some(self.queried_node))
+            || announcer.is_some_and(|own| {
+                u8::try_from(own.known_format)
+                    .is_ok_and(|known| !FormatRules::of(known).keeps_incident_records())
+            }) && alert.key == IncidentKey::new(Check::Quorum, Some(self.queried_node))
                 && alert.end.is_none()
     }
 }

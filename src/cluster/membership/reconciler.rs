@@ -16,9 +16,7 @@ use uuid::Uuid;
 use super::admin::{AdminError, MembershipAdmin};
 use super::file_guard::{Change, FileGuard};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
-use super::plan::{
-    Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts, leader_zone,
-};
+use super::plan::{Action, ClusterView, MISSED_HEARTBEAT_AFTER, MemberView, Planner, Timeouts};
 use crate::local_node;
 use crate::local_node::LocalNode;
 use crate::openraft_group::OpenraftGroup;
@@ -200,7 +198,7 @@ impl<G: RaftMember> Reconciler<G> {
             last_log,
             change,
             format: nodes.format(),
-            leader_zone: leader_zone(&state).map(str::to_owned),
+            leader_zone: state.properties.leader_zone().map(str::to_owned),
             pinned_leader: nodes.pinned_leader().map(|member| member.node),
             stale_zone,
         })

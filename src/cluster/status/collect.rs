@@ -26,7 +26,6 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::{MemberStatus, NodeReport, Overview};
-use crate::membership::plan::leader_zone;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{Cluster, RaftCallError, local_node};
 
@@ -213,7 +212,12 @@ impl Cluster {
                 applied,
                 format,
                 retention,
-                leader_zone: leader_zone(&self.views.load()).map(str::to_owned),
+                leader_zone: self
+                    .views
+                    .load()
+                    .properties
+                    .leader_zone()
+                    .map(str::to_owned),
                 members,
             };
             self.retention_plan.send_replace(overview.retention_plan());

@@ -20,7 +20,7 @@ fn documented(text: &str) -> Vec<&str> {
     parts.filter(|part| part.starts_with("hearth ")).collect()
 }
 
-/// Splits a command into words, up to a redirection or a comment.
+/// Splits a command into words, up to a redirection, a comment or the next command.
 fn words(typed: &str) -> Vec<String> {
     let mut quoted = false;
     let apart = |c: char| {
@@ -29,7 +29,7 @@ fn words(typed: &str) -> Vec<String> {
     };
     let words = typed.split(apart).filter(|word| !word.is_empty());
     words
-        .take_while(|word| !["#", ">", "<"].contains(word))
+        .take_while(|word| !["#", ">", "<", "&&"].contains(word))
         .map(|word| word.replace(['\'', '"'], ""))
         .collect()
 }

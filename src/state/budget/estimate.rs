@@ -60,8 +60,11 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
             properties::Command::Seed(new) | properties::Command::Delete { refill: new, .. },
         ) => Cost::work(5 * new.len()),
         Command::Properties(properties::Command::Edit(edits)) => Cost::work(5 * edits.len()),
-Command::CommunicationRules(communication_rules::Command::AddPresumed((_, users)) | communication_rules::Command::RemovePresumed((_, users))) => Cost::work(users.len()),
-// These change one record, or a list that has a small fixed limit.
+        Command::CommunicationRules(
+            communication_rules::Command::AddPresumed((_, users))
+            | communication_rules::Command::RemovePresumed((_, users)),
+        ) => Cost::work(users.len()),
+        // These change one record, or a list that has a small fixed limit.
         Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Delete(_))
         | Command::Private(private::Command::Set { .. })
         | Command::Lockouts(_)

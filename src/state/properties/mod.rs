@@ -235,6 +235,11 @@ impl Properties {
         key.or_else(|| self.value(CLUSTER_KEY)).unwrap_or_default()
     }
 
+    /// The zone that should have the cluster's leader.
+    pub fn leader_zone(&self) -> Option<&str> {
+        Some(self.value(LEADER_ZONE)?.trim()).filter(|zone| !zone.is_empty())
+    }
+
     /// Whether users come from an LDAP directory.
     pub fn has_directory(&self) -> bool {
         self.value(DIRECTORY)

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::{AdminError, MembershipAdmin, QUORUM_TIMEOUT, refused, temporary};
 use crate::local_node;
-use crate::membership::plan::{RESPONSIVE_WINDOW, leader_zone};
+use crate::membership::plan::RESPONSIVE_WINDOW;
 use crate::raft_group::RaftMember;
 
 /// The timeout for recording a manual transfer through the new leader.
@@ -33,7 +33,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .group
             .address_of(id)
             .and_then(|at| state.nodes.zone(at.uuid));
-        zone.is_some() && zone == leader_zone(&state)
+        zone.is_some() && zone == state.properties.leader_zone()
     }
 
     /// The other voter with the longest log, among those that are not silent. One that is not

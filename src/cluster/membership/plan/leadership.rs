@@ -2,9 +2,6 @@
 
 use std::time::Duration;
 
-use hearth_state::State;
-use hearth_state::properties::LEADER_ZONE;
-
 use super::stability::Stability;
 use super::{Action, ClusterView, MemberView, RESPONSIVE_WINDOW};
 use crate::restart::MAX_LAG;
@@ -15,12 +12,6 @@ const MAX_TRANSFER_LAG: u64 = 100;
 const TRANSFER_BACKOFF: Duration = Duration::from_secs(30);
 /// How many times that backoff doubles at most.
 const MAX_BACKOFF_DOUBLINGS: u32 = 5;
-
-/// The value of `cluster.leaderZone`.
-pub(crate) fn leader_zone(state: &State) -> Option<&str> {
-    let zone = state.properties.value(LEADER_ZONE)?.trim();
-    (!zone.is_empty()).then_some(zone)
-}
 
 /// A manual transfer ends when its leader is drained, or its disk stalls.
 pub(super) fn unpin(view: &ClusterView) -> Option<Action> {

@@ -14,7 +14,6 @@ use hearth_state::FormatRules;
 use uuid::Uuid;
 
 use self::leadership::Leadership;
-pub(crate) use self::leadership::leader_zone;
 use self::stability::Stability;
 use super::heartbeats::Heartbeat;
 use crate::raft_group::MembershipChange;

@@ -200,6 +200,8 @@ pub(super) fn builders() -> Vec<Builder> {
         },
         |input| communication_rules::Command::Add((rule(input.text()), None)).into(),
         |input| communication_rules::Command::Replace(input.list(|_| rule(input.share()))).into(),
+        |input| communication_rules::Command::AddPresumed(presumed(input)).into(),
+        |input| communication_rules::Command::RemovePresumed(presumed(input)).into(),
         |input| {
             let room =
                 crate::rooms::Address::of(&BareJid::parse("lobby@rooms.elsewhere.org").unwrap());
@@ -254,6 +256,13 @@ pub(super) fn builders() -> Vec<Builder> {
         |input| upload(input, 1),
         |input| files::Command::Remove(input.list(|number| number as u64)).into(),
     ]
+}
+
+fn presumed(input: Input) -> (communication_rules::PresumedGroup, Vec<BareJid>) {
+    (
+        communication_rules::PresumedGroup::Any,
+        input.others().collect(),
+    )
 }
 
 fn rule(description: String) -> std::sync::Arc<communication_rules::Rule> {
