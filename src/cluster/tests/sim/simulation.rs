@@ -144,7 +144,8 @@ fn simulate_seeds(first: u64, seeds: u64) {
 #[test]
 #[ignore = "long"]
 fn a_seed_gives_the_same_trace_every_time() {
-    for seed in 0..4 {
+    // A short trace proves little, and which seeds give one changes with the scenarios.
+    let is_long = |&seed: &u64| {
         let (first, second) = (simulate(seed, true).trace, simulate(seed, true).trace);
         let first_difference = first
             .iter()
@@ -152,6 +153,8 @@ fn a_seed_gives_the_same_trace_every_time() {
             .find(|(first, second)| first != second);
         assert_eq!(first_difference, None, "seed {seed}");
         assert_eq!(first.len(), second.len(), "seed {seed}");
-        assert!(first.len() > 300, "seed {seed}");
-    }
+        println!("seed {seed}: {} events", first.len());
+        first.len() > 300
+    };
+    assert_eq!((0..12).filter(is_long).take(4).count(), 4);
 }
