@@ -199,6 +199,8 @@ fn the_commands_show_and_change_the_cluster() {
 
     let (done, output) = hearth(&cluster, leader, &["remove", &numbers[2]], "another secret");
     assert!(!done && output.contains("401"), "{output}");
+    // The absence of a drained node would only be a warning.
+    successful_output(&cluster, next, &["undrain", "--node", &name(2)]);
     cluster.kill(last);
     wait_for("a dead node to be missed", WAIT_TIMEOUT, || {
         let status = cluster.status(leader)?;
