@@ -2,10 +2,11 @@
 
 use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_state::federation::{LinkId, Policy};
-use hearth_state::{Refusal, State};
+use hearth_state::{Refusal, State, pubsub};
 
-use crate::search::user_search_service;
-use crate::{files, properties, pubsub};
+use crate::properties::{
+    FEDERATION_IS_OPEN, PUBSUB_ENABLED, SEARCH_ENABLED, SEARCH_SUBDOMAIN, UPLOAD_ENABLED,
+};
 
 /// Who handles the stanzas to a domain. If several claim it, the first one here has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,10 +33,10 @@ pub fn owner(state: &State, own: &Domain, domain: &str) -> DomainOwner {
         DomainOwner::Accounts
     } else if state.services.get(domain).is_some() {
         DomainOwner::Rooms
-    } else if is(pubsub::access::service(state, own)) {
+    } else if is(pubsub_service(state, own)) {
         DomainOwner::PubSub
-    } else if is(files::service(state, own))
-        || is_upload_alias() && files::service(state, own).is_some()
+    } else if is(upload_service(state, own))
+        || is_upload_alias() && upload_service(state, own).is_some()
     {
         DomainOwner::Upload
     } else if is(user_search_service(state, own)) {
@@ -52,6 +53,33 @@ impl DomainOwner {
     pub fn federates(self) -> bool {
         matches!(self, Self::Accounts | Self::Rooms | Self::PubSub)
     }
+}
+
+/// The JID of the PubSub service, or `None` if it is not offered.
+pub fn pubsub_service(state: &State, own: &Domain) -> Option<BareJid> {
+    let is_enabled = state.rules().has_pubsub() && PUBSUB_ENABLED.get(state);
+    pubsub::service(own).filter(|jid| is_enabled && is_unclaimed(state, jid))
+}
+
+/// The JID of the upload service, or `None` if it is not offered.
+pub fn upload_service(state: &State, own: &Domain) -> Option<BareJid> {
+    let is_enabled = state.rules().has_uploads() && UPLOAD_ENABLED.get(state);
+    let jid = BareJid::parse(&format!("upload.{own}")).ok();
+    jid.filter(|jid| is_enabled && is_unclaimed(state, jid))
+}
+
+/// The JID of the user search service, or `None` if it is not offered.
+pub fn user_search_service(state: &State, own: &Domain) -> Option<BareJid> {
+    let name = SEARCH_SUBDOMAIN
+        .get(state)
+        .filter(|_| SEARCH_ENABLED.get(state))?;
+    let jid = BareJid::parse(&format!("{name}.{own}")).ok();
+    jid.filter(|jid| is_unclaimed(state, jid))
+}
+
+/// A chat service takes precedence over a built-in service with the same name.
+fn is_unclaimed(state: &State, service: &BareJid) -> bool {
+    state.services.get(service.domain()).is_none()
 }
 
 /// Why a stanza cannot go to a domain.
@@ -73,7 +101,7 @@ pub enum Unroutable {
 pub fn policy(state: &State, domain: &str) -> Policy {
     match state.federation.rule_for(domain) {
         Some(rule) => rule.policy,
-        None if properties::FEDERATION_IS_OPEN.get(state) => Policy::Allow,
+        None if FEDERATION_IS_OPEN.get(state) => Policy::Allow,
         None => Policy::Deny,
     }
 }

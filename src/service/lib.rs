@@ -6,6 +6,7 @@
 //! called it.
 //!
 //! A manager holds the [`Backend`] and the managers that it uses. [`Service`] connects them all.
+//! The modules form no import cycle: what two of them need from each other belongs in a lower one.
 //!
 //! ```text
 //! service, backend             all managers; reading the state and executing commands
@@ -27,6 +28,7 @@
 //! search                       user and room search
 //! ldap                         directory sync and logins
 //! oidc, https                  single sign-on and JWTs; the client for outgoing HTTPS requests
+//! oidc_settings                the oidc.* properties, which also restrict password logins
 //! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
@@ -37,6 +39,7 @@
 //! cluster, backup              cluster administration, health checks and metrics; backups
 //! undelete                     brings deleted accounts, groups and rooms back from a backup
 //! pagination, folding          filtering, sorting and pagination of lists; case and accent folding
+//! download                     a file that is streamed to a client
 //! date_time, blocking          timestamps in JSON bodies; work that blocks a thread
 //! ```
 
@@ -57,6 +60,7 @@ pub mod csv_import;
 mod date_time;
 pub mod devices;
 pub mod domains;
+mod download;
 mod error;
 pub mod exact_json;
 pub mod export;
@@ -74,6 +78,7 @@ mod login_throttle;
 pub mod login_tokens;
 pub mod messages;
 pub mod oidc;
+mod oidc_settings;
 pub mod pagination;
 pub mod privacy;
 pub mod profiles;

@@ -17,8 +17,7 @@ use crate::properties::{
     ADMINS, API_SECRET, DOMAIN, LDAP_ALLOW_PLAINTEXT, MASK, exists, is_listed, is_masked,
     validation,
 };
-use crate::{AuditText, Caller, Invalid, ServiceError};
-use crate::{Backend, oidc};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError, oidc_settings};
 
 /// Whether a comma-separated list contains this JID.
 fn contains_jid(list: &str, jid: &BareJid) -> bool {
@@ -132,7 +131,7 @@ impl PropertyManager {
         }
         // An older format does not guard these properties, so the upgrade drops them.
         if key.split('.').next() == Some(OIDC) {
-            oidc::check_format(&self.backend.local())?;
+            oidc_settings::check_format(&self.backend.local())?;
         }
         // Nodes of an older release would ignore these.
         let is_new = ARCHIVING_POLICY.contains(&key) || key == LDAP_ALLOW_PLAINTEXT.key;

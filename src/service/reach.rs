@@ -85,10 +85,3 @@ fn decide<'s>(
     };
     first_match(target).map_or(Reach::Allowed, |(id, rule)| Reach::ByRule(*id, rule.action))
 }
-
-impl crate::Service {
-    /// See [`reach`].
-    pub fn reach(&self, from: &BareJid, to: &BareJid) -> Reach {
-        reach(&self.local(), self.domain(), from, to)
-    }
-}

@@ -42,6 +42,7 @@ use crate::property_manager::PropertyManager;
 use crate::pubsub::PubSubManager;
 use crate::push::PushManager;
 use crate::quotas::QuotaManager;
+use crate::reach::{Reach, reach};
 use crate::retention::RetentionManager;
 use crate::rooms::RoomManager;
 use crate::rosters::RosterManager;
@@ -154,7 +155,7 @@ impl Service {
         let csv_import = CsvImporter::new(&backend, &groups, &users, &auth);
         let pagination = Paginator::new(&backend, &feed);
         let retention = RetentionManager::new(&backend, &archive, &files, &audit, &feed);
-        let cluster = ClusterManager::new(&backend, &feed, &messages, &retention);
+        let cluster = ClusterManager::new(&backend, &certificates, &feed, &messages, &retention);
         Ok(Self {
             forwarding: backend.config.proxies.forwarding(),
             backend,
@@ -230,6 +231,11 @@ impl Service {
     /// Who handles the stanzas to a domain.
     pub fn owner_of(&self, state: &State, domain: &str) -> crate::domains::DomainOwner {
         crate::domains::owner(state, self.domain(), domain)
+    }
+
+    /// Whether `from` may contact `to`, according to this node's local state.
+    pub fn reach(&self, from: &BareJid, to: &BareJid) -> Reach {
+        reach(&self.local(), self.domain(), from, to)
     }
 
     /// This node's local state, which may be stale.

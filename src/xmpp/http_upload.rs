@@ -1,8 +1,8 @@
 //! Slot requests for HTTP file upload (XEP-0363).
 
 use hearth_base::jid::BareJid;
-use hearth_service::domains::DomainOwner;
-use hearth_service::files::{self, SlotError, file_url, max_file_size};
+use hearth_service::domains::{DomainOwner, upload_service};
+use hearth_service::files::{SlotError, file_url, max_file_size};
 use hearth_state::State;
 use hearth_state::files::{FileRefusal, Owner};
 use hearth_xml::Element;
@@ -21,7 +21,7 @@ pub(crate) const NAME: &str = "File Upload";
 pub(crate) fn file_service(server: &Server) -> Option<BareJid> {
     let state = server.service.local();
     server.service.files.base_url(&state)?;
-    files::service(&state, server.service.domain())
+    upload_service(&state, server.service.domain())
 }
 
 /// The service's features and its maximum file size.

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::http::{Method, StatusCode, header};
+use actix_web::http::{Method, header};
 use actix_web::web::{self, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
@@ -17,7 +17,7 @@ use hearth_service::Service;
 use super::request_metrics;
 use super::respond::{RequestInfo, error_response};
 use crate::auth::{allows_address, client_address};
-use crate::request::error::ApiError;
+use crate::error::ErrorKind;
 
 const PATH: &str = "/metrics";
 /// Connection limit of the dedicated port.
@@ -80,7 +80,7 @@ impl Metrics {
     pub(super) fn serve_diagnostics(&self) {
         let (service, connections) = (Arc::downgrade(&self.service), self.connections.clone());
         let render = move || Some(Self::new(service.upgrade()?, connections.clone()).render());
-        self.service.serve_diagnostics(render);
+        self.service.cluster.serve_diagnostics(render);
     }
 
     fn render(&self) -> String {
@@ -106,7 +106,7 @@ impl HttpService for Metrics {
     fn handle(&self, request: HttpRequest, _: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
             if self.is_refused(&request) {
-                let error = ApiError::plain(StatusCode::UNAUTHORIZED, PATH);
+                let error = ErrorKind::Unauthorized.about(PATH);
                 return error_response(&error, &RequestInfo::of(&request));
             }
             if !matches!(*request.method(), Method::GET | Method::HEAD) {

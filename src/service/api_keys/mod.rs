@@ -19,9 +19,8 @@ use crate::Backend;
 use crate::NamedKey;
 use crate::auth::permissions::{check, describe};
 use crate::backend::Request;
-use crate::oidc;
 use crate::properties::checks;
-use crate::{AuditText, Caller, Invalid, ServiceError};
+use crate::{AuditText, Caller, Invalid, ServiceError, oidc_settings};
 
 /// The prefix of every key, so that secret scanners can find leaked keys.
 const PREFIX: &str = "hearth_";
@@ -86,7 +85,7 @@ impl ApiKeyManager {
         check_name(name)?;
         check(&permissions)?;
         check_jwt(&jwt)?;
-        oidc::check_format(&self.backend.local())?;
+        oidc_settings::check_format(&self.backend.local())?;
         let mut details = describe(&permissions);
         details.extend([
             format!("issuer = {}", jwt.issuer),

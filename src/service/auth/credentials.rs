@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hearth_base::addresses::AddressList;
@@ -20,8 +20,9 @@ use hearth_state::State;
 use ring::hmac;
 
 use super::AuthManager;
+use crate::caller::AuthSnapshot;
 use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
-use crate::{Operator, ServiceError, oidc};
+use crate::{Caller, Operator, ServiceError, oidc_settings};
 
 type Digest = [u8; 32];
 
@@ -101,7 +102,7 @@ impl AuthManager {
         Some(Login {
             operator: self
                 .operator(state, &name, from)
-                .filter(|_| !oidc::Settings::is_required_for(state, &name)),
+                .filter(|_| !oidc_settings::Settings::is_required_for(state, &name)),
             name,
             verifier: &user.verifier,
         })
@@ -165,5 +166,32 @@ impl AuthManager {
     pub fn verify_secret(&self, state: &State, offered: &str) -> bool {
         let secret = API_SECRET.get(state);
         secret.is_some_and(|secret| Secret::new(secret).matches(offered))
+    }
+
+    /// The caller, with the parts of `state` that made its credentials valid.
+    pub fn authenticated(&self, caller: Caller, state: &State) -> Caller {
+        let authenticated = Some(Arc::new(AuthSnapshot::new(
+            &caller,
+            state,
+            self.backend.domain(),
+        )));
+        Caller {
+            authenticated,
+            ..caller
+        }
+    }
+
+    /// Whether nothing that the caller's access depends on has changed or expired. Call it after
+    /// reading: this node's state is at least as new as any that was read.
+    pub fn may_read_now(&self, caller: &Caller) -> bool {
+        let now = Timestamp::now();
+        let is_unchanged = |then: &AuthSnapshot| {
+            *then == AuthSnapshot::new(caller, &self.backend.local(), self.backend.domain())
+        };
+        caller
+            .permissions()
+            .is_none_or(|permissions| !permissions.is_expired(now))
+            && caller.token_expires.is_none_or(|expires| now < expires)
+            && caller.authenticated.as_deref().is_none_or(is_unchanged)
     }
 }

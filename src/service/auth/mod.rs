@@ -2,8 +2,7 @@
 //!
 //! ```text
 //! logins           user authentication: passwords, SCRAM credentials and hash upgrades
-//! credentials      authentication of API callers
-//! snapshot         whether an authenticated caller may still read
+//! credentials      authentication of API callers, and whether they may still read
 //! console_logins   login sessions of the console
 //! permissions      grants and revokes administrative permissions
 //! lockouts         account lockouts
@@ -14,13 +13,11 @@ pub(crate) mod credentials;
 mod lockouts;
 mod logins;
 pub(crate) mod permissions;
-mod snapshot;
 
 use std::sync::Arc;
 
 use self::credentials::CredentialCache;
 pub use self::logins::ScramCredentials;
-pub(crate) use self::snapshot::AuthSnapshot;
 use crate::ldap::LdapManager;
 use crate::{Backend, ServiceError};
 

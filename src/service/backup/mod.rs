@@ -3,14 +3,11 @@
 mod inspection;
 
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
-use futures_util::stream::BoxStream;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_raft::backup::{BackupHeader, Record};
 pub use hearth_raft::backup::{BackupReader, RestoreError, restore};
@@ -21,20 +18,13 @@ pub use inspection::Inspection;
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
+pub use crate::download::Download;
 use crate::files::FileManager;
 
 /// The file extension of backups.
 pub const EXTENSION: &str = "backup";
 /// A backup is overdue when the last one is this old, so one night may be missed.
 pub const MAX_BACKUP_AGE: Duration = DAY.saturating_mul(2);
-
-/// A file that is streamed to a client.
-pub struct Download {
-    /// The suggested file name.
-    pub name: String,
-    /// The contents. An error ends the stream and makes the file unusable.
-    pub chunks: BoxStream<'static, io::Result<Bytes>>,
-}
 
 /// The file name of a backup taken at this time. Names sort by time.
 pub fn file_name(time: Timestamp) -> String {

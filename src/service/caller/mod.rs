@@ -1,6 +1,7 @@
 //! The caller of an action: identity, permissions and per-request options.
 
 mod intercept;
+mod snapshot;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
 use self::intercept::DryRun;
-use crate::auth::AuthSnapshot;
+pub(crate) use self::snapshot::AuthSnapshot;
 
 #[derive(Clone, Debug)]
 pub struct Caller {

@@ -20,7 +20,7 @@ use crate::certificates::ServedCertificates;
 use crate::properties::property::Kind;
 use crate::properties::registry::REGISTRY;
 use crate::properties::{self, MOTD_MESSAGE, MOTD_SUBJECT, WELCOME_MESSAGE};
-use crate::{Backend, Service, ServiceError};
+use crate::{Backend, ServiceError};
 
 /// The system fact that holds a node's [`ServedCertificates`], as JSON.
 const CERTIFICATES_FACT: &str = "certificates";
@@ -32,14 +32,14 @@ pub struct Diagnostics {
     pub properties: BTreeMap<String, String>,
 }
 
-impl Service {
+impl ClusterManager {
     /// Starts responding to requests for this node's diagnostics. `metrics` renders the metrics
     /// page, and returns `None` once the node is shutting down.
     pub fn serve_diagnostics(&self, metrics: impl Fn() -> Option<String> + Send + Sync + 'static) {
         // The backend owns the cluster handle, which owns the closure.
-        let backend = Arc::downgrade(&self.cluster.backend);
+        let backend = Arc::downgrade(&self.backend);
         let certificates = Arc::downgrade(&self.certificates);
-        self.cluster.backend.cluster.serve_diagnostics(move || {
+        self.backend.cluster.serve_diagnostics(move || {
             let running = backend.upgrade().zip(metrics());
             let (backend, metrics) = running.ok_or_else(|| "it is shutting down".to_owned())?;
             let mut own = own_diagnostics(&backend, &metrics)?;
@@ -52,9 +52,7 @@ impl Service {
             Ok(own)
         });
     }
-}
 
-impl ClusterManager {
     /// The certificates that each member presents. It needs no quorum.
     pub async fn served_certificates(
         &self,

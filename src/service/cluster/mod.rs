@@ -29,6 +29,7 @@ pub mod notifications;
 mod reliability;
 pub mod silences;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,6 +46,7 @@ use hearth_state::Command;
 use hearth_state::State;
 use hearth_state::audit::Command as Audit;
 use tokio::time::{Instant, timeout_at};
+use uuid::Uuid;
 
 use self::health::Health;
 use self::history::{NodeHistory, Recording, Window};
@@ -52,6 +54,7 @@ use self::notifications::{Delivery, Notifier};
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
+use crate::certificates::CertificateManager;
 use crate::feed::Feed;
 use crate::messages::MessageManager;
 use crate::retention::RetentionManager;
@@ -71,6 +74,7 @@ impl From<AdminError> for ServiceError {
 /// Administers the cluster, and reports the health and metrics of this node.
 pub struct ClusterManager {
     backend: Arc<Backend>,
+    certificates: Arc<CertificateManager>,
     feed: Arc<Feed>,
     retention: Arc<RetentionManager>,
     disk_gauges: Arc<disk_gauges::DiskGauges>,
@@ -82,12 +86,14 @@ pub struct ClusterManager {
 impl ClusterManager {
     pub(crate) fn new(
         backend: &Arc<Backend>,
+        certificates: &Arc<CertificateManager>,
         feed: &Arc<Feed>,
         messages: &Arc<MessageManager>,
         retention: &Arc<RetentionManager>,
     ) -> Arc<Self> {
         Arc::new(Self {
             backend: Arc::clone(backend),
+            certificates: Arc::clone(certificates),
             feed: Arc::clone(feed),
             retention: Arc::clone(retention),
             disk_gauges: Arc::default(),
@@ -141,6 +147,12 @@ impl ClusterManager {
     /// The display name of a member.
     pub fn node_name(&self, node: NodeId) -> String {
         self.backend.cluster.name_of(node)
+    }
+
+    /// The display name of each member, by its UUID.
+    pub fn node_names(&self) -> BTreeMap<Uuid, String> {
+        let members = self.backend.cluster.members().into_iter();
+        members.map(|member| (member.uuid, member.name)).collect()
     }
 
     /// Sends a test notification from this node to each of its recipients.

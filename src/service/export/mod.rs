@@ -26,8 +26,7 @@ use self::account::Account;
 pub use self::personal::PERSONAL_DATA_NS;
 pub use self::server::{JSON_NS, SERVER_NS};
 use super::archive::Archive;
-use super::backup::Download;
-use super::users::exists;
+use super::download::Download;
 use super::{AuditText, Caller, ServiceError, files};
 use crate::Backend;
 use crate::archive::ArchiveManager;
@@ -119,7 +118,7 @@ impl Exporter {
         username: Localpart,
     ) -> BoxFuture<'a, Result<Download, ServiceError>> {
         Box::pin(async move {
-            exists(&*self.backend.read().await?, &username)?;
+            self.backend.read().await?.users.check_exists(&username)?;
             let text = AuditText::new(format!("read all data of user {username}"));
             self.backend
                 .execute(Request::audited(

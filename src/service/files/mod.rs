@@ -16,7 +16,7 @@ use std::fmt::Display;
 use std::sync::{Arc, OnceLock};
 
 use hearth_base::clock::{DAY, Timestamp};
-use hearth_base::jid::{BareJid, Domain};
+use hearth_base::jid::Domain;
 pub use hearth_cluster::StoreFileError;
 use hearth_state::files::{Command as Change, File, FileId, Limits};
 use hearth_state::{Command, Refusal, Reply, State};
@@ -32,6 +32,7 @@ use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
 use crate::archive::retention_days;
 use crate::backend::Request;
+use crate::domains::upload_service;
 
 /// The longest media type (RFC 6838).
 const MEDIA_TYPE_MAX: usize = 255;
@@ -45,14 +46,6 @@ const NAME_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The maximum number of files removed by one log entry.
 pub(crate) const REMOVAL_BATCH_SIZE: usize = 1000;
-
-/// The JID of the upload service, or `None` if uploads are unavailable. An existing chat service
-/// with the same name takes precedence.
-pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let is_enabled = state.rules().has_uploads() && catalog::UPLOAD_ENABLED.get(state);
-    let jid = BareJid::parse(&format!("upload.{domain}")).ok();
-    jid.filter(|jid| is_enabled && state.services.get(jid.domain()).is_none())
-}
 
 /// The type and subtype of a client-supplied media type, if it is well-formed (RFC 9110 §8.3.1).
 pub fn media_type(text: &str) -> Option<&str> {
@@ -193,7 +186,7 @@ impl FileManager {
 
     /// The base URL of all files. `None` if uploads are turned off, or clients cannot reach a file server.
     pub fn base_url(&self, state: &State) -> Option<String> {
-        service(state, self.backend.domain())?;
+        upload_service(state, self.backend.domain())?;
         url(state, self.backend.domain(), self.port.get().copied())
     }
 

@@ -9,9 +9,10 @@ use hearth_state::identities::{Command as Change, Identity};
 use hearth_state::{Command, State};
 
 use super::jwt::{Claims, quoted};
-use super::{LoginError, OidcManager, Settings, check_format};
+use super::{LoginError, OidcManager, Settings};
 use crate::auth::console_logins::hash;
 use crate::backend::Request;
+use crate::oidc_settings::check_format;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The name of single sign-on in the audit log.
@@ -113,7 +114,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::oidc::settings::tests::settings;
+    use crate::oidc_settings::tests::settings;
 
     #[test]
     fn only_a_verified_email_address_names_an_account() {

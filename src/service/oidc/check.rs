@@ -7,17 +7,18 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_state::{Refusal, State};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::cache::Provider;
 use super::flow::Flow;
 use super::jwt::ALGORITHMS;
 use super::provider::Metadata;
-use super::{OidcManager, Settings, check_format};
+use super::{OidcManager, Settings};
+use crate::oidc_settings::check_format;
 use crate::{Caller, ServiceError};
 
 /// The result of testing the OpenID Connect settings.
-#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "OidcCheckSteps")]
 pub struct Check {
     /// The steps in order. Those that depend on a failed step are left out.
@@ -25,11 +26,11 @@ pub struct Check {
 }
 
 /// One step of the OpenID Connect check.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "OidcCheckStep")]
 pub struct Step {
     /// What was tested.
-    pub step: &'static str,
+    pub step: String,
     /// Whether the step succeeded.
     pub good: bool,
     /// What was found, or what is wrong and what to change.
@@ -48,6 +49,7 @@ impl Check {
     fn add(&mut self, step: &'static str, finding: Finding) -> Option<()> {
         let good = finding.is_ok();
         let (Ok(says) | Err(says)) = finding;
+        let step = step.to_owned();
         self.steps.push(Step { step, good, says });
         good.then_some(())
     }

@@ -14,9 +14,9 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::settings::Settings;
 use crate::ServiceError;
 use crate::auth::console_logins::new_token;
+use crate::oidc_settings::Settings;
 
 /// How long a user can take at the provider.
 pub const FLOW_LIFETIME: Duration = Duration::from_secs(10 * 60);
@@ -140,7 +140,7 @@ fn key(cluster_key: &str, settings: &Settings) -> Option<LessSafeKey> {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::oidc::settings::tests::settings;
+    use crate::oidc_settings::tests::settings;
 
     #[test]
     fn a_cookie_opens_only_unchanged_in_time_and_for_its_cluster_and_issuer() {

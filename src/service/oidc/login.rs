@@ -13,10 +13,10 @@ use super::accounts::{VIA, account_to_bind};
 use super::flow::{Flow, cookie_of, sealed_flows};
 use super::jwt::{Claims, Token, TokenError, quoted};
 use super::provider::Metadata;
-use super::settings::Settings;
 use super::{OidcManager, SELF_SERVICE_PAGE, SelfService, VerifyError};
 use crate::auth::console_logins::{hash, new_token};
 use crate::backend::Request;
+use crate::oidc_settings::Settings;
 use crate::{AuditText, Caller, ServiceError};
 
 /// The start of a login.
@@ -239,7 +239,7 @@ impl OidcManager {
             issuer: settings.issuer.as_str().into(),
             subject: claims.subject()?.into(),
         };
-        if let Some((name, value)) = settings.missing_claim(&claims) {
+        if let Some((name, value)) = claims.first_missing(&settings.required_claims) {
             let reason = format!(
                 "the ID token lacks the claim {name} with the value {}",
                 quoted(value)

@@ -5,7 +5,6 @@
 //! sees only issuers and subjects.
 //!
 //! ```text
-//! settings        the oidc.* properties
 //! login, flow     the authorization code flow; its secrets, sealed for a cookie
 //! accounts        which account an identity logs in to; bindings and self-service logins
 //! bearer          API keys that are bound to JWTs
@@ -23,14 +22,13 @@ mod flow;
 mod jwt;
 mod login;
 mod provider;
-mod settings;
 
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health;
 use hearth_base::worker::{Next, Worker};
-use hearth_state::{FormatRules, State};
+use hearth_state::State;
 
 pub use self::accounts::SelfService;
 pub use self::bearer::JwtKey;
@@ -40,10 +38,10 @@ pub use self::flow::FLOW_LIFETIME;
 use self::jwt::{Claims, Token, TokenError};
 pub use self::login::{Callback, Completed, LoginError, Redirect, SignedIn};
 use self::provider::Client;
-pub use self::settings::{CALLBACK_PAGE, LOGIN_PAGE, Settings};
+use crate::Backend;
 use crate::auth::AuthManager;
 use crate::login_throttle::LoginThrottle;
-use crate::{Backend, ServiceError};
+pub use crate::oidc_settings::{CALLBACK_PAGE, LOGIN_PAGE, Settings};
 
 /// The console page on which users manage their own app passwords.
 pub const SELF_SERVICE_PAGE: &str = "app-passwords";
@@ -117,17 +115,5 @@ impl OidcManager {
             }
             verified => Ok(verified?),
         }
-    }
-}
-
-/// # Errors
-/// The cluster writes a format that cannot store bindings and does not guard the settings.
-pub(crate) fn check_format(state: &State) -> Result<(), ServiceError> {
-    match state.rules().has_single_sign_on() {
-        true => Ok(()),
-        false => Err(ServiceError::Temporary(format!(
-            "OpenID Connect needs store format {}, which is written once all nodes run a release that supports it",
-            FormatRules::first_format(FormatRules::has_single_sign_on)
-        ))),
     }
 }

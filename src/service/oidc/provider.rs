@@ -19,8 +19,8 @@ use ureq::unversioned::resolver::DefaultResolver;
 use ureq::{Agent, Body};
 
 use super::jwt::{Claims, KeySet, quoted};
-use super::settings::Settings;
 use crate::https;
+use crate::oidc_settings::Settings;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: u64 = 256 * 1024;

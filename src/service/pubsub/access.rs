@@ -1,14 +1,13 @@
 //! PubSub access control: who may read a node, and who may create one.
 
 use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_state::State;
 use hearth_state::pubsub::config::AVATAR_DATA;
 use hearth_state::pubsub::{AccessModel, Address, Affiliation, Fault, Host, Node};
-use hearth_state::{State, pubsub};
 
 use super::is_pubsub_available;
 use crate::properties::{
-    PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_ENABLED, PUBSUB_SYSADMINS,
-    list_contains_user,
+    PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_SYSADMINS, list_contains_user,
 };
 use crate::rosters::contact;
 use crate::rosters::visibility::{is_blocked, is_granted};
@@ -16,14 +15,6 @@ use crate::rosters::visibility::{is_blocked, is_granted};
 /// Whether PEP is offered to clients.
 pub fn is_pep_enabled(state: &State) -> bool {
     is_pubsub_available(state) && PEP_ENABLED.get(state)
-}
-
-/// The JID of the PubSub service, or `None` if it is not offered. An existing chat service with the
-/// same name takes precedence.
-pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let jid =
-        pubsub::service(domain).filter(|_| is_pubsub_available(state) && PUBSUB_ENABLED.get(state));
-    jid.filter(|jid| state.services.get(jid.domain()).is_none())
 }
 
 /// Whether a user may create nodes at the service.

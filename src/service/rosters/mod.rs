@@ -20,7 +20,6 @@ use hearth_state::rosters::{Command as Roster, Contact, Subscription, Subscripti
 use hearth_state::{Command, Refusal, State};
 pub use version::version;
 
-use super::users::exists;
 use super::{AuditText, Caller, Invalid, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
@@ -78,7 +77,7 @@ impl RosterManager {
         let new = new_contact(jid, item).map_err(Into::into);
         let (jid, contact) = self
             .backend
-            .prefer_refusal(caller, new, |state| exists(state, owner))
+            .prefer_refusal(caller, new, |state| state.users.check_exists(owner))
             .await?;
         let summary = format!("added roster item for {owner}");
         let add = Roster::Add {
@@ -109,7 +108,7 @@ impl RosterManager {
         let change = item.ok_or(Invalid::Missing("roster item"));
         let change = change.and_then(|item| Change::new(&contact, item));
         let precheck = |state: &State| {
-            exists(state, owner)?;
+            state.users.check_exists(owner)?;
             is_contact(state, owner, &jid, &contact)
         };
         let change = self

@@ -10,7 +10,7 @@ use hearth_state::State;
 pub use rooms::{RoomSearch, is_room_search_enabled};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
-pub use users::{Condition, UserSearch, fields, user_search_service};
+pub use users::{Condition, UserSearch, fields};
 
 use super::ServiceError;
 use crate::Backend;

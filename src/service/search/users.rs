@@ -4,24 +4,15 @@
 
 use std::sync::Arc;
 
-use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::State;
 use hearth_state::groups::Group;
 use hearth_state::users::User;
 
 use crate::properties::search_field::Field;
-use crate::properties::{SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN};
+use crate::properties::{SEARCH_EXCLUDED, SEARCH_GROUP_ONLY};
 use crate::reach::reach_from;
 use crate::users::lookup::SearchTerms;
-
-/// The JID of the user search service, or `None` if it is not offered.
-pub fn user_search_service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let name = SEARCH_SUBDOMAIN
-        .get(state)
-        .filter(|_| SEARCH_ENABLED.get(state))?;
-    let jid = BareJid::parse(&format!("{name}.{domain}")).ok();
-    jid.filter(|jid| state.services.get(jid.domain()).is_none())
-}
 
 /// The fields that clients may search and see.
 pub fn fields(state: &State) -> Vec<Field> {

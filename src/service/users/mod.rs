@@ -161,7 +161,7 @@ impl UserManager {
             .await;
         let changes = self
             .backend
-            .prefer_refusal(caller, changes, |state| exists(state, &username))
+            .prefer_refusal(caller, changes, |state| state.users.check_exists(&username))
             .await?;
         let command = Command::Users(User::Update { username, changes });
         self.backend
@@ -181,7 +181,7 @@ impl UserManager {
         account: Account,
     ) -> Result<(), ServiceError> {
         let raw_username = account.username.clone().unwrap_or_default();
-        let exists = |state: &State| exists(state, &from);
+        let exists = |state: &State| state.users.check_exists(&from);
         let to = self
             .backend
             .prefer_refusal(caller, username(&raw_username).map_err(Into::into), exists)
@@ -295,14 +295,6 @@ pub(crate) fn check_not_reserved(state: &State, name: &Localpart) -> Result<(), 
             "the username {name} has the form that is reserved for guests; choose another"
         ))),
         false => Ok(()),
-    }
-}
-
-/// Checks that the account exists.
-pub(super) fn exists(state: &State, username: &Localpart) -> Result<(), Refusal> {
-    match state.users.contains(username) {
-        true => Ok(()),
-        false => Err(Refusal::UserNotFound(username.to_string())),
     }
 }
 

@@ -204,6 +204,15 @@ impl Users {
         self.by_name.contains_key(username)
     }
 
+    /// # Errors
+    /// [`Refusal::UserNotFound`]
+    pub fn check_exists(&self, username: &Localpart) -> Result<(), Refusal> {
+        match self.contains(username) {
+            true => Ok(()),
+            false => Err(Refusal::UserNotFound(username.to_string())),
+        }
+    }
+
     /// How many accounts there are.
     pub fn len(&self) -> usize {
         self.by_name.len()

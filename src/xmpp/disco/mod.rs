@@ -12,11 +12,11 @@ mod server;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
+use hearth_service::domains::{pubsub_service, user_search_service};
 use hearth_service::oidc;
 use hearth_service::profiles::vcard4;
-use hearth_service::pubsub::access::{is_pep_enabled, service};
+use hearth_service::pubsub::access::is_pep_enabled;
 use hearth_service::rosters::visibility::{is_blocked, is_granted};
-use hearth_service::search::user_search_service;
 use hearth_state::State;
 use hearth_state::pubsub::Address;
 use hearth_state::services::MucService;
@@ -209,7 +209,7 @@ impl PublicRequest<'_> {
     }
 
     fn pubsub_service(&self, state: &State) -> Option<Element> {
-        let jid = service(state, self.sender.service().domain())?;
+        let jid = pubsub_service(state, self.sender.service().domain())?;
         Some(item(&jid, SERVICE_NAME))
     }
 

@@ -11,7 +11,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::{ReportFormat, ReportWriter, STEP_MAX, SearchCriteria, SearchStep, check_access};
 use crate::archive::ArchiveManager;
-use crate::backup::Download;
+use crate::download::Download;
 use crate::{Caller, ServiceError};
 
 /// After this time without a match, an empty line is sent. Proxies close idle connections, and only a write reveals that the

@@ -156,7 +156,7 @@ impl Claims {
     }
 
     /// Whether a claim is this value, or a list with it.
-    pub(super) fn has(&self, claim: &str, value: &str) -> bool {
+    fn has(&self, claim: &str, value: &str) -> bool {
         let is_value = |one: &Value| match one {
             Value::String(text) => text == value,
             Value::Bool(_) | Value::Number(_) => {
@@ -168,6 +168,16 @@ impl Claims {
             Some(Value::Array(all)) => all.iter().any(is_value),
             one => one.is_some_and(is_value),
         }
+    }
+
+    /// The first of these names and values that the token lacks. An empty value matches no token.
+    pub(super) fn first_missing<'r>(
+        &self,
+        required: &'r [(String, String)],
+    ) -> Option<&'r (String, String)> {
+        required
+            .iter()
+            .find(|(name, value)| value.is_empty() || !self.has(name, value))
     }
 
     /// Amazon Cognito sends booleans as strings.

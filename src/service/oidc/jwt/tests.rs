@@ -2,6 +2,7 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::json;
 
 use super::*;
+use crate::oidc_settings::tests::settings;
 
 /// A key set, and a token for each algorithm that Node.js has signed with its keys.
 const VECTORS: &str = include_str!("vectors.json");
@@ -173,4 +174,38 @@ fn an_id_token_belongs_to_this_client_and_this_login() {
         let checked = claims(&changes).check_id_token("hearth", "n");
         assert_eq!(checked.is_ok(), is_valid, "{changes}: {checked:?}");
     }
+}
+
+#[test]
+fn every_required_claim_must_have_its_value() {
+    let settings = settings(&[(
+        "oidc.requiredClaims",
+        "hd=example.org, groups=chat, email_verified=true",
+    )]);
+    let missing = |json: &str| {
+        let claims = Claims::parse(json.as_bytes()).unwrap();
+        claims
+            .first_missing(&settings.required_claims)
+            .map(|(name, _)| name.as_str())
+    };
+    assert_eq!(
+        missing(r#"{"hd":"example.org","groups":["x","chat"],"email_verified":true}"#),
+        None
+    );
+    assert_eq!(
+        missing(r#"{"groups":"chat","email_verified":true}"#),
+        Some("hd")
+    );
+    assert_eq!(
+        missing(r#"{"hd":"example.org.evil","groups":"chat"}"#),
+        Some("hd")
+    );
+    assert_eq!(
+        missing(r#"{"hd":"example.org","groups":["chats"]}"#),
+        Some("groups")
+    );
+    assert_eq!(
+        missing(r#"{"hd":"example.org","groups":"chat","email_verified":false}"#),
+        Some("email_verified")
+    );
 }

@@ -17,7 +17,6 @@ use tokio::sync::mpsc;
 
 use self::search::ErasureSearch;
 use super::UserManager;
-use super::exists;
 use crate::Backend;
 use crate::archive::ArchiveError;
 use crate::backend::Request;
@@ -85,7 +84,7 @@ impl UserManager {
         on_progress: impl Fn(),
     ) -> Result<UserDataCounts, ServiceError> {
         let state = self.backend.read().await?;
-        exists(&state, username)?;
+        state.users.check_exists(username)?;
         let found = UserDataCounts::of(&state, &self.backend, username);
         let count = async |_| {
             on_progress();

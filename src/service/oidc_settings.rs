@@ -3,9 +3,9 @@
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
-use hearth_state::State;
+use hearth_state::{FormatRules, State};
 
-use super::jwt::Claims;
+use crate::ServiceError;
 use crate::properties::types::Text;
 use crate::properties::{
     OIDC_CLIENT_ID, OIDC_CLIENT_SECRET, OIDC_CONSOLE_URL, OIDC_EXCLUDED_USERS, OIDC_ISSUER,
@@ -20,20 +20,20 @@ pub const CALLBACK_PAGE: &str = "oidc-callback";
 
 #[derive(Clone, Debug)]
 pub struct Settings {
-    pub(super) issuer: String,
-    pub(super) client_id: String,
+    pub(crate) issuer: String,
+    pub(crate) client_id: String,
     /// `None` for a public client.
-    pub(super) client_secret: Option<Secret>,
+    pub(crate) client_secret: Option<Secret>,
     /// Without a trailing slash.
     console_url: String,
     /// Separated by spaces, and including `openid`.
-    pub(super) scopes: String,
-    pub(super) username_claim: String,
+    pub(crate) scopes: String,
+    pub(crate) username_claim: String,
     /// In lower case.
     username_suffix: String,
     excluded_users: Vec<Localpart>,
     /// Names and values.
-    required_claims: Vec<(String, String)>,
+    pub(crate) required_claims: Vec<(String, String)>,
 }
 
 impl Settings {
@@ -46,7 +46,7 @@ impl Settings {
     ///
     /// # Errors
     /// A required property is not set.
-    pub(super) fn read(state: &State) -> Result<Option<Self>, String> {
+    pub(crate) fn read(state: &State) -> Result<Option<Self>, String> {
         let issuer = OIDC_ISSUER.get(state);
         let Some(issuer) = issuer.filter(|_| state.rules().has_single_sign_on()) else {
             return Ok(None);
@@ -91,15 +91,15 @@ impl Settings {
         format!("{}/{LOGIN_PAGE}", self.console_url)
     }
 
-    pub(super) fn redirect_uri(&self) -> String {
+    pub(crate) fn redirect_uri(&self) -> String {
         format!("{}/{CALLBACK_PAGE}", self.console_url)
     }
 
-    pub(super) fn excluded_users(&self) -> &[Localpart] {
+    pub(crate) fn excluded_users(&self) -> &[Localpart] {
         &self.excluded_users
     }
 
-    pub(super) fn is_excluded(&self, username: &Localpart) -> bool {
+    pub(crate) fn is_excluded(&self, username: &Localpart) -> bool {
         self.excluded_users.contains(username)
     }
 
@@ -109,19 +109,12 @@ impl Settings {
             && Self::of(state).is_some_and(|settings| !settings.is_excluded(username))
     }
 
-    /// The name and value of a required claim that a token lacks.
-    pub(super) fn missing_claim(&self, claims: &Claims) -> Option<&(String, String)> {
-        self.required_claims
-            .iter()
-            .find(|(name, value)| value.is_empty() || !claims.has(name, value))
-    }
-
     /// The username that a value of the username claim stands for.
     ///
     /// Only the configured suffix is removed, so `ann@elsewhere.example` is never `ann`. A name that
     /// Nodeprep would change beyond its case is refused, because the provider takes `ａｎｎ` and `ann`
     /// for two users.
-    pub(super) fn username(&self, value: &str) -> Option<Localpart> {
+    pub(crate) fn username(&self, value: &str) -> Option<Localpart> {
         let is_simple_case = |c: char| c.is_ascii() || !c.to_lowercase().any(|c| c.is_ascii());
         let lower = value.to_lowercase();
         let escaped = escape_node(lower.strip_suffix(&self.username_suffix)?);
@@ -130,16 +123,28 @@ impl Settings {
     }
 }
 
+/// # Errors
+/// The cluster writes a format that cannot store bindings and does not guard the settings.
+pub(crate) fn check_format(state: &State) -> Result<(), ServiceError> {
+    match state.rules().has_single_sign_on() {
+        true => Ok(()),
+        false => Err(ServiceError::Temporary(format!(
+            "OpenID Connect needs store format {}, which is written once all nodes run a release that supports it",
+            FormatRules::first_format(FormatRules::has_single_sign_on)
+        ))),
+    }
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use hearth_state::properties::Command;
     use hearth_state::testing::World;
 
     use super::*;
 
     /// Complete settings with these changes.
-    pub(in crate::oidc) fn settings(changes: &[(&str, &str)]) -> Settings {
+    pub(crate) fn settings(changes: &[(&str, &str)]) -> Settings {
         let required = [
             ("oidc.issuer", "https://id.example.org"),
             ("oidc.clientId", "hearth"),
@@ -165,40 +170,6 @@ pub(super) mod tests {
         assert_eq!(
             settings(&[("oidc.scopes", "email, openid")]).scopes,
             "openid email"
-        );
-    }
-
-    #[test]
-    fn every_required_claim_must_have_its_value() {
-        let settings = settings(&[(
-            "oidc.requiredClaims",
-            "hd=example.org, groups=chat, email_verified=true",
-        )]);
-        let missing = |json: &str| {
-            let claims = Claims::parse(json.as_bytes()).unwrap();
-            settings
-                .missing_claim(&claims)
-                .map(|(name, _)| name.as_str())
-        };
-        assert_eq!(
-            missing(r#"{"hd":"example.org","groups":["x","chat"],"email_verified":true}"#),
-            None
-        );
-        assert_eq!(
-            missing(r#"{"groups":"chat","email_verified":true}"#),
-            Some("hd")
-        );
-        assert_eq!(
-            missing(r#"{"hd":"example.org.evil","groups":"chat"}"#),
-            Some("hd")
-        );
-        assert_eq!(
-            missing(r#"{"hd":"example.org","groups":["chats"]}"#),
-            Some("groups")
-        );
-        assert_eq!(
-            missing(r#"{"hd":"example.org","groups":"chat","email_verified":false}"#),
-            Some("email_verified")
         );
     }
 
