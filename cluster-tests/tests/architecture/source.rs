@@ -3,8 +3,10 @@
 //! The rest can be searched for words.
 
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// A source file.
+#[derive(Clone)]
 pub(crate) struct Source {
     /// Its path below `src/`.
     pub path: String,
@@ -30,9 +32,18 @@ impl Source {
             .trim_end_matches(".rs")
     }
 
+    /// The path of its module within the crate. It is empty for `lib.rs`.
+    pub(crate) fn module_path(&self) -> Vec<&str> {
+        let segments = self.path.trim_end_matches(".rs").split('/').skip(1);
+        segments
+            .filter(|name| !matches!(*name, "lib" | "mod"))
+            .collect()
+    }
+
     /// Whether the whole file is test code: tests, simulations or generators of random values.
     pub(crate) fn is_test(&self) -> bool {
         self.path.ends_with("/tests.rs")
+            || self.path.ends_with("_tests.rs")
             || self.path.ends_with("/arbitrary.rs")
             || ["/tests/", "/testing/", "/sim/"]
                 .iter()
@@ -45,8 +56,13 @@ impl Source {
     }
 }
 
-/// All sources of the server.
+/// All sources of the server. Blanking them takes seconds, so the tests share the result.
 pub(crate) fn all() -> Vec<Source> {
+    static ALL: LazyLock<Vec<Source>> = LazyLock::new(read_all);
+    ALL.clone()
+}
+
+fn read_all() -> Vec<Source> {
     let root = repository().join("src");
     let mut found = Vec::new();
     collect(&root, &root, &mut found);
