@@ -5,10 +5,10 @@ import json
 import re
 
 import pytest
-import requests
 
 from harness.browser import WebBrowser
 from harness.cli import run_cli
+from harness.console import console_session
 from harness.node import PASSWORD, Node
 from harness.rest import create_user
 from harness.waiting import eventually
@@ -226,7 +226,7 @@ def test_the_console_offers_encodings_and_shows_sample_rows(node, tmp_path):
 
 
 def test_the_console_imports_only_the_file_that_was_previewed(node):
-    console = requests.Session()
+    console = console_session(node)
     console.headers["Origin"] = node.url
 
     def hidden(page, action=None):
@@ -236,8 +236,6 @@ def test_the_console_imports_only_the_file_that_was_previewed(node):
     def preview(username):
         return console.post(url, data={**send, "absent": "stay"}, files={"list": ("users.csv", f"username\n{username}\n")})
 
-    login = console.get(f"{node.url}/console/login")
-    console.post(login.url, data={**hidden(login), "name": "admin", "password": PASSWORD})
     url = f"{node.url}/console/user-list"
     send = hidden(console.get(url), "send")
     first, second = preview("dora"), preview("emil")

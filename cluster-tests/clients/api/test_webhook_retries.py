@@ -6,11 +6,11 @@ import re
 import time
 
 import pytest
-import requests
 
 from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
-from harness.node import PASSWORD, Node
+from harness.console import console_session
+from harness.node import Node
 from harness.rest import create_user
 from harness.servers.webhooks import Receiver, allowing, subjects
 from harness.waiting import eventually
@@ -108,9 +108,8 @@ def test_the_authorization_header_is_sent_and_never_shown(receiver):
 
 def test_the_console_takes_an_authorization_header_and_never_shows_it(receiver):
     node = Node(allowing(receiver)).serving()
-    browser, form = requests.Session(), f"{node.url}/console/new-webhook"
+    browser, form = console_session(node), f"{node.url}/console/new-webhook"
     browser.headers["Origin"] = node.url
-    browser.post(f"{node.url}/console/login", data={"name": "admin", "password": PASSWORD})
 
     def create(url):
         page = browser.get(form).text

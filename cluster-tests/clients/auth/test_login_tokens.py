@@ -17,7 +17,7 @@ from slixmpp.util.sasl import client as sasl
 from auth.scram import PLUS, EndPoint, account, binding, weak
 from harness.cli import cli_output, run_cli
 from harness.cluster import start_cluster
-from harness.console import Visitor, audit
+from harness.console import audit, console_admits
 from harness.directory import change, company, person, renew, use
 from harness.login_tokens import issue, listed, request_token, revoke, session
 from harness.node import DOMAIN, PASSWORD, Node
@@ -192,9 +192,9 @@ def test_an_administrators_token_opens_neither_the_api_nor_the_console(node, bod
     assert response.status_code == 201, response.text
     token = response.json()["password"]
     assert plain(node, "admin", token) == "success"
-    for password, status, page in [(token, 401, "login"), (PASSWORD, 200, "about")]:
+    for password, status, is_admitted in [(token, 401, False), (PASSWORD, 200, True)]:
         assert node.api("GET", "/users", auth=("admin", password), headers={"Authorization": None}).status_code == status
-        assert f"/console/{page}" in Visitor(node, "admin", password).get("about").url
+        assert console_admits(node, "admin", password) == is_admitted
     for header in (token, f"Bearer {token}"):
         assert node.api("GET", "/users", headers={"Authorization": header}).status_code == 401
 

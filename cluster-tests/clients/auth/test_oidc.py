@@ -17,7 +17,7 @@ from harness.certificates import Authority
 from harness.chat_api import bearer
 from harness.cli import run_cli
 from harness.cluster import start_cluster
-from harness.console import Fields, Visitor, audit, stored, text
+from harness.console import Fields, Visitor, audit, console_admits, stored, text
 from harness.faults.clock import Clock
 from harness.health import expect
 from harness.node import PASSWORD, Node
@@ -465,7 +465,7 @@ def test_administrators_can_be_restricted_to_single_sign_on(standalone):
     set_property(node, "oidc.requiredForAdmins", "true")
     for name, password, is_admitted in (("ann", "secret", False), ("admin", PASSWORD, True)):
         assert requests.get(f"{node.url}/hearth/v1/cluster", auth=(name, password), timeout=TIMEOUT).ok == is_admitted
-        assert Visitor(node, name, password).get("about").url.endswith("/about") == is_admitted
+        assert console_admits(node, name, password) == is_admitted
     browser = Browser(node, provider)
     browser.log_in(subject)
     assert browser.is_logged_in()

@@ -40,12 +40,33 @@ class Fields(html.parser.HTMLParser):
         self.textarea = None
 
 
+def _submit_login(session, node, name, password):
+    form, origin = {"name": name, "password": password}, {"Origin": node.url}
+    return session.post(f"{node.url}/console/login", data=form, headers=origin, allow_redirects=False, timeout=TIMEOUT)
+
+
+def console_session(node, name="admin", password=PASSWORD):
+    """An HTTP session that is logged in to the console."""
+    session = requests.Session()
+    answer = _submit_login(session, node, name, password)
+    assert answer.is_redirect and session.cookies, f"{name} cannot log in: {answer.status_code} {text(answer)}"
+    return session
+
+
+def console_admits(node, name, password):
+    """Whether a login with these credentials opens a page."""
+    with requests.Session() as session:
+        _submit_login(session, node, name, password)
+        page = session.get(f"{node.url}/console/about", timeout=TIMEOUT)
+    assert page.ok, text(page)
+    return page.url.endswith("/about")
+
+
 class Visitor:
     """A console session that submits exactly the fields it is given, to any node, and returns every response."""
 
     def __init__(self, node, name="admin", password=PASSWORD):
-        self.node, self.session = node, requests.Session()
-        self.post("login", {"name": name, "password": password})
+        self.node, self.session = node, console_session(node, name, password)
 
     def get(self, path):
         return self.session.get(f"{self.node.url}/console/{path}", timeout=TIMEOUT)
@@ -86,9 +107,8 @@ class Console:
     """A console session that requires pages to load, and adds the CSRF token to the forms that it submits."""
 
     def __init__(self, node, password=PASSWORD, name="admin"):
-        self.url, self.session = f"{node.url}/console/", requests.Session()
+        self.url, self.session = f"{node.url}/console/", console_session(node, name, password)
         self.session.headers["Origin"] = node.url
-        self.session.post(self.url + "login", data={"name": name, "password": password})
 
     def get(self, path, **query):
         answer = self.session.get(self.url + path, params=query)

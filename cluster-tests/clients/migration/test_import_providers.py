@@ -8,6 +8,7 @@ import re
 import pytest
 import requests
 
+from harness.console import console_session
 from harness.imports import LDAP, decisions, message
 from harness.node import DOMAIN, PASSWORD, Node
 from harness.openfire import ADMIN, DUMP, SECURITY, run, run_import, write_dump
@@ -228,7 +229,6 @@ def test_password_changes_stay_as_in_openfire_and_registration_stays_closed(empt
 
 def test_imported_rooms_have_their_own_rows_in_the_console(empty):
     run(empty, DUMP, *SECURITY, "--only", "rooms")
-    page = requests.Session()
-    page.post(f"{empty.url}/console/login", data={"name": "admin", "password": PASSWORD}, headers={"Origin": empty.url})
+    page = console_session(empty)
     ids = re.findall('<t[rd] id="(.*?)"', page.get(f"{empty.url}/console/rooms").text)
     assert len(ids) > 5 and len(set(ids)) == len(ids), ids

@@ -83,7 +83,7 @@ def examples(page):
     for language, block in BLOCK.findall(PAGES[page]):
         if language == "console" and page in CURL_PAGES and "curl" in block:
             continue
-        # These are the usage lines of --help, not examples.
+        # These lines come from --help, whose examples are checked in src/hearth/cli/tests.rs.
         if language == "text" and page == "docs/reference/commands.md":
             continue
         # In a block of any other kind, a line that starts like an example is one.
@@ -118,6 +118,7 @@ def localize(command, node, home):
     in_url = r"(?<=://)(?!jabber\.org/protocol/)[\w.:-]+"
     bare = r"\b(([\w-]+\.)+example(\.org)?|localhost|\d+(\.\d+){3})(:\d+)?"
     command = re.sub(f"{in_url}|{bare}", address, command)
+    command = re.sub(r"(?<=--expires )\d{4}(?=-)", str(time.gmtime().tm_year + 1), command)  # a past date would be refused
     if command.startswith(("hearth context", "curl")):
         command = command.replace("https://", "http://")
     return command.replace("correct-horse", PASSWORD).replace("age1…", "$(age-keygen -y backup-key.txt)")
@@ -319,7 +320,7 @@ def test_the_table_of_examples_that_are_not_run_is_current():
 def interface(*path):
     """The subcommands and options in a command's help, which omits aliases."""
     text = subprocess.check_output([os.environ["HEARTH_BIN"], *path, "-h"], encoding="utf-8", timeout=TIMEOUT)
-    listed = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    listed = "".join(re.findall(r"^(?:Commands|\w.* commands):\n((?:.+\n)+)", text, re.MULTILINE))
     options = re.findall(r"^ {2,6}(?:(-\w), )?(--[\w-]+)", text, re.MULTILINE)
     return re.findall(r"^  (\S+)", listed, re.MULTILINE), {name for names in options for name in names}, "\nArguments:\n" in text
 

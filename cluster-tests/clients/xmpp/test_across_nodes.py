@@ -7,12 +7,12 @@ import asyncio
 import subprocess
 
 import pytest
-import requests
 from slixmpp import JID
 
 from harness.chat_api import call, create_group, get, online, succeeds
 from harness.cluster import start_cluster
-from harness.node import DOMAIN, PASSWORD
+from harness.console import console_session
+from harness.node import DOMAIN
 from harness.offline import assert_identical, stored_bytes
 from harness.snapshots import COMPACTING, make_snapshot
 from harness.waiting import TIMEOUT, eventually
@@ -231,8 +231,7 @@ def test_the_text_is_in_no_export_console_page_or_later_backup(nodes, tmp_path):
     for content in (body("leak-in-room"), "<subject>leak-in-subject</subject>"):
         assert owner.moderate(room, author.say(room, content, "d")).get("type") == "result"
     for node in nodes:
-        browser = requests.Session()
-        browser.post(f"{node.url}/console/login", data={"name": "admin", "password": PASSWORD}, headers={"Sec-Fetch-Site": "same-origin"})
+        browser = console_session(node)
         page = browser.get(f"{node.url}/console/room?name={room}&tab=words").text
         assert BY_MODERATOR in page
         for text in (page, *(node.api("GET", path, own=True).text for path in ("/export", f"/users/{author.user}/export"))):

@@ -5,10 +5,10 @@ import contextlib
 import itertools
 
 import pytest
-import requests
 
 from harness.cli import cli_output
 from harness.cluster import start_cluster
+from harness.console import console_session
 from harness.libfaketime import on_day
 from harness.node import DOMAIN, PASSWORD, Node
 from harness.quotas import set_limit, usage, usages
@@ -322,8 +322,7 @@ def test_the_api_the_cli_and_the_console_list_the_largest_consumers(node):
     assert "bob" in cli_output(node, "quota", "list")
     assert str(usage(node, "ann")["roster.bytes"]) in cli_output(node, "quota", "usage", "ann")
 
-    browser = requests.Session()
-    browser.post(f"{node.url}/console/login", data={"name": "admin", "password": PASSWORD}, headers={"Sec-Fetch-Site": "same-origin"})
+    browser = console_session(node)
     page = browser.get(f"{node.url}/console/quotas").text
     assert page.index("name=bob") < page.index("name=ann")
     assert "16 MB" in browser.get(f"{node.url}/console/user?name=ann&tab=quotas").text

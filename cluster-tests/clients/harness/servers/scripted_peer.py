@@ -133,7 +133,9 @@ class Incoming(ServerStream):
         elif stanza.name in STANZAS:
             self.handled += 1
             if peer.confirms and stanza.matches("iq", type="get", child="ping"):
-                peer.answer(stanza, peer.ping_errors.get(stanza.get("to")))
+                # The answer needs a stream to Hearth, which refuses one if the domain has been denied since the ping.
+                with contextlib.suppress(AssertionError):
+                    peer.answer(stanza, peer.ping_errors.get(stanza.get("to")))
             peer.put(stanza)
 
 

@@ -10,6 +10,8 @@ use crate::harness::Clock;
 
 const REMOTE: &str = "tom@partner.example";
 const MARCH_1_2026: i64 = 1_772_323_200_000;
+/// The imported history has fixed dates, which the default retention would expire.
+const KEEP_FOREVER: &str = "[xmpp]\narchive_days = 0";
 
 fn bulk() -> Vec<String> {
     (0..250).map(|number| format!("bulk {number}")).collect()
@@ -81,7 +83,7 @@ fn searches_started(audit: &mut Audit) -> usize {
 
 #[test]
 fn imported_history_is_found_once_by_period_participants_and_words() {
-    let (node, api) = start();
+    let (node, api) = start_configured(KEEP_FOREVER);
     import_history(&node);
     let found = |criteria| search(&api, criteria).each("body");
     assert_json!(
@@ -111,7 +113,7 @@ fn imported_history_is_found_once_by_period_participants_and_words() {
 
 #[test]
 fn no_cursor_or_key_avoids_the_audit_or_the_scope() {
-    let (node, api) = start();
+    let (node, api) = start_configured(KEEP_FOREVER);
     import_history(&node);
     let reader = api.key(&node.create_key(&["archive:read"]).1);
     let mut audit = Audit::follow(&node);
@@ -279,7 +281,7 @@ fn a_private_room_message_is_listed_once_with_both_real_addresses() {
 
 #[test]
 fn the_console_searches_without_javascript() {
-    let node = TestNode::start();
+    let node = TestNode::configured(KEEP_FOREVER);
     import_history(&node);
     let (mut admin, mut audit) = (node.console(), Audit::follow(&node));
     let archive = admin.page("messages?user=early");
