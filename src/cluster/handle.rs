@@ -100,6 +100,7 @@ impl LocalNode {
             host,
             address,
             zone: config.zone.clone(),
+            domain: None,
             formats: (formats::OLDEST, config.newest_format()),
             data_dir: data_dir.to_owned(),
             certificate_overrides: Vec::new(),
@@ -220,14 +221,12 @@ impl Cluster {
     /// Records the startup of a standalone node in the log, and raises the format to the newest
     /// that it supports.
     pub async fn announce_standalone(&self) -> Result<(), RaftCallError> {
-        if self.views.load().nodes.format() < self.own.formats.1 {
-            self.write(
-                Nodes::RaiseFormat(self.own.formats.1),
-                Some(self.own.formats.1),
-            )
-            .await?;
+        let (newest, domain) = (self.own.formats.1, self.own.domain.clone());
+        if self.views.load().nodes.format() < newest {
+            let payload = local_node::encode_raise(&self.group, &self.views, newest, domain)?;
+            self.group.write(payload).await?;
         }
-        let incarnation = self.write(self.own.up(), None).await?;
+        let incarnation = self.write(self.own.up()).await?;
         self.incarnation.send_replace(Some(incarnation));
         // Mark the other members of the cluster that this node was recovered from as down.
         let state = self.views.load_full();
@@ -236,18 +235,15 @@ impl Cluster {
             .iter()
             .filter(|member| member.node != self.own.uuid)
         {
-            self.write(
-                Nodes::Down {
-                    node: gone.node,
-                    incarnation: gone.incarnation,
-                },
-                None,
-            )
+            self.write(Nodes::Down {
+                node: gone.node,
+                incarnation: gone.incarnation,
+            })
             .await?;
         }
         // A standalone node runs no reconciler, so it removes orphaned sessions itself.
         while let Some((node, incarnation)) = self.orphaned() {
-            self.write(Nodes::Down { node, incarnation }, None).await?;
+            self.write(Nodes::Down { node, incarnation }).await?;
         }
         Ok(())
     }
@@ -256,9 +252,8 @@ impl Cluster {
         self.views.load().sessions.orphaned()
     }
 
-    async fn write(&self, command: Nodes, format: Option<u8>) -> Result<u64, RaftCallError> {
-        let payload =
-            local_node::encode(&self.group, &self.views, Uuid::new_v4(), command, format)?;
+    async fn write(&self, command: Nodes) -> Result<u64, RaftCallError> {
+        let payload = local_node::encode(&self.group, &self.views, Uuid::new_v4(), command)?;
         self.group.write(payload).await
     }
 

@@ -11,7 +11,7 @@ use hearth_actors::Views;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Domain;
 use hearth_state::nodes::Command as Nodes;
-use hearth_state::{Authority, Command, LogEntry, Proposal, RequestId};
+use hearth_state::{Authority, Command, LogEntry, Proposal, RequestId, State};
 use hearth_transport::cluster::SharedConfig;
 use uuid::Uuid;
 
@@ -25,6 +25,9 @@ pub struct LocalNode {
     pub host: String,
     pub address: Option<IpAddr>,
     pub zone: Option<String>,
+    /// The XMPP domain, if it is known at startup. The state lacks it until the bootstrap or the
+    /// repair of `xmpp.domain` has finished.
+    pub domain: Option<Domain>,
     /// The oldest and the newest store format that this node may use.
     pub formats: (u8, u8),
     pub data_dir: PathBuf,
@@ -59,21 +62,56 @@ impl LocalNode {
     }
 }
 
-/// Encodes a command in `format`, or in the cluster's current store format if that is `None`.
+/// Encodes a command in the cluster's current store format.
 pub(crate) fn encode<G: RaftClient>(
     group: &G,
     views: &Views,
     id: Uuid,
     command: Nodes,
-    format: Option<u8>,
 ) -> Result<Bytes, RaftCallError> {
     let state = views.load();
-    // Node commands ignore the domain, so any value will do until it is configured.
-    let domain = state
+    encode_entry(
+        group,
+        id,
+        command,
+        state.nodes.format(),
+        stored_domain(&state),
+    )
+}
+
+/// Encodes the command that raises the store format. It stores the first administrator's JID, so it
+/// needs [`LocalNode::domain`].
+pub(crate) fn encode_raise<G: RaftClient>(
+    group: &G,
+    views: &Views,
+    format: u8,
+    domain: Option<Domain>,
+) -> Result<Bytes, RaftCallError> {
+    let domain = domain.unwrap_or_else(|| stored_domain(&views.load()));
+    encode_entry(
+        group,
+        Uuid::new_v4(),
+        Nodes::RaiseFormat(format),
+        format,
+        domain,
+    )
+}
+
+fn stored_domain(state: &State) -> Domain {
+    state
         .properties
         .value(DOMAIN)
         .and_then(|domain| Domain::parse(domain).ok())
-        .unwrap_or_else(Domain::localhost);
+        .unwrap_or_else(Domain::localhost)
+}
+
+fn encode_entry<G: RaftClient>(
+    group: &G,
+    id: Uuid,
+    command: Nodes,
+    format: u8,
+    domain: Domain,
+) -> Result<Bytes, RaftCallError> {
     let command = Command::Nodes(command);
     let proposal = Proposal {
         id: Some(RequestId(id)),
@@ -88,7 +126,7 @@ pub(crate) fn encode<G: RaftClient>(
         credential: None,
     };
     let entry = LogEntry {
-        format: format.unwrap_or_else(|| state.nodes.format()),
+        format,
         proposed_after: group.applied(),
         proposal,
     };

@@ -5,8 +5,10 @@ import subprocess
 import pytest
 
 from harness.cli import run_cli
+from harness.console import console_admits
 from harness.contents.run import unpack
-from harness.node import DOMAIN, Node
+from harness.node import DOMAIN, PASSWORD, Node
+from harness.ports import free_address
 from harness.rest import create_user
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import Raw
@@ -22,6 +24,7 @@ def check_repaired(node):
     eventually(lambda: values(node)["xmpp.domain"] == DOMAIN, "the repair of xmpp.domain")
     assert "Updated server property xmpp.domain" in node.api("GET", "/logs/security?limit=1").text
     Raw(node).start_tls().login("ann", "desk")
+    assert console_admits(node, "admin", PASSWORD), values(node)["admin.authorizedJIDs"]
     node.restart()
     assert node.stop() == 0, "".join(node.log)
 
@@ -31,6 +34,12 @@ def check_repaired(node):
 def test_a_store_with_a_damaged_domain_starts_and_is_repaired(name):
     node = Node(start=False)
     unpack(FOLDER / f"{name}.tar.xz", node.folder.name)
+    check_repaired(node)
+
+
+def test_a_leader_that_raises_the_format_before_the_domain_is_stored_keeps_the_administrator():
+    node = Node(options=["--cluster-listen", free_address()], start=False)
+    unpack(FOLDER / "deleted-domain.tar.xz", node.folder.name)
     check_repaired(node)
 
 

@@ -156,8 +156,8 @@ impl<G: RaftMember> Announcer<G> {
     /// a node that is down.
     async fn write_start(&self, id: Uuid) -> Result<Outcome, String> {
         let describe = |error: RaftCallError| format!("{error:?}");
-        let payload = local_node::encode(&self.group, &self.views, id, self.own.up(), None)
-            .map_err(describe)?;
+        let payload =
+            local_node::encode(&self.group, &self.views, id, self.own.up()).map_err(describe)?;
         let index = self
             .group
             .write_via_leader(payload)

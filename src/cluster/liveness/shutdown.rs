@@ -53,8 +53,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
             node: self.own.uuid,
             incarnation,
         };
-        let Ok(payload) = local_node::encode(&self.group, &self.views, Uuid::new_v4(), down, None)
-        else {
+        let Ok(payload) = local_node::encode(&self.group, &self.views, Uuid::new_v4(), down) else {
             return false;
         };
         let write = async {

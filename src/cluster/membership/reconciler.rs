@@ -275,7 +275,7 @@ impl<G: RaftMember> Reconciler<G> {
             Action::EndSessions { node, incarnation } => self.end_sessions(node, incarnation).await,
             Action::Raise(format) => {
                 self.admin
-                    .raise_format(format)
+                    .raise_format(format, self.own.domain.clone())
                     .await
                     .map_err(|error| error.to_string())?;
                 tracing::info!(
@@ -340,7 +340,7 @@ impl<G: RaftMember> Reconciler<G> {
     /// Writes to the log only if this node is still the leader, because a new leader decides for
     /// itself.
     async fn write(&self, command: Nodes) -> Result<(), String> {
-        let payload = local_node::encode(&self.group, &self.views, Uuid::new_v4(), command, None)
+        let payload = local_node::encode(&self.group, &self.views, Uuid::new_v4(), command)
             .map_err(|error| format!("{error:?}"))?;
         self.group
             .write(payload)

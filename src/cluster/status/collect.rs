@@ -245,13 +245,8 @@ impl Cluster {
     /// Writes a `PinState` entry to the log, which makes every node pin a snapshot of its state at that
     /// index.
     async fn mark(&self) -> Result<u64, RaftCallError> {
-        let payload = local_node::encode(
-            &self.group,
-            &self.views,
-            Uuid::new_v4(),
-            Nodes::PinState,
-            None,
-        )?;
+        let payload =
+            local_node::encode(&self.group, &self.views, Uuid::new_v4(), Nodes::PinState)?;
         self.group.write_via_leader(payload).await
     }
 

@@ -392,6 +392,7 @@ async fn open_standalone(
         ));
     }
     let own = LocalNode {
+        domain: domain::expected(config.domain.as_ref(), &views.load()),
         certificate_overrides: NodeCertificates::overrides(config),
         config: Some(hearth_cluster::shared_config(config)),
         ..LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir)

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use hearth_actors::Views;
 use hearth_base::ids::process;
+use hearth_base::jid::Domain;
 use hearth_raft::{MemberAddress, NodeId};
-use hearth_state::nodes::{self, Command as Nodes};
+use hearth_state::nodes;
 use hearth_transport::cluster::{JoinRequest, JoinResponse, Joined, join_response};
 use openraft::ChangeMembers;
 use openraft::impls::BasicNode;
@@ -271,7 +272,11 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 
     /// Raises the store format, unless a new member might not support it.
-    pub(crate) async fn raise_format(&self, format: u8) -> Result<(), AdminError> {
+    pub(crate) async fn raise_format(
+        &self,
+        format: u8,
+        domain: Option<Domain>,
+    ) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         let reads = |member: &GroupMember| {
             self.heartbeats
@@ -286,13 +291,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         if !members.iter().all(reads) {
             return Err(temporary("some members do not support this store format"));
         }
-        let payload = local_node::encode(
-            &self.group,
-            &self.views,
-            Uuid::new_v4(),
-            Nodes::RaiseFormat(format),
-            Some(format),
-        );
+        let payload = local_node::encode_raise(&self.group, &self.views, format, domain);
         let payload = payload.map_err(|error| temporary(format!("{error:?}")))?;
         let written = async {
             self.group

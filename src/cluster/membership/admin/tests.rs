@@ -405,7 +405,7 @@ async fn another_process_cannot_take_the_address_of_a_live_member() {
 async fn the_format_is_not_raised_while_a_node_joins_that_cannot_read_it() {
     let (group, leader) = leader();
     let newcomer = newcomer();
-    let (joined, raised, ()) = tokio::join!(biased; leader.add_node(&newcomer), leader.raise_format(2), async { group.0.noop_permits.add_permits(1) });
+    let (joined, raised, ()) = tokio::join!(biased; leader.add_node(&newcomer), leader.raise_format(2, None), async { group.0.noop_permits.add_permits(1) });
     assert_eq!(joined, Ok(NOOP_INDEX));
     assert!(
         matches!(raised, Err(AdminError::Temporary(_))),
@@ -417,7 +417,7 @@ async fn the_format_is_not_raised_while_a_node_joins_that_cannot_read_it() {
 #[tokio::test]
 async fn a_format_that_all_members_read_is_raised() {
     let (group, leader) = leader();
-    assert_eq!(leader.raise_format(2).await, Ok(()));
+    assert_eq!(leader.raise_format(2, None).await, Ok(()));
     assert_eq!(group.operations(), ["write"]);
 }
 

@@ -148,7 +148,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let attempt = || async {
             let incarnation = self.views.load().nodes.get(at.uuid)?.incarnation;
             let pin = Nodes::PinLeader(Some(incarnation));
-            let payload = local_node::encode(&self.group, &self.views, id, pin, None).ok()?;
+            let payload = local_node::encode(&self.group, &self.views, id, pin).ok()?;
             self.group.write_via_leader(payload).await.ok()
         };
         let write = async {

@@ -175,6 +175,7 @@ impl World {
             host: format!("h{host}"),
             address: None,
             zone: me.zone.clone(),
+            domain: None,
             formats: (formats::OLDEST, me.newest),
             certificate_overrides: Vec::new(),
             config: None,

@@ -48,6 +48,14 @@ pub(crate) fn resolve(configured: Option<&Domain>, state: &State) -> Result<Doma
     }
 }
 
+/// The domain that this node will serve, unless it has yet to learn it from its cluster.
+pub(crate) fn expected(configured: Option<&Domain>, state: &State) -> Option<Domain> {
+    match is_initialized(state) {
+        true => resolve(configured, state).ok(),
+        false => configured.cloned(),
+    }
+}
+
 fn stored(state: &State) -> Option<Domain> {
     Domain::parse(DOMAIN.get(state)?).ok()
 }

@@ -26,6 +26,7 @@ use tonic::transport::Server as Grpc;
 use uuid::Uuid;
 
 use self::repair::Repair;
+use super::bootstrap::domain;
 use super::{AbortOnDrop, OpenedNode, StartError, StartOptions, host_name};
 
 /// The RPC server for other nodes. It starts first, and its handlers are filled in later.
@@ -151,6 +152,7 @@ pub(crate) async fn open(
         &config.cluster,
         &config.data_dir,
     );
+    own.domain = domain::expected(config.domain.as_ref(), &views.load());
     own.certificate_overrides = NodeCertificates::overrides(config);
     own.config = Some(hearth_cluster::shared_config(config));
     if known.is_none() && node.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID {
