@@ -63,6 +63,8 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
         session.end_directed_to_other_domains().await;
     }
     if is_initial {
+        // The dispatcher queues the offline messages, which come first.
+        session.server.node.wait_until_dispatched().await;
         session
             .server
             .presence
