@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use actix_web::HttpRequest;
-use actix_web::http::{StatusCode, header};
+use actix_web::http::header;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::telemetry::LogRateLimit;
@@ -16,7 +16,7 @@ pub(crate) use hearth_service::properties::AuthKinds as Kinds;
 use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use hearth_state::State;
 
-use crate::request::error::{ApiError, Result};
+use crate::error::{ApiError, ErrorKind, Result};
 
 /// The name of the API in the audit log.
 pub(crate) const VIA: &str = "REST API";
@@ -33,7 +33,7 @@ pub(crate) fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
     let Some(user) = request.conn_data::<LocalUser>() else {
         return Ok(None);
     };
-    let refused = || ApiError::plain(StatusCode::FORBIDDEN, request.path());
+    let refused = || ErrorKind::Forbidden.about(request.path());
     let name = user.trusted_name().ok_or_else(refused)?;
     let address = IpAddr::V4(Ipv4Addr::LOCALHOST);
     Ok(Some(Caller::new(&name, address, VIA_SOCKET)))
@@ -174,10 +174,10 @@ pub(crate) async fn authenticate(
     let path = request.path();
     let kinds = accepted_kinds(state);
     if kinds == Kinds::None {
-        return Err(ApiError::plain(StatusCode::FORBIDDEN, path));
+        return Err(ErrorKind::Forbidden.about(path));
     }
     let Some(credentials) = Credentials::of(request) else {
-        return Err(ApiError::plain(StatusCode::UNAUTHORIZED, path));
+        return Err(ErrorKind::Unauthorized.about(path));
     };
     if let Some(key) = credentials.key(service, state, address) {
         return Ok(Identity::Key(key));
@@ -225,12 +225,10 @@ async fn retry_or_refuse(
             .record_failure(address, name, VIA)
             .await
         {
-            Some(seconds) => {
-                ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(seconds)
-            }
+            Some(seconds) => ErrorKind::TooManyRequests.about(path).retry_after(seconds),
             None => match newest {
-                Ok(_) => ApiError::plain(StatusCode::UNAUTHORIZED, path),
-                Err(error) => ApiError::from(error).about(path),
+                Ok(_) => ErrorKind::Unauthorized.about(path),
+                Err(error) => ApiError::from(error).at(path),
             },
         },
     )

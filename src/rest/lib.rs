@@ -1,13 +1,15 @@
 //! The Openfire REST API, and the other endpoints on its port.
 //!
-//! A handler reads the body, calls the service layer, maps its errors, and builds the response.
+//! An endpoint is a function with `#[endpoint]`. Its signature and its doc comment are its whole
+//! description; `handlers/shared_bookmarks.rs` is a short example.
 //!
 //! ```text
-//! routes        every path, with its methods, bodies and handlers
+//! routes        the descriptions of all endpoints, by path
 //! server        runs each request through the same checks, then calls its handler
 //! auth          authenticates callers
 //! meter         the request counts and latencies of one endpoint
-//! request       the request that a handler receives, and the response that it returns
+//! request       the types of a handler's arguments and results
+//! error         the catalogue of errors
 //! handlers      one module for each resource
 //! entities      bodies that exist in XML and JSON, byte-compatible with Openfire
 //! bodies        bodies that exist only in JSON
@@ -16,9 +18,10 @@
 //! ```
 
 mod auth;
-mod bodies;
+pub mod bodies;
 pub mod entities;
-mod handlers;
+pub mod error;
+pub mod handlers;
 mod meter;
 mod openapi;
 pub mod request;

@@ -1,6 +1,6 @@
 //! Fuzzes request targets.
 
-use hearth_rest::request::path::{Query, segments};
+use hearth_rest::request::path::{QueryString, segments};
 use hearth_rest::routes::{Base, find};
 
 /// The first line is a path, the rest a query.
@@ -15,9 +15,9 @@ pub(crate) fn any(bytes: &[u8]) {
             assert!(route.allow().ends_with("OPTIONS"));
         }
     }
-    let found = Query::parse(query);
+    let found = QueryString::parse(query);
     for name in ["search", "servicename", "limit", "", "a"] {
-        let _ = (found.get(name), found.flag(name));
+        let _ = found.get(name);
     }
 }
 

@@ -1,11 +1,11 @@
 //! JSON bodies of `/hearth/v1/audit`.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The result of verifying the hash chain of the audit log.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct AuditVerification {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct AuditVerification {
     /// Whether the chain is unbroken.
     pub intact: bool,
     /// The number of verified entries, if the chain is intact.

@@ -16,18 +16,18 @@ pub(crate) struct CertificateRequest {
 }
 
 /// The cluster certificate, and the nodes that use it.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct CertificateStatus {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct CertificateStatus {
     /// Null if no certificate is installed.
     pub certificate: Option<ClusterCertificate>,
     /// All nodes of the cluster.
     pub nodes: Vec<CertificateNode>,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(inline)]
-pub(crate) struct ClusterCertificate {
+pub struct ClusterCertificate {
     /// The DNS names that it is issued for.
     pub names: Vec<String>,
     /// Its SHA-256 fingerprint.
@@ -49,9 +49,9 @@ pub(crate) struct ClusterCertificate {
 }
 
 /// Whether a node uses the cluster certificate.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct CertificateNode {
+pub struct CertificateNode {
     /// The id of the node.
     pub id: u64,
     /// Its host name.

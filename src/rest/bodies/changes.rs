@@ -4,6 +4,8 @@ use hearth_service::feed::{ChangeEvent, ChangesLostEvent, FeedEvent, Gap, Positi
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::error::ErrorKind::Gone;
+
 /// Consecutive events of the change feed.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ChangeBatch {
@@ -29,8 +31,8 @@ impl ChangesLostError {
     /// `requested` is the position that the client asked for.
     pub(crate) fn new(expired: &PositionExpired, requested: &str) -> Self {
         Self {
-            exception: "GoneException",
-            message: "These changes are no longer kept",
+            exception: Gone.exception(),
+            message: Gone.default_message(),
             gap: Gap::new(expired, requested),
         }
     }

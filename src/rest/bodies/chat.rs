@@ -50,8 +50,8 @@ pub(crate) struct ReadMarker {
 }
 
 /// A file that the cluster has stored.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct FileLink {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct FileLink {
     /// Where anybody who knows this URL can download the file.
     pub url: String,
 }

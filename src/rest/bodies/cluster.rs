@@ -1,12 +1,14 @@
 //! JSON bodies of `/hearth/v1/cluster`.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The cluster, as the responding node sees it.
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ClusterStatus {
+#[serde(default)]
+#[schemars(!default)]
+pub struct ClusterStatus {
     /// The UUID of the cluster.
     pub cluster_id: String,
     /// The id of the responding node.
@@ -47,10 +49,16 @@ pub(crate) struct ClusterStatus {
     pub workers: Vec<Worker>,
 }
 
-#[derive(Serialize, JsonSchema)]
+impl ClusterStatus {
+    pub fn node(&self, id: u64) -> Option<&ClusterMember> {
+        self.nodes.0.iter().find(|node| node.id == id)
+    }
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(inline)]
-pub(crate) struct FormatUpgrade {
+pub struct FormatUpgrade {
     /// The next storage format.
     pub format: u32,
     /// The members that are not ready for it.
@@ -58,8 +66,8 @@ pub(crate) struct FormatUpgrade {
 }
 
 /// The nodes that share a site or an availability zone.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ClusterZone {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct ClusterZone {
     /// The value of `cluster.zone` in their configuration.
     pub name: String,
     /// The number of its members.
@@ -71,8 +79,8 @@ pub(crate) struct ClusterZone {
 }
 
 /// A member that delays the upgrade of the storage format.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct UpgradeBlocker {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct UpgradeBlocker {
     /// The id of the member.
     pub id: u64,
     /// Why it is not ready.
@@ -80,13 +88,15 @@ pub(crate) struct UpgradeBlocker {
 }
 
 /// The members in order of seniority. Members that are down come last.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ClusterMembers(pub Vec<ClusterMember>);
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterMembers(pub Vec<ClusterMember>);
 
 /// A node of the cluster. The fields that it reports itself are null while it is unreachable.
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ClusterMember {
+#[serde(default)]
+#[schemars(!default)]
+pub struct ClusterMember {
     /// The id of the node. Ids are never reused.
     pub id: u64,
     /// The name in findings and commands: its host name, with the port if nodes share a host.
@@ -135,10 +145,10 @@ pub(crate) struct ClusterMember {
     pub links: Option<Vec<NodeLink>>,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(inline)]
-pub(crate) struct NodeLink {
+pub struct NodeLink {
     /// The id of the other member.
     pub node: u64,
     /// Whether that member answers.
@@ -147,19 +157,19 @@ pub(crate) struct NodeLink {
     pub round_trip_seconds: Option<f64>,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
-pub(crate) struct StateChecksum {
+pub struct StateChecksum {
     /// The log index of the state.
     pub index: u64,
     /// The checksum in hexadecimal.
     pub value: String,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(inline)]
-pub(crate) struct NodeMaintenance {
+pub struct NodeMaintenance {
     /// When the node was drained, in milliseconds since 1970.
     pub start_time: i64,
     /// When it should be back in service, in milliseconds since 1970.
@@ -169,9 +179,9 @@ pub(crate) struct NodeMaintenance {
 }
 
 /// A node that was drained or undrained.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct NodeDrain {
+pub struct NodeDrain {
     /// The id of the node.
     pub node: u64,
     /// Its name.
@@ -183,11 +193,13 @@ pub(crate) struct NodeDrain {
 }
 
 /// The result of the health checks.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ClusterHealth {
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct ClusterHealth {
     /// The highest severity among the findings.
     #[schemars(extend("enum" = ["ok", "warning", "degraded", "critical"]))]
-    pub status: &'static str,
+    pub status: String,
     /// Whether the status is `ok` or `warning`.
     pub healthy: bool,
     /// A one-line summary for operators.
@@ -197,25 +209,27 @@ pub(crate) struct ClusterHealth {
 }
 
 /// A problem that a health check has found.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct HealthFinding {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct HealthFinding {
     /// The name of the check.
     pub check: String,
     /// How serious the problem is.
     #[schemars(extend("enum" = ["warning", "degraded", "critical"]))]
-    pub severity: &'static str,
+    pub severity: String,
     /// The id of the node that reports it or that it is about; null if it concerns several or the whole cluster.
     pub node: Option<u64>,
     /// What is wrong.
     pub message: String,
     /// What to do about it; null if only a newer release knows the check.
-    pub remedy: Option<&'static str>,
+    pub remedy: Option<String>,
 }
 
 /// A background task of a node. Dates are in milliseconds since 1970.
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Worker {
+#[serde(default)]
+#[schemars(!default)]
+pub struct Worker {
     /// The id of the node.
     pub node: u64,
     /// The name of the node.
@@ -235,25 +249,26 @@ pub(crate) struct Worker {
 }
 
 /// The result of a leadership transfer.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct LeadershipTransfer {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct LeadershipTransfer {
     /// The id of the new leader.
     pub leader: u64,
     /// Its name.
+    #[serde(default)]
     pub name: String,
 }
 
 /// The result of a test notification.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct NotificationTest {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct NotificationTest {
     /// Whether every recipient has accepted it.
     pub delivered: bool,
     pub recipients: Vec<NotificationRecipient>,
 }
 
 /// A recipient of notifications.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct NotificationRecipient {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct NotificationRecipient {
     /// `webhook`, or a user or a room as the configuration names it.
     pub recipient: String,
     /// Why it has not accepted the notification; null if it has.
@@ -277,9 +292,9 @@ pub(crate) struct ArchiveRetention {
 }
 
 /// The progress of a compaction.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Compaction {
+pub struct Compaction {
     /// Whether all nodes are done. Otherwise repeat the request with `index`.
     pub finished: bool,
     /// The compaction removes what was deleted up to this log entry.
@@ -289,11 +304,12 @@ pub(crate) struct Compaction {
 }
 
 /// A directory or a file with damaged data.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct SetAside {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct SetAside {
     /// The id of the node.
     pub node: u64,
     /// Its name.
+    #[serde(default)]
     pub name: String,
     /// The path on that node.
     pub path: String,

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// What a bug report needs from the cluster, with secrets masked.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ClusterDiagnostics {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct ClusterDiagnostics {
     /// All members, in order of their ids.
     pub nodes: Vec<NodeDiagnostics>,
     /// The effective system properties in the local state of the responding node.
@@ -15,8 +15,8 @@ pub(crate) struct ClusterDiagnostics {
 }
 
 /// The diagnostics of one node. If `error` is set, the fields after it are null.
-#[derive(Default, Serialize, JsonSchema)]
-pub(crate) struct NodeDiagnostics {
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+pub struct NodeDiagnostics {
     /// The id of the node.
     pub id: u64,
     /// Why its diagnostics are missing.

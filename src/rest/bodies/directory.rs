@@ -15,8 +15,8 @@ pub(crate) struct DirectoryLogin {
 }
 
 /// The result of testing the directory settings.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct DirectoryCheck {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct DirectoryCheck {
     /// Whether every step succeeded.
     pub good: bool,
     #[serde(flatten)]

@@ -100,8 +100,8 @@ pub(crate) struct FederationCheckRequest {
 }
 
 /// The result of connecting to another server.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct FederationCheck {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct FederationCheck {
     /// The domain, as in the request.
     pub domain: String,
     /// Whether every step succeeded.
@@ -111,10 +111,10 @@ pub(crate) struct FederationCheck {
 }
 
 /// One step of a check.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct FederationCheckStep {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct FederationCheckStep {
     /// `configuration`, `policy`, `dns`, `tcp`, `tls`, `certificate`, `authentication` or `return`.
-    pub step: &'static str,
+    pub step: String,
     /// Whether it succeeded.
     pub ok: bool,
     /// What was found, for humans.

@@ -1,12 +1,12 @@
 //! The JSON body of `/hearth/v1/cluster/history`.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The metrics and events that the nodes have recorded in a period.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ClusterHistory {
+pub struct ClusterHistory {
     /// When the first point begins, in Unix milliseconds.
     pub start_date: i64,
     /// When the last point ends, in Unix milliseconds.
@@ -17,11 +17,12 @@ pub(crate) struct ClusterHistory {
 }
 
 /// The history of one node.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct MemberHistory {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct MemberHistory {
     /// The id of the node.
     pub id: u64,
     /// Its name.
+    #[serde(default)]
     pub name: String,
     /// Its host name, while it is up.
     pub host: Option<String>,
@@ -33,12 +34,12 @@ pub(crate) struct MemberHistory {
 }
 
 /// The values of one metric.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct HistorySeries {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct HistorySeries {
     /// Such as `request_latency`.
-    pub name: &'static str,
+    pub name: String,
     /// `count`, `per_second`, `seconds`, `bytes` or `cores`.
-    pub unit: &'static str,
+    pub unit: String,
     /// The mean of each point, or null where nothing was recorded.
     pub mean: Vec<Option<f64>>,
     /// The highest sample of each point, or null where nothing was recorded.
@@ -46,9 +47,9 @@ pub(crate) struct HistorySeries {
 }
 
 /// Something that happened to a node.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct HistoryEvent {
+pub struct HistoryEvent {
     /// When the node recorded it, in Unix milliseconds.
     pub event_date: i64,
     /// `election`, `quorum`, `finding`, `cleared`, `restart`, `upgrade`, `repair`, `backup` or `damage`. Later releases may add kinds.

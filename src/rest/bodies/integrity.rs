@@ -1,11 +1,11 @@
 //! The progress of a scrub, and lost records.
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The progress of a scrub.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Scrub {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct Scrub {
     /// Whether all nodes are done. Otherwise repeat the request with `index`.
     pub finished: bool,
     /// Whether all nodes are done, and none has a problem.
@@ -17,8 +17,8 @@ pub(crate) struct Scrub {
 }
 
 /// The progress of one node.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ScrubbedNode {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct ScrubbedNode {
     /// The id of the node.
     pub node: u64,
     /// Its name.
@@ -32,17 +32,17 @@ pub(crate) struct ScrubbedNode {
 }
 
 /// Records that no node has.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Losses {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct Losses {
     /// One item for each range of records.
     pub losses: Vec<Loss>,
 }
 
 /// A range of lost records.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Loss {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct Loss {
     /// `archive`, `audit`, `payloads` or `changes`.
-    pub table: &'static str,
+    pub table: String,
     /// The number of the first record.
     pub first: u64,
     /// The number of the last record.

@@ -41,8 +41,8 @@ pub(crate) struct Jobs {
 }
 
 /// A job and its progress.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Job {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct Job {
     /// The id of the job.
     pub id: String,
     pub state: JobState,
@@ -81,9 +81,9 @@ pub(crate) struct CsvJobReport {
 }
 
 /// The state of a job. It is `arriving` until its upload is complete.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum JobState {
+pub enum JobState {
     Arriving,
     Running,
     Done,

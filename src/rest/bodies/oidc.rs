@@ -17,8 +17,8 @@ pub(crate) struct OidcCheckRequest {
 }
 
 /// The result of testing the OpenID Connect settings.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct OidcCheck {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct OidcCheck {
     /// Whether every step succeeded.
     pub good: bool,
     #[serde(flatten)]

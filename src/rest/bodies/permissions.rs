@@ -47,6 +47,17 @@ pub(crate) struct UserPermissions {
     pub grant: Grant,
 }
 
+/// The caller of a request.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CallerIdentity {
+    /// The caller's name in the audit log.
+    pub name: String,
+    /// Whether the caller is limited to `scopes`, as API keys and delegated administrators are.
+    pub restricted: bool,
+    #[serde(flatten)]
+    pub grant: Grant,
+}
+
 // The fields that API keys and delegated administrators share.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Grant {

@@ -10,8 +10,8 @@ pub(crate) struct SharedBookmarks {
 }
 
 /// A room that appears among the bookmarks of some users.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct SharedBookmark {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct SharedBookmark {
     /// The JID of the room.
     pub room: String,
     /// The name that clients show; null for the room's own.

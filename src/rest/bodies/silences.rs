@@ -25,9 +25,9 @@ pub(crate) struct Silences {
 }
 
 /// A period in which no alarms are sent about a check, a node or both.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Silence {
+pub struct Silence {
     /// The id of the silence.
     pub id: u64,
     /// The name of the check; null for all checks.

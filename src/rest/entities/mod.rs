@@ -24,6 +24,7 @@ pub use codec::schema::reference;
 pub use codec::secret::Secret;
 pub use codec::streaming::List;
 pub(crate) use codec::streaming::ListWriter;
+pub(crate) use codec::strict::check_fields;
 pub use definitions::affiliations::{Admins, AffiliationList, Members, Outcasts, Owners};
 pub use definitions::audit::{AuditEntry, AuditLog};
 pub use definitions::error::ErrorBody;
@@ -65,6 +66,8 @@ pub fn own_schemas() -> Schemas {
         PubSubNodes,
         QuotaUsage,
         QuotaUsages,
+        Session,
+        Sessions,
         SharedGroup,
         SharedGroups,
         UploadedFile,

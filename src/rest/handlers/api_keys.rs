@@ -2,157 +2,219 @@
 
 use std::time::Duration;
 
-use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
-use hearth_base::userref::path_user;
-use hearth_service::{Invalid, ServiceError};
+use hearth_service::Invalid;
+use hearth_state::Exceeded;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
-use hearth_state::{Exceeded, Refusal};
 
 use super::permissions;
-use super::users::unknown_user;
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::keys::{
     ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, JwtClaims, RateLimit, SecretRotation,
 };
 use crate::bodies::permissions::Grant;
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/keys`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+text_segment! {
+    /// An API key
+    KeyName = "name", example "portal"
+}
+
+fn item(Path(name): Path<KeyName>) -> Item {
+    Item::Key(name.0)
+}
+
+#[derive(Parameters)]
+struct Revocation {
+    /// Also revoke the keys, webhooks, jobs and login tokens that the key has issued.
+    revoke_issued: bool,
+}
+
+/// List the API keys.
+///
+/// Secrets are not included. `used` is the time of last use, accurate to five minutes. `assistant` is the delegated
+/// administrator who holds the secret, if any. Such a key loses any permission that its holder loses, and is `paused`
+/// while the holder is locked. An administrator who changes or rotates the key becomes its holder. `issuedBy` is who
+/// created the key, or last rotated it or gave it further scopes.
+#[endpoint(GET "/hearth/v1/keys", KEYS, key("name"))]
+async fn list(call: &Call) -> Result<JsonListing<ApiKeys>> {
     let state = call.state().await?;
-    let keys = state
-        .keys
-        .iter()
-        .map(|(name, key)| entity(name, key))
-        .collect();
-    Ok(Response::json_list(ApiKeys { keys }))
+    let keys = state.keys.iter();
+    let keys = keys.map(|(name, key)| entity(name, key)).collect();
+    Ok(JsonListing(ApiKeys { keys }))
 }
 
-/// `GET /hearth/v1/keys/{name}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
+/// Read an API key.
+///
+/// # Errors
+/// - `KeyNotFound`
+#[endpoint(GET "/hearth/v1/keys/{name}", KEYS, version(item))]
+async fn get(call: &Call, Path(name): Path<KeyName>) -> Result<Json<ApiKey>> {
     let state = call.state().await?;
-    let name = call.param(0);
-    let key = state.keys.get(name).ok_or_else(|| key_not_found(name))?;
-    Ok(Response::json(StatusCode::OK, &entity(name, key)))
+    let key = state.keys.get(&name);
+    let key = key.ok_or_else(|| KeyNotFound.about(&*name))?;
+    Ok(Json(entity(&name, key)))
 }
 
-/// `GET /hearth/v1/keys/self`
-pub(crate) async fn get_self(call: Call) -> Result<Response> {
-    let (name, key) = call
-        .caller
-        .api_key
-        .as_ref()
-        .ok_or_else(|| key_not_found("self"))?;
-    Ok(Response::json(StatusCode::OK, &entity(name, key)))
+/// Read the API key that authenticates this request.
+///
+/// Lets an API client check whether its key has the permissions that it needs.
+///
+/// # Errors
+/// - `KeyNotFound`
+#[endpoint(GET "/hearth/v1/keys/self", OWN_KEY)]
+async fn get_self(call: &Call) -> Result<Json<ApiKey>> {
+    let own = call.caller.api_key.as_ref();
+    let (name, key) = own.ok_or_else(|| KeyNotFound.about("self"))?;
+    Ok(Json(entity(name, key)))
 }
 
-/// `POST /hearth/v1/keys`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let mut body: ApiKeyRequest = call.read_json()?;
-    let (name, jwt) = (body.name.clone().unwrap_or_default(), body.jwt.take());
-    let permissions = requested_permissions(&call, body, &name)?;
+/// Create an API key.
+///
+/// Returns the secret, which is shown only once: `{"name":"portal","key":"hearth_portal_5f0c…"}`.
+///
+/// - `name` is 1 to 32 lower-case letters, digits and `-`.
+/// - `scopes` are `users`, `groups`, `rosters`, `rooms`, `sessions`, `messages`, `properties`, `audit`, `cluster`, `keys`,
+///   `privacy`, `pubsub`, `chat`, `logins`, `components` and `federation`, each with `:read` or `:write`, and
+///   `backup:read` and `archive:read`. Write access implies read access.
+/// - `expires` is a date, or `null` for a key that never expires.
+/// - `addresses` and `rate` are optional. The rate limit applies across the cluster. A key with `keys:write` cannot have
+///   one, since it could create other keys.
+/// - `account` limits the key to the messages of this user, and to the scopes of `chat` and `archive`.
+/// - `jwt` binds the key to JSON Web Tokens with this `issuer`, `subject` and `audience`. The key then has no secret, and
+///   requests send `Authorization: Bearer` with a token. Only administrators can create such a key.
+///
+/// ```json
+/// {"name": "portal", "scopes": ["users:read", "rooms:write"], "expires": "2099-03-01T00:00:00Z", "addresses": ["127.0.0.0/8"],
+///  "rate": {"requests": 600, "seconds": 60}}
+/// ```
+///
+/// # Errors
+/// - `Forbidden`: the calling key has fewer permissions than the new one, expires earlier, or is valid for fewer IP
+///   addresses.
+/// - `UserNotFound`: there is no such `account`.
+/// - `KeyExists`, `The API key exists already`, or `there are too many API keys: the limit is 1000`.
+/// - `KeyExists`: another key has the same `jwt`.
+/// - `TooMany`: the chain of keys that have issued each other is too long.
+#[endpoint(POST "/hearth/v1/keys", KEYS)]
+async fn create(
+    call: &Call,
+    Json(body): Json<ApiKeyRequest>,
+) -> Result<Created<Json<ApiKeySecret>>> {
+    let name = body.name.as_deref().unwrap_or_default();
+    let permissions = requested_permissions(call, &body, name)?;
     let (keys, caller) = (&call.service.api_keys, &call.caller);
-    let created = match jwt {
-        None => keys.create_key(caller, &name, permissions).await,
-        Some(JwtClaims {
-            issuer,
-            subject,
-            audience,
-        }) => {
+    let created = match body.jwt {
+        None => keys.create_key(caller, name, permissions).await,
+        Some(claims) => {
             let jwt = JwtBinding {
-                issuer,
-                subject,
-                audience,
+                issuer: claims.issuer,
+                subject: claims.subject,
+                audience: claims.audience,
             };
-            let created = keys.create_jwt_key(caller, &name, permissions, jwt).await;
+            let created = keys.create_jwt_key(caller, name, permissions, jwt).await;
             created.map(|()| Secret::default())
         }
     };
-    let secret = created.map_err(|error| api_error(error, &name))?;
-    Ok(Response::json(
-        StatusCode::CREATED,
-        &secret_entity(&name, &secret),
-    ))
+    let secret = created.reword(|error| key_error(error, name))?;
+    Ok(Created(Json(secret_entity(name, &secret))))
 }
 
-/// `PUT /hearth/v1/keys/{name}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let (body, name): (ApiKeyRequest, _) = (call.read_json()?, call.param(0));
-    if body.name.as_deref().is_some_and(|other| other != name) {
-        return Err(ApiError::illegal(
-            "The name of an API key cannot be changed",
-            name,
-        ));
+/// Update the permissions of an API key.
+///
+/// Takes the same body as `POST` and replaces all fields. The secret, `account` and `jwt` are unchanged. Requires
+/// `If-Match` with the key's `ETag`.
+///
+/// ```json
+/// {"scopes": ["users:read"], "expires": "2099-03-01T00:00:00Z"}
+/// ```
+///
+/// # Errors
+/// - `KeyNotFound`
+/// - `PreconditionFailed`
+/// - `PreconditionRequired`, `Send If-Match with the ETag of the key`
+#[endpoint(PUT "/hearth/v1/keys/{name}", KEYS, version(item))]
+async fn update(
+    call: &Call,
+    Path(KeyName(name)): Path<KeyName>,
+    Json(body): Json<ApiKeyRequest>,
+) -> Result<Done> {
+    if body.name.as_ref().is_some_and(|other| *other != name) {
+        return Err(IllegalArgument.with("The name of an API key cannot be changed", name));
     }
     if body.jwt.is_some()
-        && let Some(key) = call.state().await?.keys.get(name)
+        && let Some(key) = call.state().await?.keys.get(&name)
         && body.jwt != jwt_claims(key)
     {
-        return Err(ApiError::illegal(
-            "The issuer, subject and audience of an API key cannot be changed",
-            name,
-        ));
+        let message = "The issuer, subject and audience of an API key cannot be changed";
+        return Err(IllegalArgument.with(message, name));
     }
     // Concurrent updates by two administrators could leave the key with permissions that neither
     // intended.
     if call.caller.condition.is_none() {
-        let status = StatusCode::PRECONDITION_REQUIRED;
-        let message = "Send If-Match with the ETag of the key";
-        let exception = "PreconditionRequiredException";
-        return Err(ApiError::new(status, exception, message, name));
+        return Err(PreconditionRequired.with("Send If-Match with the ETag of the key", name));
     }
-    let permissions = requested_permissions(&call, body, name)?;
-    let updated = call
-        .service
-        .api_keys
-        .update_key(&call.caller, name, permissions)
-        .await;
-    updated.map_err(|error| api_error(error, name))?;
-    Ok(DONE)
+    let permissions = requested_permissions(call, &body, &name)?;
+    let keys = &call.service.api_keys;
+    let updated = keys.update_key(&call.caller, &name, permissions).await;
+    updated.reword(|error| key_error(error, &name))?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/keys/{name}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    let (keys, name) = (&call.service.api_keys, call.param(0));
-    let deleted = match call.query.boolean("revokeIssued")? {
-        true => keys.delete_key_and_issued(&call.caller, name).await,
-        false => keys.delete_key(&call.caller, name).await,
+/// Delete an API key.
+///
+/// The key is revoked immediately on all nodes. Its webhooks are suspended and its jobs stop. The keys and login tokens
+/// that it issued stay valid, unless `revokeIssued` is set. That also deletes its webhooks, and closes the sessions
+/// that logged in with its tokens. The calling key must have all permissions of each key that is deleted.
+///
+/// # Errors
+/// - `KeyNotFound`
+#[endpoint(DELETE "/hearth/v1/keys/{name}", KEYS, version(item), strict)]
+async fn delete(
+    call: &Call,
+    Path(name): Path<KeyName>,
+    Query(query): Query<Revocation>,
+) -> Result<Done> {
+    let keys = &call.service.api_keys;
+    let deleted = match query.revoke_issued {
+        true => keys.delete_key_and_issued(&call.caller, &name).await,
+        false => keys.delete_key(&call.caller, &name).await,
     };
-    deleted.map_err(|error| api_error(error, name))?;
-    Ok(DONE)
+    deleted.reword(|error| key_error(error, &name))?;
+    Ok(Done)
 }
 
-/// `POST /hearth/v1/keys/{name}/rotate`
-pub(crate) async fn rotate(call: Call) -> Result<Response> {
-    let (SecretRotation { overlap }, name) = (call.read_json()?, call.param(0));
-    let overlap = Duration::from_secs(overlap);
-    let rotated = call
-        .service
-        .api_keys
-        .rotate_key(&call.caller, name, overlap)
-        .await;
-    let secret = rotated.map_err(|error| api_error(error, name))?;
-    Ok(Response::json(
-        StatusCode::OK,
-        &secret_entity(name, &secret),
-    ))
+/// Rotate the secret of an API key.
+///
+/// Returns the new secret. The old one stays valid for `overlap` seconds, at most 30 days. A key that is bound to JWTs
+/// has no secret to rotate.
+///
+/// ```json
+/// {"overlap": 86400}
+/// ```
+///
+/// # Errors
+/// - `KeyNotFound`
+#[endpoint(POST "/hearth/v1/keys/{name}/rotate", KEYS, version(item))]
+async fn rotate(
+    call: &Call,
+    Path(name): Path<KeyName>,
+    Json(body): Json<SecretRotation>,
+) -> Result<Json<ApiKeySecret>> {
+    let (keys, overlap) = (&call.service.api_keys, Duration::from_secs(body.overlap));
+    let rotated = keys.rotate_key(&call.caller, &name, overlap).await;
+    let secret = rotated.reword(|error| key_error(error, &name))?;
+    Ok(Json(secret_entity(&name, &secret)))
 }
 
-fn requested_permissions(call: &Call, body: ApiKeyRequest, name: &str) -> Result<Permissions> {
-    let rate = body.rate;
-    let account = |text: &str| {
-        path_user(text, call.service.domain())
-            .local()
-            .cloned()
-            .ok_or_else(|| unknown_user(text))
-    };
+fn requested_permissions(call: &Call, body: &ApiKeyRequest, name: &str) -> Result<Permissions> {
+    let rate = body.rate.as_ref();
+    let account = |text| LocalUser::parse(text, call).map(|user| user.name);
     Ok(Permissions {
         account: body.account.as_deref().map(account).transpose()?,
-        rate: rate.map(|RateLimit { requests, seconds }| Rate { requests, seconds }),
+        rate: rate.map(|&RateLimit { requests, seconds }| Rate { requests, seconds }),
         ..permissions::parse(&body.scopes, &body.expires, &body.addresses, name)?
     })
 }
@@ -175,15 +237,10 @@ fn entity(name: &str, key: &Key) -> ApiKey {
 }
 
 fn jwt_claims(key: &Key) -> Option<JwtClaims> {
-    let JwtBinding {
-        issuer,
-        subject,
-        audience,
-    } = key.jwt.clone()?;
-    Some(JwtClaims {
-        issuer,
-        subject,
-        audience,
+    key.jwt.clone().map(|jwt| JwtClaims {
+        issuer: jwt.issuer,
+        subject: jwt.subject,
+        audience: jwt.audience,
     })
 }
 
@@ -195,38 +252,19 @@ fn secret_entity(name: &str, secret: &Secret) -> ApiKeySecret {
     }
 }
 
-fn key_not_found(name: &str) -> ApiError {
-    ApiError::not_found("KeyNotFoundException", "There is no such API key", name)
-}
-
-fn api_error(error: ServiceError, name: &str) -> ApiError {
-    map(error, |error| match error {
-        ServiceError::Refused(Refusal::UserNotFound(user)) => Some(unknown_user(user)),
-        ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(key_not_found(name)),
-        ServiceError::Refused(refusal @ Refusal::TooMany(exceeded)) => {
-            let exception = match exceeded {
-                Exceeded::ApiKeys => "KeyAlreadyExistsException",
-                _ => "TooManyException",
+/// Names the key of the request as the resource.
+fn key_error(error: &ServiceError, name: &str) -> Option<ApiError> {
+    match error {
+        ServiceError::Invalid(Invalid::Key(reason)) => Some(IllegalArgument.with(*reason, name)),
+        ServiceError::Refused(refusal) => {
+            let kind = match refusal {
+                Refusal::TooMany(Exceeded::ApiKeys) | Refusal::JwtBoundToKey(_) => KeyExists,
+                Refusal::TooMany(_) => TooMany,
+                Refusal::KeyHasNoSecret(_) => IllegalArgument,
+                _ => return None,
             };
-            Some(ApiError::conflict(exception, refusal.to_string(), name))
+            Some(kind.with(refusal.to_string(), name))
         }
-        ServiceError::Refused(Refusal::KeyExists(_)) => {
-            let message = "The API key exists already";
-            Some(ApiError::conflict(
-                "KeyAlreadyExistsException",
-                message,
-                name,
-            ))
-        }
-        ServiceError::Refused(refusal @ Refusal::JwtBoundToKey(_)) => Some(ApiError::conflict(
-            "KeyAlreadyExistsException",
-            refusal.to_string(),
-            name,
-        )),
-        ServiceError::Refused(refusal @ Refusal::KeyHasNoSecret(_)) => {
-            Some(ApiError::illegal(refusal.to_string(), name))
-        }
-        ServiceError::Invalid(Invalid::Key(reason)) => Some(ApiError::illegal(*reason, name)),
         _ => None,
-    })
+    }
 }

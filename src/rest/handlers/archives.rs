@@ -1,137 +1,254 @@
 //! Reads the message archives of users and rooms, and lists a user's conversations.
 
-use actix_web::http::StatusCode;
 use chrono::DateTime;
 use hearth_base::clock::Timestamp;
-use hearth_service::ServiceError;
-use hearth_service::archive::{Owner, PAGE_MAX, Query, Selection, TextFilter};
+use hearth_service::archive::{
+    self, ChatMessage, ConversationPage, Owner, PAGE_MAX, Selection, TextFilter,
+};
 
-use super::chat::{chat_error, unknown_message};
-use super::rooms::room;
-use super::users::{local_user, unknown_user};
+use super::prelude::*;
+use super::rooms::lookup::RoomPath;
 use crate::bodies::chat::ArchivedMessages;
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
 
-const DEFAULT_LIMIT: usize = 50;
-const PARAMETERS: [&str; 8] = [
-    "with", "start", "end", "text", "updates", "order", "limit", "after",
-];
-
-/// `GET /hearth/v1/users/{username}/messages`
-pub(crate) async fn of_user(call: Call) -> Result<Response> {
-    call.query.allow_only(&PARAMETERS)?;
-    page(&call, user_archive(&call).await?).await
+text_segment! {
+    /// The `id` of a message
+    pub(super) MessageId = "message"
 }
 
-/// `GET /hearth/v1/rooms/{roomName}/messages`
-pub(crate) async fn of_room(call: Call) -> Result<Response> {
-    call.query
-        .allow_only(&[&PARAMETERS[..], &["servicename"]].concat())?;
-    page(&call, room_archive(&call).await?).await
+#[derive(Parameters)]
+struct Contact {
+    /// Only messages exchanged with this user or JID.
+    with: String,
 }
 
-/// `GET /hearth/v1/users/{username}/messages/{message}`
-pub(crate) async fn message_of_user(call: Call) -> Result<Response> {
-    message(&call, user_archive(&call).await?).await
+#[derive(Parameters)]
+struct Author {
+    /// Only messages from this user or JID.
+    with: String,
 }
 
-/// `GET /hearth/v1/rooms/{roomName}/messages/{message}`
-pub(crate) async fn message_of_room(call: Call) -> Result<Response> {
-    message(&call, room_archive(&call).await?).await
+#[derive(Parameters)]
+struct Filter {
+    /// Only messages from this time on (RFC 3339).
+    start: Time,
+    /// Only messages up to this time (RFC 3339).
+    end: Time,
+    /// Only messages whose body contains all of these words, ignoring case.
+    text: String,
+    /// Return each message in its current state, and include those that have only a payload.
+    updates: bool,
+    /// Which messages come first; the default is `oldest`.
+    order: Order,
 }
 
-/// The archive of the user that the path names. An API key for another account does not learn whether it exists.
-pub(super) async fn user_archive(call: &Call) -> Result<Owner> {
-    let name = local_user(call, unknown_user)?;
-    if call.caller.account().is_none() && !call.state().await?.users.contains(&name) {
-        return Err(unknown_user(call.param(0)));
+#[derive(Parameters)]
+struct Page {
+    /// The maximum number of items, up to 100; the default is 50.
+    limit: Number<1, PAGE_MAX, 50>,
+    /// The `next` of the previous page.
+    after: String,
+}
+
+struct Time(Option<Timestamp>);
+
+impl QueryValue for Time {
+    const TYPE: ValueType = ValueType::Text;
+
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        let text = query.get(name).unwrap_or_default();
+        match DateTime::parse_from_rfc3339(text) {
+            Ok(time) => Ok(Self(Some(Timestamp(time.timestamp_millis())))),
+            Err(_) if text.is_empty() => Ok(Self(None)),
+            Err(_) => Err(IllegalArgument.with(
+                format!("{name} must be a time with a zone, such as 2026-03-01T09:00:00Z"),
+                text,
+            )),
+        }
     }
-    Ok(Owner::User(name))
 }
 
-/// The archive of the room that the path names.
-pub(super) async fn room_archive(call: &Call) -> Result<Owner> {
-    let state = call.state().await?;
-    let (address, room) = room(call, &state)?;
-    Ok(Owner::Room(address.jid(), room.since))
+enum Order {
+    Oldest,
+    Newest,
 }
 
-async fn message(call: &Call, owner: Owner) -> Result<Response> {
-    let id = call.param(1);
-    let found = call
-        .service
-        .archive
-        .read_message(&call.caller, owner, id.to_owned())
-        .await?;
-    Ok(Response::exact_json(
-        StatusCode::OK,
-        &found.ok_or_else(|| unknown_message(id))?,
-    ))
-}
+impl QueryValue for Order {
+    const TYPE: ValueType = ValueType::OneOf(&["oldest", "newest"]);
 
-/// `GET /hearth/v1/users/{username}/conversations`
-pub(crate) async fn conversations(call: Call) -> Result<Response> {
-    call.query.allow_only(&["limit", "after"])?;
-    let name = local_user(&call, unknown_user)?;
-    let limit = call.query.number("limit", DEFAULT_LIMIT, 1..=PAGE_MAX)?;
-    let after = value(&call, "after").map(str::to_owned);
-    let found = call
-        .service
-        .archive
-        .conversations(&call.caller, name, after, limit);
-    let page = found.await.map_err(chat_error)?;
-    // That command fails on any other field of a page.
-    if call.is_from_cli_0_3 {
-        let page = serde_json::json!({ "conversations": page.conversations, "next": page.next });
-        return Ok(Response::exact_json(StatusCode::OK, &page));
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        match query.get(name).unwrap_or_default() {
+            "" | "oldest" => Ok(Self::Oldest),
+            "newest" => Ok(Self::Newest),
+            other => Err(IllegalArgument.with(format!("{name} must be oldest or newest"), other)),
+        }
     }
-    Ok(Response::exact_json(StatusCode::OK, &page))
 }
 
-async fn page(call: &Call, owner: Owner) -> Result<Response> {
+/// Read the archive of a user.
+///
+/// Returns the messages that the user has sent and received, without receipts and markers. A search reads up to 100,000
+/// messages per request, so follow `next` until it is null, even after an empty page.
+///
+/// # Errors
+/// - `IllegalArgument`: a parameter is unknown or invalid, or `after` is not in this archive.
+/// - `UserNotFound`
+/// - `NotAllowed`: the account of the API key is locked out.
+#[endpoint(GET "/hearth/v1/users/{username}/messages", CHAT_ARCHIVE, strict_names)]
+async fn of_user(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Query(Contact { with }): Query<Contact>,
+    Query(filter): Query<Filter>,
+    Query(page): Query<Page>,
+) -> Result<EncodedJson<ArchivedMessages>> {
+    messages(call, user_archive(call, user).await?, &with, filter, page).await
+}
+
+/// Read the archive of a room.
+///
+/// Like the archive of a user. It has the messages that were sent while the room's `logEnabled` was set.
+///
+/// # Errors
+/// - `IllegalArgument`: a parameter is unknown or invalid, or `after` is not in this archive.
+/// - `ServiceNotFound`
+/// - `RoomNotFound`
+/// - `NotAllowed`: the account of the API key is locked out.
+#[endpoint(GET "/hearth/v1/rooms/{roomName}/messages", CHAT_ARCHIVE, strict_names)]
+async fn of_room(
+    call: &Call,
+    room: RoomPath,
+    Query(Author { with }): Query<Author>,
+    Query(filter): Query<Filter>,
+    Query(page): Query<Page>,
+) -> Result<EncodedJson<ArchivedMessages>> {
+    messages(call, room_archive(call, room).await?, &with, filter, page).await
+}
+
+async fn messages(
+    call: &Call,
+    owner: Owner,
+    with: &str,
+    filter: Filter,
+    page: Page,
+) -> Result<EncodedJson<ArchivedMessages>> {
     let archive = &call.service.archive;
-    let text = TextFilter::parse(value(call, "text").unwrap_or_default());
-    let with = value(call, "with").map(|with| archive.contact(with));
-    let query = Query {
+    let with = non_empty(with).map(|with| archive.contact(with));
+    let query = archive::Query {
         with: with.transpose().map_err(ServiceError::from)?,
-        start: time(call, "start")?,
-        end: time(call, "end")?,
-        text: text.map_err(ServiceError::from)?,
-        from_end: match value(call, "order") {
-            None | Some("oldest") => false,
-            Some("newest") => true,
-            Some(other) => return Err(ApiError::illegal("order must be oldest or newest", other)),
-        },
-        limit: call.query.number("limit", DEFAULT_LIMIT, 1..=PAGE_MAX)?,
-        selection: match call.query.boolean("updates")? {
+        start: filter.start.0,
+        end: filter.end.0,
+        text: TextFilter::parse(&filter.text).map_err(ServiceError::from)?,
+        from_end: matches!(filter.order, Order::Newest),
+        limit: page.limit.0,
+        selection: match filter.updates {
             true => Selection::Messages,
             false => Selection::Written,
         },
-        ..Query::default()
+        ..archive::Query::default()
     };
-    let found = archive.read_messages(&call.caller, owner, query, value(call, "after"));
-    let found = found.await?;
-    let body = ArchivedMessages {
-        messages: found.messages,
-        next: found.next,
-    };
-    Ok(Response::exact_json(StatusCode::OK, &body))
+    let found = archive.read_messages(&call.caller, owner, query, non_empty(&page.after));
+    let (messages, next) = found.await.map(|found| (found.messages, found.next))?;
+    Ok(EncodedJson::exact(&ArchivedMessages { messages, next }))
 }
 
-/// An empty parameter counts as absent.
-fn value<'c>(call: &'c Call, name: &str) -> Option<&'c str> {
-    call.query.get(name).filter(|value| !value.is_empty())
+/// Read a message of a user.
+///
+/// Returns the message with its latest text and its reactions. The id of a correction stands for the original.
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `MessageNotFound`
+/// - `NotAllowed`: the account of the API key is locked out.
+#[endpoint(GET "/hearth/v1/users/{username}/messages/{message}", CHAT_ARCHIVE)]
+async fn message_of_user(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Path(id): Path<MessageId>,
+) -> Result<EncodedJson<ChatMessage>> {
+    message(call, user_archive(call, user).await?, &id).await
 }
 
-fn time(call: &Call, name: &str) -> Result<Option<Timestamp>> {
-    let parse = |text: &str| match DateTime::parse_from_rfc3339(text) {
-        Ok(time) => Ok(Timestamp(time.timestamp_millis())),
-        Err(_) => {
-            let message =
-                format!("{name} must be a time with a zone, such as 2026-03-01T09:00:00Z");
-            Err(ApiError::illegal(message, text))
+/// Read a message of a room.
+///
+/// Returns the message with its latest text and its reactions. The id of a correction stands for the original.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`
+/// - `MessageNotFound`
+/// - `NotAllowed`: the account of the API key is locked out.
+#[endpoint(GET "/hearth/v1/rooms/{roomName}/messages/{message}", CHAT_ARCHIVE)]
+async fn message_of_room(
+    call: &Call,
+    room: RoomPath,
+    Path(id): Path<MessageId>,
+) -> Result<EncodedJson<ChatMessage>> {
+    message(call, room_archive(call, room).await?, &id).await
+}
+
+async fn message(call: &Call, owner: Owner, id: &str) -> Result<EncodedJson<ChatMessage>> {
+    let archive = &call.service.archive;
+    let found = archive.read_message(&call.caller, owner, id.to_owned());
+    let message = found.await?.ok_or_else(|| MessageNotFound.about(id))?;
+    Ok(EncodedJson::exact(&message))
+}
+
+/// List the conversations of a user.
+///
+/// Returns the user's chats, and the logged rooms that the user is in or is affiliated with. A message is unread if it
+/// is newer than the user's own last message and last read marker (XEP-0333, XEP-0490). Imported history counts as
+/// read.
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `NotAllowed`: the user has more than 200,000 chats.
+#[endpoint(GET "/hearth/v1/users/{username}/conversations", CHAT_ARCHIVE, strict_names)]
+async fn conversations(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Query(page): Query<Page>,
+) -> Result<Conversations> {
+    let (archive, after) = (&call.service.archive, non_empty(&page.after));
+    let page = archive.conversations(&call.caller, user.name, after.map(Into::into), page.limit.0);
+    Ok(Conversations {
+        page: page.await?,
+        is_for_cli_0_3: call.is_from_cli_0_3,
+    })
+}
+
+struct Conversations {
+    page: ConversationPage,
+    /// That command fails on the fields that were added later.
+    is_for_cli_0_3: bool,
+}
+
+impl Reply for Conversations {
+    const BODY: ResponseKind = EncodedJson::<ConversationPage>::BODY;
+
+    fn into_response(self) -> Result<Response> {
+        let page = self.page;
+        if self.is_for_cli_0_3 {
+            let old = serde_json::json!({ "conversations": page.conversations, "next": page.next });
+            return EncodedJson::exact(&old).into_response();
         }
-    };
-    value(call, name).map(parse).transpose()
+        EncodedJson::exact(&page).into_response()
+    }
+}
+
+/// An API key for another account does not learn whether the user exists.
+pub(super) async fn user_archive(call: &Call, user: LocalUser) -> Result<Owner> {
+    if call.caller.account().is_none() && !call.state().await?.users.contains(&user.name) {
+        return Err(user.not_found());
+    }
+    Ok(Owner::User(user.name))
+}
+
+pub(super) async fn room_archive(call: &Call, room: RoomPath) -> Result<Owner> {
+    let state = call.state().await?;
+    let (address, room) = room.find(&state)?;
+    Ok(Owner::Room(address.jid(), room.since))
+}
+
+fn non_empty(text: &str) -> Option<&str> {
+    (!text.is_empty()).then_some(text)
 }

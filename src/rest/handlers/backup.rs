@@ -1,33 +1,48 @@
 //! Backups of the whole cluster, and an export for other servers: `/hearth/v1/backup` and
 //! `/hearth/v1/export`.
 
-use crate::request::error::Result;
-use crate::request::{Call, DONE, Response};
+use hearth_service::backup::Download;
 
-/// `GET /hearth/v1/backup`
-pub(crate) async fn read(call: Call) -> Result<Response> {
-    let backup = call
-        .service
-        .backup
-        .start(&call.caller, call.local_reads)
-        .await?;
-    Ok(Response::Download(backup))
+use super::prelude::*;
+
+/// Download a full backup of the cluster.
+///
+/// Returns a file for `hearth restore`. **It contains all secrets.** An interrupted download is unusable, which `hearth
+/// backup verify` detects.
+#[endpoint(GET "/hearth/v1/backup", BACKUP)]
+async fn read(call: &Call) -> Result<Download> {
+    let backup = &call.service.backup;
+    Ok(backup.start(&call.caller, call.local_reads).await?)
 }
 
-/// `GET /hearth/v1/export`
-pub(crate) async fn export(call: Call) -> Result<Response> {
-    let exported = call.service.export.export_all(&call.caller).await?;
-    Ok(Response::Download(exported))
+/// Export all accounts, groups and rooms for another server.
+///
+/// Exports everything that another server can use, in the XEP-0227 format: accounts with their SCRAM credentials,
+/// rosters, vCards, private storage, PEP nodes, blocklists and messages. **The file contains all secrets.** XEP-0227
+/// does not cover groups, rooms, federation rules and settings, so Hearth adds them in a `server` element in the
+/// namespace `urn:hearth:server:0`, each as a `json` element that holds one line for `POST /import`. API keys, external
+/// components, push registrations, the permissions of delegated administrators and the audit log are included only in
+/// backups.
+#[endpoint(GET "/hearth/v1/export", BACKUP)]
+async fn export(call: &Call) -> Result<Download> {
+    Ok(call.service.export.export_all(&call.caller).await?)
 }
 
-/// `POST /hearth/v1/backup`
-pub(crate) async fn record(call: Call) -> Result<Response> {
+/// Record that a backup was stored successfully.
+///
+/// Updates the metric for the time of the last backup. `hearth backup` calls this automatically.
+#[endpoint(POST "/hearth/v1/backup", BACKUP)]
+async fn record(call: &Call) -> Result<Done> {
     call.service.backup.record_backup(&call.caller).await?;
-    Ok(DONE)
+    Ok(Done)
 }
 
-/// `POST /hearth/v1/backup/failure`
-pub(crate) async fn record_failure(call: Call) -> Result<Response> {
+/// Record that a backup has failed.
+///
+/// Raises the health warning `backup` until the next backup is recorded. `hearth backup` calls this when it cannot
+/// store a complete backup.
+#[endpoint(POST "/hearth/v1/backup/failure", BACKUP, no_dry_run, strict)]
+async fn record_failure(call: &Call) -> Done {
     call.service.backup.record_failure();
-    Ok(DONE)
+    Done
 }

@@ -1,51 +1,72 @@
 //! The cluster certificate: `/hearth/v1/certificate`.
 
-use actix_web::http::StatusCode;
-use hearth_service::{Invalid, ServiceError};
 use hearth_state::State;
 use hearth_state::certificates::Pem;
 
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::certificate::{
     CertificateNode, CertificateRequest, CertificateStatus, ClusterCertificate,
 };
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/certificate`
-pub(crate) async fn get(call: Call) -> Result<Response> {
+fn item((): ()) -> Item {
+    Item::Certificate
+}
+
+/// Describe the cluster certificate.
+///
+/// Describes the certificate, and lists for each node the configuration keys that override it.
+#[endpoint(GET "/hearth/v1/certificate", CERTIFICATE, version(item))]
+async fn get(call: &Call) -> Result<Json<CertificateStatus>> {
     let state = call.state().await?;
-    status(&call, &state).await
+    status(call, &state).await
 }
 
-/// `PUT /hearth/v1/certificate`
-pub(crate) async fn set(call: Call) -> Result<Response> {
-    let force = match call.query.get("force") {
-        None | Some("false") => false,
-        Some("true") => true,
-        Some(_) => return Err(ApiError::illegal("force must be true or false", "force")),
-    };
-    let CertificateRequest { chain, key } = call.read_json()?;
-    let certificates = &call.service.certificates;
-    let installed = certificates.set(&call.caller, Pem { chain, key }, force);
-    installed.await.map_err(api_error)?;
+#[derive(Parameters)]
+struct SetOptions {
+    /// Install the certificate even if it does not cover the XMPP domain, or has a defective chain or usage.
+    force: bool,
+}
+
+/// Install a TLS certificate for all nodes.
+///
+/// Each node uses the certificate for new connections as soon as it has applied the change. Open connections are not
+/// affected. Installing the same certificate again changes nothing. The request contains the private key, so send it
+/// over HTTPS.
+///
+/// # Errors
+/// - `IllegalArgument`, with the reason in the message: the chain or the key is malformed or larger than 64 KiB, the
+///   key is unsupported or does not match, or the certificate has expired or is not valid yet. Unless `force` is set,
+///   also if it does not cover the XMPP domain, is not for servers, or its chain has an unreadable, expired or not yet
+///   valid certificate.
+#[endpoint(PUT "/hearth/v1/certificate", CERTIFICATE, version(item))]
+async fn set(
+    call: &Call,
+    options: Result<Query<SetOptions>>,
+    Json(CertificateRequest { chain, key }): Json<CertificateRequest>,
+) -> Result<Json<CertificateStatus>> {
+    let Query(options) = options.map_err(|error| error.kind.with(error.message, "force"))?;
+    let (certificates, pem) = (&call.service.certificates, Pem { chain, key });
+    certificates.set(&call.caller, pem, options.force).await?;
     let state = call.service.read_for(&call.caller).await?;
-    status(&call, &state).await
+    status(call, &state).await
 }
 
-/// `DELETE /hearth/v1/certificate`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
+/// Delete the cluster certificate.
+///
+/// Nodes without configured certificate files return to their self-signed certificates.
+///
+/// # Errors
+/// - `CertificateNotFound`
+#[endpoint(DELETE "/hearth/v1/certificate", CERTIFICATE, version(item))]
+async fn delete(call: &Call) -> Result<Done> {
     match call.service.certificates.delete(&call.caller).await? {
-        true => Ok(DONE),
-        false => Err(ApiError::not_found(
-            "CertificateNotFoundException",
-            "There is no cluster certificate",
-            "certificate",
-        )),
+        true => Ok(Done),
+        false => Err(CertificateNotFound.about("certificate")),
     }
 }
 
-async fn status(call: &Call, state: &State) -> Result<Response> {
+async fn status(call: &Call, state: &State) -> Result<Json<CertificateStatus>> {
     let details = call.service.certificates.describe(&call.caller, state)?;
     let certificate = details.map(|details| ClusterCertificate {
         names: details.names,
@@ -70,15 +91,5 @@ async fn status(call: &Call, state: &State) -> Result<Response> {
             overridden_by: overrides.unwrap_or_default(),
         });
     }
-    let body = CertificateStatus { certificate, nodes };
-    Ok(Response::json(StatusCode::OK, &body))
-}
-
-fn api_error(error: ServiceError) -> ApiError {
-    map(error, |error| match error {
-        ServiceError::Invalid(Invalid::Certificate(reason)) => {
-            Some(ApiError::illegal(reason.clone(), "certificate"))
-        }
-        _ => None,
-    })
+    Ok(Json(CertificateStatus { certificate, nodes }))
 }

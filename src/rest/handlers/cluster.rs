@@ -1,6 +1,5 @@
 //! Cluster status and operations, in JSON: `/hearth/v1/cluster`.
 
-use actix_web::http::StatusCode;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;
@@ -11,182 +10,250 @@ use hearth_service::cluster::notifications::Delivery;
 use hearth_service::cluster::{MemberStatus, Overview, Upgrade, ZoneReport, ZoneStatus};
 use hearth_service::retention::RetentionPlan;
 
+use super::cluster_query::{ClusterQuery, LogIndex, NodeName};
+use super::prelude::*;
 use crate::bodies::cluster::{
     ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, ClusterZone,
     Compaction, FormatUpgrade, HealthFinding, LeadershipTransfer, NodeDrain, NodeLink,
     NodeMaintenance, NotificationRecipient, NotificationTest, SetAside, StateChecksum,
     UnarchivedMessages, UpgradeBlocker, Worker,
 };
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
 
-/// `GET /hearth/v1/cluster`
-pub(crate) async fn overview(call: Call) -> Result<Response> {
-    let overview = load_overview(&call).await;
+#[derive(Parameters)]
+struct StatusOptions {
+    /// Whether each node computes a checksum of its state.
+    checksum: Flag,
+}
+
+/// Read the status and health of the cluster.
+///
+/// Returns the leader, the term, the voters, each node's replication progress, and the storage format with whatever
+/// blocks the next one. With `checksum=true` the nodes also compare their state. This endpoint works without a quorum.
+///
+/// `health` is the result of the health checks. Its `status` is `ok`, `warning`, `degraded` or `critical`; `healthy` is
+/// true for the first two, and `summary` is a human-readable line. Each of its `findings` has a `check`, a `severity`,
+/// a `message` and the `node` that reported it, or null. `workers` lists the background tasks of all nodes, with
+/// `lastRunDate`, `lastError`, `lastErrorDate` and, while a task keeps failing, `failingSinceDate`. Dates are Unix
+/// milliseconds.
+#[endpoint(GET "/hearth/v1/cluster", CLUSTERING)]
+async fn overview(call: &Call, Query(options): Query<StatusOptions>) -> Json<ClusterStatus> {
+    let overview = call.service.cluster.overview(options.checksum.0).await;
     let verdict = call.service.cluster.verdict(&overview);
-    Ok(Response::json(
-        StatusCode::OK,
-        &cluster_status(&call, &overview, &verdict),
-    ))
+    Json(cluster_status(call, &overview, &verdict))
 }
 
-/// `GET /hearth/v1/cluster/nodes`
-pub(crate) async fn nodes(call: Call) -> Result<Response> {
-    let overview = load_overview(&call).await;
-    Ok(Response::json_list(members(&overview)))
+/// List the members of the cluster.
+///
+/// The `nodes` of `GET /hearth/v1/cluster`.
+#[endpoint(GET "/hearth/v1/cluster/nodes", CLUSTERING, key("id"))]
+async fn nodes(call: &Call, Query(options): Query<StatusOptions>) -> JsonListing<ClusterMembers> {
+    let overview = call.service.cluster.overview(options.checksum.0).await;
+    JsonListing(members(&overview))
 }
 
-/// `POST /hearth/v1/cluster/transfer`
-pub(crate) async fn transfer(call: Call) -> Result<Response> {
-    let to = node_parameter(&call, "to")?;
-    let leader = call
-        .service
-        .cluster
-        .transfer_leadership(&call.caller, to)
-        .await?;
-    Ok(Response::json(
-        StatusCode::OK,
-        &LeadershipTransfer {
-            leader,
-            name: call.service.cluster.node_name(leader),
-        },
-    ))
+#[derive(Parameters)]
+struct TransferOptions {
+    /// The name or the id of the new leader; the default is the voter with the longest log.
+    to: NodeName,
 }
 
-pub(super) fn index_parameter(call: &Call) -> Result<Option<u64>> {
-    let index = call.query.get("index").map(str::parse).transpose();
-    index.map_err(|_| ApiError::illegal("index must be the number of a log entry", &call.path))
+/// Transfer the Raft leadership.
+///
+/// Returns the new leader: `{"leader":3}`. A transfer to a node that sends no heartbeats is rejected with 503, without
+/// interrupting writes. The transfer lasts until that leader fails, restarts or is drained. It is rejected with 400 if
+/// the node is drained, or outside `cluster.leaderZone` while that zone has a healthy voter.
+#[endpoint(POST "/hearth/v1/cluster/transfer", CLUSTERING, no_dry_run)]
+async fn transfer(
+    call: &Call,
+    Query(options): Query<TransferOptions>,
+) -> Result<Json<LeadershipTransfer>> {
+    let (cluster, to) = (&call.service.cluster, options.to.find(call)?);
+    let leader = cluster.transfer_leadership(&call.caller, to).await?;
+    let name = cluster.node_name(leader);
+    Ok(Json(LeadershipTransfer { leader, name }))
 }
 
-/// `POST /hearth/v1/cluster/compact`
-pub(crate) async fn compact(call: Call) -> Result<Response> {
-    let index = index_parameter(&call)?;
-    let compaction = call.service.cluster.compact(&call.caller, index).await?;
-    let set_aside = compaction
-        .set_aside
-        .into_iter()
-        .map(|(node, path)| SetAside {
-            node,
-            name: call.service.cluster.node_name(node),
-            path,
-        });
-    let body = Compaction {
+#[derive(Parameters)]
+struct CompactOptions {
+    /// From an earlier response, to wait for that compaction instead of beginning another.
+    index: LogIndex,
+}
+
+/// Remove deleted data from the disks of all nodes.
+///
+/// First deletes what is beyond its retention. Waits for up to 25 seconds. **Check `finished`**: once it is true, no
+/// node has deleted, erased or retracted text in its tables, its log or its snapshot any more. Until then the work
+/// continues; repeat the request with the `index` of the response. `setAside` lists what repairs have moved out of the
+/// way, which only you can delete. Returns 503 if a node is down.
+#[endpoint(POST "/hearth/v1/cluster/compact", CLUSTERING, no_dry_run)]
+async fn compact(
+    call: &Call,
+    ClusterQuery(options): ClusterQuery<CompactOptions>,
+) -> Result<Json<Compaction>> {
+    let cluster = &call.service.cluster;
+    let compaction = cluster.compact(&call.caller, options.index.0).await?;
+    let set_aside = |(node, path)| SetAside {
+        node,
+        name: cluster.node_name(node),
+        path,
+    };
+    Ok(Json(Compaction {
         finished: compaction.is_finished,
         index: compaction.index,
-        set_aside: set_aside.collect(),
-    };
-    Ok(Response::json(StatusCode::OK, &body))
+        set_aside: compaction.set_aside.into_iter().map(set_aside).collect(),
+    }))
 }
 
-/// `GET /hearth/v1/cluster/retention`
-pub(crate) async fn retention(call: Call) -> Result<Response> {
+/// Read the limits of the message archive.
+///
+/// The limits follow from `xmpp.archive_days` and `xmpp.archive_messages` in the configurations of all members.
+#[endpoint(GET "/hearth/v1/cluster/retention", CLUSTERING, strict)]
+async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     Ok(retention_response(call.service.retention.plan().await?))
 }
 
-/// `POST /hearth/v1/cluster/retention/confirmation`
-pub(crate) async fn confirm_retention(call: Call) -> Result<Response> {
+/// Confirm shorter archive limits after a restore or a recovery.
+///
+/// Applies `requestedDays` and `requestedMessages`, and **deletes the messages beyond them** within seconds. Later
+/// changes of the configuration need no further confirmation. Only administrators can call it. Returns 503 while a
+/// member is down, or while the cluster writes a store format before 5.
+#[endpoint(POST "/hearth/v1/cluster/retention/confirmation", CLUSTERING, strict)]
+async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
     let plan = call.service.retention.confirm(&call.caller).await?;
     Ok(retention_response(plan))
 }
 
-/// `POST /hearth/v1/cluster/retention/discard`
-pub(crate) async fn discard_unarchived(call: Call) -> Result<Response> {
-    let discarded = call
-        .service
-        .archive
-        .discard_unarchived(&call.caller, || call.deadline.extend());
-    let messages = discarded.await?;
-    Ok(Response::json(
-        StatusCode::OK,
-        &UnarchivedMessages { messages },
-    ))
+/// Discard the unarchived messages that releases before 0.5 have kept.
+///
+/// Reads all messages from before store format 5, and **deletes** those with a storage hint and those of rooms without
+/// an archive. One that is undelivered, in a discussion history or less than a day old is deleted once that no longer
+/// holds. A dry run only counts. Only administrators can call it. Returns 503 while the cluster writes a store format
+/// before 5.
+#[endpoint(POST "/hearth/v1/cluster/retention/discard", CLUSTERING, strict)]
+async fn discard_unarchived(call: &Call) -> Result<Json<UnarchivedMessages>> {
+    let (archive, extend) = (&call.service.archive, || call.deadline.extend());
+    let messages = archive.discard_unarchived(&call.caller, extend).await?;
+    Ok(Json(UnarchivedMessages { messages }))
 }
 
-fn retention_response(plan: RetentionPlan) -> Response {
-    let body = ArchiveRetention {
+fn retention_response(plan: RetentionPlan) -> Json<ArchiveRetention> {
+    Json(ArchiveRetention {
         days: plan.effective.days,
         messages: plan.effective.messages,
         needs_confirmation: plan.requested != plan.effective,
         requested_days: plan.requested.days,
         requested_messages: plan.requested.messages,
-    };
-    Response::json(StatusCode::OK, &body)
+    })
 }
 
-/// `POST /hearth/v1/cluster/notifications/test`
-pub(crate) async fn test_notifications(call: Call) -> Result<Response> {
+/// Send a test notification.
+///
+/// The node that receives the request sends a notification to each recipient in its `[notifications]` section, once.
+/// **Check `delivered`**: a recipient that fails does not fail the request. Returns 400 if the node has no recipients.
+#[endpoint(POST "/hearth/v1/cluster/notifications/test", CLUSTERING, no_dry_run)]
+async fn test_notifications(call: &Call) -> Result<Json<NotificationTest>> {
     let deliveries = call.service.cluster.test_notifications().await?;
     let recipient = |Delivery { recipient, error }| NotificationRecipient { recipient, error };
-    let body = NotificationTest {
+    Ok(Json(NotificationTest {
         delivered: deliveries.iter().all(|delivery| delivery.error.is_none()),
         recipients: deliveries.into_iter().map(recipient).collect(),
-    };
-    Ok(Response::json(StatusCode::OK, &body))
+    }))
 }
 
-/// `POST /hearth/v1/cluster/drain`
-pub(crate) async fn drain(call: Call) -> Result<Response> {
-    let (cluster, node) = (&call.service.cluster, node_parameter(&call, "node")?);
-    let deadline = Deadline::parse(call.query.get("deadline"))?;
-    let outcome = match call.query.get("ifSafe") {
-        None | Some("false") => cluster.drain(&call.caller, node, deadline).await?,
-        Some("true") => match cluster.drain_if_safe(&call.caller, node, deadline).await? {
-            Turn::Taken(outcome) => outcome,
-            Turn::Blocked(reason) => {
-                return Err(ApiError::conflict("IllegalStateException", reason, ""));
-            }
-        },
-        Some(_) => {
-            return Err(ApiError::illegal(
-                "ifSafe must be true or false",
-                &call.path,
-            ));
-        }
-    };
-    Ok(drain_response(outcome))
+#[derive(Parameters)]
+struct DrainTarget {
+    /// The name or the id of the node; the default is the node that receives the request.
+    node: NodeName,
 }
 
-/// `DELETE /hearth/v1/cluster/drain`
-pub(crate) async fn undrain(call: Call) -> Result<Response> {
-    let node = node_parameter(&call, "node")?;
+#[derive(Parameters)]
+struct DrainOptions {
+    /// The time until the node is overdue, such as `2h`; the default is `30m`, or a later deadline that the node
+    /// already has.
+    deadline: Option<String>,
+    /// Fail unless the cluster can spare the node now and no other node has the turn.
+    if_safe: bool,
+}
+
+/// Drain a node before stopping it.
+///
+/// Drains the node given by `node`, or else the node that receives the request. It fails its readiness check, so that
+/// load balancers route traffic elsewhere, and transfers leadership. It continues to serve requests.
+///
+/// The node is in maintenance until it serves again, after a restart or an undrain. Repeating the request sets a new
+/// deadline, also while the node is away. **Check `warnings`**: an unsafe drain does not fail the request.
+///
+/// With `ifSafe=true`, only one node is in maintenance at a time, and 200 means that you can stop it at once. That
+/// response takes three seconds. Repeat the request after 409 or 503, with `node` and a new idempotency key. Returns
+/// 400 with fewer than three members, and before store format 5.
+///
+/// # Errors
+/// - `IllegalState`, with the reason in the message.
+#[endpoint(POST "/hearth/v1/cluster/drain", CLUSTERING, no_dry_run)]
+async fn drain(
+    call: &Call,
+    Query(target): Query<DrainTarget>,
+    ClusterQuery(options): ClusterQuery<DrainOptions>,
+) -> Result<Json<NodeDrain>> {
+    let (cluster, node) = (&call.service.cluster, target.node.find(call)?);
+    let deadline = Deadline::parse(options.deadline.as_deref())?;
+    let turn = match options.if_safe {
+        true => cluster.drain_if_safe(&call.caller, node, deadline).await?,
+        false => Turn::Taken(cluster.drain(&call.caller, node, deadline).await?),
+    };
+    match turn {
+        Turn::Taken(outcome) => Ok(drain_response(outcome)),
+        Turn::Blocked(reason) => Err(IllegalState.with(reason, "")),
+    }
+}
+
+/// Return a drained node to service.
+///
+/// Ends the node's maintenance. A node that is away is reported as unreachable from then on.
+#[endpoint(DELETE "/hearth/v1/cluster/drain", CLUSTERING, no_dry_run)]
+async fn undrain(call: &Call, Query(target): Query<DrainTarget>) -> Result<Json<NodeDrain>> {
+    let node = target.node.find(call)?;
     let outcome = call.service.cluster.undrain(&call.caller, node).await?;
     Ok(drain_response(outcome))
 }
 
-fn drain_response(outcome: DrainOutcome) -> Response {
-    let body = NodeDrain {
+fn drain_response(outcome: DrainOutcome) -> Json<NodeDrain> {
+    Json(NodeDrain {
         node: outcome.node,
         name: outcome.name,
         deadline_time: outcome.deadline.map(Timestamp::millis),
         warnings: outcome.warnings,
-    };
-    Response::json(StatusCode::OK, &body)
+    })
 }
 
-/// `DELETE /hearth/v1/cluster/nodes/{id}`
-pub(crate) async fn remove(call: Call) -> Result<Response> {
-    let id = call.service.cluster.find_node_to_remove(call.param(0))?;
-    let force = call.query.flag("force");
-    call.service
-        .cluster
-        .remove_node(&call.caller, id, force)
-        .await?;
-    Ok(Response::Empty(StatusCode::OK))
+text_segment! {
+    /// The `id` or the `name` of a node
+    Member = "id", example "3"
 }
 
-async fn load_overview(call: &Call) -> Overview {
-    call.service
-        .cluster
-        .overview(call.query.flag("checksum"))
-        .await
+#[derive(Parameters)]
+struct RemoveOptions {
+    /// Remove it even if uploaded files are left on too few nodes, or another node has damaged data.
+    force: Flag,
 }
 
-/// The id of the node that a query parameter names.
-pub(super) fn node_parameter(call: &Call, parameter: &str) -> Result<Option<u64>> {
-    let text = call.query.get(parameter);
-    Ok(text
-        .map(|text| call.service.cluster.find_node(text))
-        .transpose()?)
+/// Remove a node from the cluster permanently.
+///
+/// `id` is the `id` or the `name` from `GET /hearth/v1/cluster/nodes`. A removed node cannot rejoin with its old data.
+///
+/// Returns 503 while the removal would leave an uploaded file on fewer than a quorum of the remaining voters, and 400
+/// if the node may hold the only copy of one. It also returns 503 while another node has damaged data. `force=true`
+/// skips these checks.
+#[endpoint(DELETE "/hearth/v1/cluster/nodes/{id}", CLUSTERING, no_dry_run)]
+async fn remove(
+    call: &Call,
+    Path(member): Path<Member>,
+    Query(RemoveOptions { force }): Query<RemoveOptions>,
+) -> Result<Done> {
+    let cluster = &call.service.cluster;
+    let id = cluster.find_node_to_remove(&member)?;
+    cluster.remove_node(&call.caller, id, force.0).await?;
+    Ok(Done)
 }
 
 fn cluster_status(call: &Call, overview: &Overview, verdict: &Verdict) -> ClusterStatus {
@@ -244,16 +311,16 @@ fn zone(zone: &ZoneStatus) -> ClusterZone {
 fn health(verdict: &Verdict) -> ClusterHealth {
     let finding = |problem: &Problem| HealthFinding {
         check: problem.finding.check.clone(),
-        severity: problem.finding.severity.name(),
+        severity: problem.finding.severity.name().to_owned(),
         node: match (&problem.node, &problem.named[..]) {
             (Some((id, _)), _) | (None, [(id, _)]) => Some(*id),
             _ => None,
         },
         message: problem.text(),
-        remedy: problem.finding.remedy(),
+        remedy: problem.finding.remedy().map(str::to_owned),
     };
     ClusterHealth {
-        status: verdict.severity().map_or("ok", Severity::name),
+        status: verdict.severity().map_or("ok", Severity::name).to_owned(),
         healthy: verdict.is_healthy(),
         summary: verdict.headline(),
         findings: verdict.problems.iter().map(finding).collect(),

@@ -2,23 +2,37 @@
 
 use std::num::NonZeroUsize;
 
-use actix_web::http::StatusCode;
 use hearth_base::jid::Domain;
-use hearth_service::ServiceError;
 use hearth_service::communication_rules::{explain, parse_party, party_name};
-use hearth_state::Refusal;
 use hearth_state::communication_rules::{Action, Changes, Party, Rule};
 
-use super::chat::chat_error;
+use super::prelude::*;
 use crate::bodies::communication_rules::{
     CommunicationCheck, CommunicationRule, CommunicationRuleChanges, CommunicationRuleRequest,
     CommunicationRules, CommunicationRulesRequest, CreatedCommunicationRule, RuleAction,
 };
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/communication-rules`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+struct RuleId(u64);
+
+impl Segment for RuleId {
+    const PARAMETER: Parameter =
+        Parameter::text("rule", "The `id` of a communication rule").example("1");
+
+    fn parse(text: &str, _: &Call) -> Result<Self> {
+        text.parse()
+            .map(Self)
+            .map_err(|_| CommunicationRuleNotFound.about(text))
+    }
+}
+
+/// The ordered list has one version.
+fn item((): ()) -> Item {
+    Item::CommunicationRules
+}
+
+/// List the communication rules.
+#[endpoint(GET "/hearth/v1/communication-rules", COMMUNICATION_RULES, key("id"), version(item))]
+async fn list(call: &Call) -> Result<JsonListing<CommunicationRules>> {
     let (state, own) = (call.state().await?, call.service.domain());
     let all = state.communication_rules.list().iter().zip(1..);
     let all = all.map(|((id, rule), position)| CommunicationRule {
@@ -34,39 +48,83 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
         description: rule.description.clone(),
     });
     let rules = all.collect();
-    Ok(Response::json_list(CommunicationRules { rules }))
+    Ok(JsonListing(CommunicationRules { rules }))
 }
 
-/// `POST /hearth/v1/communication-rules`
-pub(crate) async fn add(call: Call) -> Result<Response> {
-    let body: CommunicationRuleRequest = call.read_json()?;
+/// Add a communication rule.
+///
+/// Only administrators can add a rule; no scope is enough. A `position` beyond the last rule means the end.
+///
+/// ```json
+/// {"action": "deny", "from": "guests", "to": "group:Night Shift", "description": "Guests write to the help desk"}
+/// ```
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `GroupNotFound`
+/// - `RoomNotFound`
+/// - `TooMany`: there are 1,000 rules already.
+#[endpoint(POST "/hearth/v1/communication-rules", COMMUNICATION_RULES, version(item))]
+async fn add(
+    call: &Call,
+    Json(body): Json<CommunicationRuleRequest>,
+) -> Result<Created<Json<CreatedCommunicationRule>>> {
     if body.id.is_some() {
         let message = "The server assigns the id of a new rule; to change a rule, use PATCH";
-        return Err(ApiError::illegal(message, "id"));
+        return Err(IllegalArgument.with(message, "id"));
     }
     let index = body.position.map(index);
     let rule = rule(body, call.service.domain())?;
     let rules = &call.service.communication_rules;
-    let added = rules.add(&call.caller, rule, index).await;
-    let id = added.map_err(map_error)?;
-    let created = CreatedCommunicationRule { id };
-    Ok(Response::json(StatusCode::CREATED, &created))
+    let id = rules.add(&call.caller, rule, index).await?;
+    Ok(Created(Json(CreatedCommunicationRule { id })))
 }
 
-/// `PUT /hearth/v1/communication-rules`
-pub(crate) async fn replace(call: Call) -> Result<Response> {
-    let (CommunicationRulesRequest { rules }, own) = (call.read_json()?, call.service.domain());
-    let rules = rules.into_iter().map(|body| rule(body, own));
+/// Replace all communication rules.
+///
+/// Only administrators can replace the rules; no scope is enough. The change is atomic. The body can be what `GET`
+/// returned: the order of the array counts, and `id` and `position` have no effect. The rules get new ids, unless
+/// nothing differs.
+///
+/// ```json
+/// {"rules": [{"action": "allow", "from": "user:mira", "to": "domain:partner.example"},
+///  {"action": "deny", "from": "anyone", "to": "domain:partner.example"}]}
+/// ```
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `GroupNotFound`
+/// - `RoomNotFound`
+/// - `TooMany`: the list has more than 1,000 rules.
+#[endpoint(PUT "/hearth/v1/communication-rules", COMMUNICATION_RULES, version(item))]
+async fn replace(call: &Call, Json(body): Json<CommunicationRulesRequest>) -> Result<Done> {
+    let (manager, own) = (&call.service.communication_rules, call.service.domain());
+    let rules = body.rules.into_iter().map(|body| rule(body, own));
     let rules = rules.collect::<Result<_>>()?;
-    let manager = &call.service.communication_rules;
-    let replaced = manager.replace(&call.caller, rules).await;
-    replaced.map_err(map_error)?;
-    Ok(DONE)
+    manager.replace(&call.caller, rules).await?;
+    Ok(Done)
 }
 
-/// `PATCH /hearth/v1/communication-rules/{rule}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let body: CommunicationRuleChanges = call.read_json()?;
+/// Change or move a communication rule.
+///
+/// Only administrators can change a rule; no scope is enough. A `position` beyond the last rule means the end.
+///
+/// ```json
+/// {"position": 1, "enabled": false}
+/// ```
+///
+/// # Errors
+/// - `IllegalArgument`: a field is invalid, or the body has none.
+/// - `CommunicationRuleNotFound`
+/// - `UserNotFound`
+/// - `GroupNotFound`
+/// - `RoomNotFound`
+#[endpoint(PATCH "/hearth/v1/communication-rules/{rule}", COMMUNICATION_RULES, version(item))]
+async fn update(
+    call: &Call,
+    Path(RuleId(id)): Path<RuleId>,
+    Json(body): Json<CommunicationRuleChanges>,
+) -> Result<Done> {
     let own = call.service.domain();
     let changes = Changes {
         action: body.action.map(action),
@@ -77,39 +135,56 @@ pub(crate) async fn update(call: Call) -> Result<Response> {
         index: body.position.map(index),
     };
     if changes == Changes::default() {
-        return Err(ApiError::illegal("Name at least one field to change", ""));
+        return Err(IllegalArgument.with("Name at least one field to change", ""));
     }
     let rules = &call.service.communication_rules;
-    let updated = rules.update(&call.caller, id(&call)?, changes).await;
-    updated.map_err(map_error)?;
-    Ok(DONE)
+    rules.update(&call.caller, id, changes).await?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/communication-rules/{rule}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
+/// Delete a communication rule.
+///
+/// Only administrators can delete a rule; no scope is enough.
+///
+/// # Errors
+/// - `CommunicationRuleNotFound`
+#[endpoint(DELETE "/hearth/v1/communication-rules/{rule}", COMMUNICATION_RULES, version(item))]
+async fn delete(call: &Call, Path(RuleId(id)): Path<RuleId>) -> Result<Done> {
     let rules = &call.service.communication_rules;
-    let deleted = rules.delete(&call.caller, id(&call)?).await;
-    deleted.map_err(map_error)?;
-    Ok(DONE)
+    rules.delete(&call.caller, id).await?;
+    Ok(Done)
 }
 
-/// `GET /hearth/v1/communication-rules/check`
-pub(crate) async fn check(call: Call) -> Result<Response> {
-    call.query.allow_only(&["from", "to"])?;
-    let (Some(from), Some(to)) = (call.query.get("from"), call.query.get("to")) else {
+#[derive(Parameters)]
+struct Parties {
+    /// The sender, by name or by JID. Required.
+    from: Option<String>,
+    /// The recipient, by name or by JID. Required.
+    to: Option<String>,
+}
+
+/// Check whether one user may contact another.
+///
+/// Answers whether `from` may contact `to`, and by which rule. Blocklists and the settings of rooms are not considered.
+///
+/// # Errors
+/// - `IllegalArgument`: a parameter is missing, unknown or invalid.
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/communication-rules/check", COMMUNICATION_RULES, strict_names)]
+async fn check(call: &Call, Query(parties): Query<Parties>) -> Result<Json<CommunicationCheck>> {
+    let (Some(from), Some(to)) = (&parties.from, &parties.to) else {
         let message = "from and to are required, each a username or a JID";
-        return Err(ApiError::illegal(message, ""));
+        return Err(IllegalArgument.with(message, ""));
     };
     let state = call.state().await?;
-    let answer = explain(&state, call.service.domain(), from, to).map_err(map_error)?;
-    let body = CommunicationCheck {
+    let answer = explain(&state, call.service.domain(), from, to)?;
+    Ok(Json(CommunicationCheck {
         from: answer.from.to_string(),
         to: answer.to.to_string(),
         allowed: answer.is_allowed,
         rule: answer.rule,
         reason: answer.reason,
-    };
-    Ok(Response::json(StatusCode::OK, &body))
+    }))
 }
 
 fn rule(body: CommunicationRuleRequest, own: &Domain) -> Result<Rule> {
@@ -130,28 +205,9 @@ fn action(action: RuleAction) -> Action {
 }
 
 fn party(text: &str, own: &Domain) -> Result<Party> {
-    parse_party(text, own).map_err(|invalid| ApiError::illegal(invalid.to_string(), text))
+    parse_party(text, own).map_err(|invalid| IllegalArgument.with(invalid.to_string(), text))
 }
 
 fn index(position: NonZeroUsize) -> usize {
     position.get() - 1
-}
-
-fn id(call: &Call) -> Result<u64> {
-    call.param(0).parse().map_err(|_| not_found(call.param(0)))
-}
-
-fn not_found(id: &str) -> ApiError {
-    let message = "There is no such communication rule";
-    ApiError::not_found("CommunicationRuleNotFoundException", message, id)
-}
-
-fn map_error(error: ServiceError) -> ApiError {
-    match error {
-        ServiceError::Refused(Refusal::CommunicationRuleNotFound(id)) => not_found(&id.to_string()),
-        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
-            ApiError::conflict("TooManyException", refusal.to_string(), "rules")
-        }
-        error => chat_error(error),
-    }
 }

@@ -4,46 +4,77 @@ use hearth_state::State;
 use hearth_state::devices::Device;
 use uuid::Uuid;
 
-use super::users::{local_user, not_found, unknown_user};
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::devices as body;
 use crate::bodies::devices::Devices;
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/users/{username}/devices`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let (state, name) = (call.state().await?, local_user(&call, unknown_user)?);
-    if !state.users.contains(&name) {
-        return Err(unknown_user(call.param(0)));
+struct DeviceId(Uuid);
+
+impl Segment for DeviceId {
+    const PARAMETER: Parameter = Parameter::text("id", "The `id` of a device")
+        .example("d4565fa7-4d72-4749-b3d3-740edbf87770");
+
+    fn parse(text: &str, _: &Call) -> Result<Self> {
+        let id = Uuid::try_parse(text).map(Self);
+        id.map_err(|_| IllegalArgument.with("This is not the id of a device", text))
     }
-    let devices = state.devices.of(&name).iter();
-    let devices = devices.map(|one| entity(&state, &name, one)).collect();
-    Ok(Response::json_list(Devices { devices }))
 }
 
-/// `DELETE /hearth/v1/users/{username}/devices`
-pub(crate) async fn revoke_all(call: Call) -> Result<Response> {
-    revoke(&call, None).await
+/// List the devices of a user.
+///
+/// Lists the devices that the user's clients have identified. `software` and `name` are reported by the client and may
+/// be null. `tokenUntil` is the expiry of the device's login token, which each use extends, or null if the device needs
+/// the password. `session` is the full JID while the device is connected.
+///
+/// ```json
+/// {"devices": [{"id": "d4565fa7-4d72-4749-b3d3-740edbf87770", "software": "Gajim", "name": "laptop", "firstLogin": "2026-01-01T08:00:00.000Z", "lastLogin": "2026-01-08T07:58:12.000Z", "tokenUntil": "2026-02-07T07:58:12.000Z", "session": "mira@example.org/Gajim/7k2mq4x5"}]}
+/// ```
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/users/{username}/devices", DEVICES, key("id"))]
+async fn list(call: &Call, Path(user): Path<LocalUser>) -> Result<JsonListing<Devices>> {
+    let state = call.state().await?;
+    user.find(&state)?;
+    let devices = state.devices.of(&user.name).iter();
+    let devices = devices.map(|one| entity(&state, &user.name, one)).collect();
+    Ok(JsonListing(Devices { devices }))
 }
 
-/// `DELETE /hearth/v1/users/{username}/devices/{id}`
-pub(crate) async fn revoke_one(call: Call) -> Result<Response> {
-    let raw_id = call.param(1);
-    let id = Uuid::try_parse(raw_id);
-    let id = id.map_err(|_| ApiError::illegal("This is not the id of a device", raw_id))?;
-    revoke(&call, Some(id)).await
+/// Revoke all devices of a user and close their sessions.
+///
+/// The devices' sessions are closed, and they must log in with the password again. A password change also revokes the
+/// tokens, but does not close sessions.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(DELETE "/hearth/v1/users/{username}/devices", DEVICES)]
+async fn revoke_all(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    revoke(call, user, None).await
 }
 
-async fn revoke(call: &Call, device: Option<Uuid>) -> Result<Response> {
-    let name = local_user(call, unknown_user)?;
-    let revoked = call
-        .service
-        .devices
-        .revoke_devices(&call.caller, name, device)
-        .await;
-    revoked.map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
-    Ok(DONE)
+/// Revoke a device of a user and close its session.
+///
+/// Succeeds even if the device does not exist.
+///
+/// # Errors
+/// - `IllegalArgument`, `This is not the id of a device`
+/// - `UserNotFound`
+#[endpoint(DELETE "/hearth/v1/users/{username}/devices/{id}", DEVICES)]
+async fn revoke_one(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Path(DeviceId(id)): Path<DeviceId>,
+) -> Result<Done> {
+    revoke(call, user, Some(id)).await
+}
+
+async fn revoke(call: &Call, user: LocalUser, id: Option<Uuid>) -> Result<Done> {
+    let devices = &call.service.devices;
+    let revoked = devices.revoke_devices(&call.caller, user.name.clone(), id);
+    revoked.await.reword(user.missing())?;
+    Ok(Done)
 }
 
 fn entity(state: &State, username: &str, device: &Device) -> body::Device {

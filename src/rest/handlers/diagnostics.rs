@@ -1,13 +1,19 @@
 //! Diagnostics for bug reports.
 
-use actix_web::http::StatusCode;
-
+use super::prelude::*;
 use crate::bodies::diagnostics::{ClusterDiagnostics, NodeDiagnostics};
-use crate::request::error::Result;
-use crate::request::{Call, Response};
 
-/// `GET /hearth/v1/cluster/diagnostics`
-pub(crate) async fn read(call: Call) -> Result<Response> {
+/// Collect diagnostics from all nodes for a bug report.
+///
+/// Used by `hearth cluster report`. Returns the system properties, and each node's effective configuration, metrics,
+/// recent warnings and system facts. This endpoint works without a quorum. A node that is down or does not respond
+/// within five seconds has only an `id` and an `error`.
+///
+/// Secrets are replaced by `***`, even if `rest.mask_secrets` is off. So are the values of properties that Hearth does
+/// not know, and the credentials, paths and queries of URLs. The response can contain personal data, such as usernames
+/// and IP addresses.
+#[endpoint(GET "/hearth/v1/cluster/diagnostics", DIAGNOSTICS)]
+async fn read(call: &Call) -> Result<Json<ClusterDiagnostics>> {
     let diagnostics = call.service.cluster.diagnostics().await?;
     let nodes = diagnostics.nodes.into_iter().map(|(id, node)| match node {
         Ok(node) => NodeDiagnostics {
@@ -24,9 +30,8 @@ pub(crate) async fn read(call: Call) -> Result<Response> {
             ..NodeDiagnostics::default()
         },
     });
-    let body = ClusterDiagnostics {
+    Ok(Json(ClusterDiagnostics {
         nodes: nodes.collect(),
         properties: diagnostics.properties,
-    };
-    Ok(Response::json(StatusCode::OK, &body))
+    }))
 }

@@ -1,30 +1,59 @@
 //! LDAP directory check and sync, in JSON: `/hearth/v1/directory`.
 
-use actix_web::http::StatusCode;
+use hearth_service::ldap::Summary;
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 
+use super::prelude::*;
 use crate::bodies::directory::{DirectoryCheck, DirectoryLogin};
-use crate::request::error::Result;
-use crate::request::{Call, Response};
 
-/// `POST /hearth/v1/directory/check`
-pub(crate) async fn check(call: Call) -> Result<Response> {
-    let login: Option<DirectoryLogin> = match call.body.is_empty() {
-        true => None,
-        false => call.read_json()?,
-    };
+/// Test the LDAP directory settings step by step.
+///
+/// Tests the configuration and stops at the first step that fails. Without a body, the test login is skipped. `says`
+/// describes the problem and how to fix it.
+///
+/// ```json
+/// {"username": "mira", "password": "correct horse"}
+/// ```
+#[endpoint(POST "/hearth/v1/directory/check", DIRECTORY, no_dry_run)]
+async fn check(
+    call: &Call,
+    NullableJson(login): NullableJson<DirectoryLogin>,
+) -> Result<Json<DirectoryCheck>> {
     let login = login.map(|login| (login.username, login.password));
     let check = call.service.ldap.check(&call.caller, login).await?;
-    let response = DirectoryCheck {
-        good: check.passed(),
-        check,
-    };
-    Ok(Response::json(StatusCode::OK, &response))
+    let good = check.passed();
+    Ok(Json(DirectoryCheck { good, check }))
 }
 
-/// `POST /hearth/v1/directory/renewal`
-pub(crate) async fn sync(call: Call) -> Result<Response> {
-    let is_confirmed = call.query.flag("confirm");
-    let running = call.service.ldap.sync(Some(&call.caller), is_confirmed);
-    let summary = call.deadline.extend_during(running).await?;
-    Ok(Response::json(StatusCode::OK, &summary))
+#[derive(Parameters)]
+struct SyncOptions {
+    /// Proceed even if many users or groups are missing or renamed in the directory.
+    confirm: Flag,
+}
+
+/// Sync users and groups from the LDAP directory now.
+///
+/// The leader also runs this sync every `ldap.renewal.minutes`. Returns how many users and groups were added, changed
+/// and removed. `held` describes changes that were held back because too many users or groups are missing or renamed at
+/// once; `confirm=true` applies them. `renamed` and `renamedGroups` count the renames. `warnings` reports users without
+/// a permanent id or a readable `userAccountControl`, computer accounts, and referrals.
+#[endpoint(POST "/hearth/v1/directory/renewal", DIRECTORY, no_dry_run)]
+async fn sync(
+    call: &Call,
+    Query(SyncOptions { confirm }): Query<SyncOptions>,
+) -> Result<Json<Summary>> {
+    let running = call.service.ldap.sync(Some(&call.caller), confirm.0);
+    Ok(Json(call.deadline.extend_during(running).await?))
+}
+
+/// Like [`OptionalJson`], but `null` also counts as no body.
+pub(super) struct NullableJson<T>(pub Option<T>);
+
+impl<T: DeserializeOwned + JsonSchema> Extract for NullableJson<T> {
+    const INPUTS: &[Input] = OptionalJson::<T>::INPUTS;
+
+    fn extract(call: &Call) -> Result<Self> {
+        OptionalJson::<Option<T>>::extract(call).map(|body| Self(body.0.flatten()))
+    }
 }

@@ -2,84 +2,160 @@
 
 use std::net::SocketAddr;
 
-use actix_web::http::StatusCode;
 use hearth_base::jid::Domain;
-use hearth_service::ServiceError;
 use hearth_service::federation::{CheckedStep, LinkReport, link_reports};
-use hearth_state::Refusal;
 use hearth_state::federation::{LinkState, Policy, Rule};
 
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::federation::{
     FederationCheck, FederationCheckRequest, FederationCheckStep, FederationLink,
     FederationLinkError, FederationLinkState, FederationLinks, FederationPolicy, FederationRule,
     FederationRuleRequest, FederationRules,
 };
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/federation/domains`
-pub(crate) async fn list_rules(call: Call) -> Result<Response> {
+text_segment! {
+    /// The domain of another server
+    Peer = "domain", example "partner.example"
+}
+
+fn item(Path(peer): Path<Peer>) -> Option<Item> {
+    Domain::parse(&peer).ok().map(Item::FederationRule)
+}
+
+/// List the federation rules.
+///
+/// Sorted by domain.
+#[endpoint(GET "/hearth/v1/federation/domains", FEDERATION, key("domain"))]
+async fn list_rules(call: &Call) -> Result<JsonListing<FederationRules>> {
     let state = call.state().await?;
     let rules = state.federation.rules();
     let domains = rules.map(|(domain, one)| rule(domain, *one)).collect();
-    Ok(Response::json_list(FederationRules { domains }))
+    Ok(JsonListing(FederationRules { domains }))
 }
 
-/// `GET /hearth/v1/federation/domains/{domain}`
-pub(crate) async fn get_rule(call: Call) -> Result<Response> {
-    let (name, state) = (call.param(0), call.state().await?);
-    let domain = Domain::parse(name).map_err(|_| not_found(name))?;
+/// Read the rule for a domain.
+///
+/// Returns the rule that was set for exactly this domain, not one that it inherits from a parent domain.
+///
+/// # Errors
+/// - `FederationRuleNotFound`
+#[endpoint(GET "/hearth/v1/federation/domains/{domain}", FEDERATION, version(item))]
+async fn get_rule(call: &Call, Path(Peer(name)): Path<Peer>) -> Result<Json<FederationRule>> {
+    let state = call.state().await?;
+    let domain = Domain::parse(&name).map_err(|_| FederationRuleNotFound.about(&name))?;
     let found = state.federation.rule(&domain);
-    let found = found.ok_or_else(|| not_found(name))?;
-    Ok(Response::json(StatusCode::OK, &rule(&domain, *found)))
+    let found = found.ok_or_else(|| FederationRuleNotFound.about(&name))?;
+    Ok(Json(rule(&domain, *found)))
 }
 
-/// `PUT /hearth/v1/federation/domains/{domain}`
-pub(crate) async fn set_rule(call: Call) -> Result<Response> {
-    let (name, FederationRuleRequest { policy, dialback }) = (call.param(0), call.read_json()?);
+/// Allow or deny a domain.
+///
+/// Creates or replaces the rule. It covers the subdomains of the domain, and the most specific rule applies. With the
+/// policy `push`, only IQ requests go out and only their responses come in, which is enough for a push service
+/// (XEP-0357).
+///
+/// `dialback: true` accepts the peer without a valid certificate, on the evidence of DNS (XEP-0220). The connection is
+/// still encrypted.
+///
+/// ```json
+/// {"policy": "allow", "dialback": false}
+/// ```
+///
+/// # Errors
+/// - `IllegalArgument`, with the reason in the message. Wildcards are not accepted.
+/// - `DomainInUse`
+/// - `TooMany`: there are 10,000 rules already.
+#[endpoint(PUT "/hearth/v1/federation/domains/{domain}", FEDERATION, version(item))]
+async fn set_rule(
+    call: &Call,
+    Path(Peer(name)): Path<Peer>,
+    Json(FederationRuleRequest { policy, dialback }): Json<FederationRuleRequest>,
+) -> Result<Done> {
     let policy = match policy {
         FederationPolicy::Allow => Policy::Allow,
         FederationPolicy::Deny => Policy::Deny,
         FederationPolicy::Push => Policy::Push,
     };
     let federation = &call.service.federation;
-    let set = federation.set_rule(&call.caller, name, Rule { policy, dialback });
-    set.await.map_err(|error| map_error(error, name))?;
-    Ok(DONE)
+    let set = federation.set_rule(&call.caller, &name, Rule { policy, dialback });
+    set.await.reword(|error| match error {
+        ServiceError::Refused(Refusal::DomainInUse(domain)) => {
+            let message = "The domain belongs to a component or to a service of this server";
+            Some(DomainInUse.with(message, domain))
+        }
+        _ => None,
+    })?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/federation/domains/{domain}`
-pub(crate) async fn delete_rule(call: Call) -> Result<Response> {
-    let name = call.param(0);
-    let deleted = call.service.federation.delete_rule(&call.caller, name);
-    deleted.await.map_err(|error| map_error(error, name))?;
-    Ok(DONE)
+/// Delete the rule for a domain.
+///
+/// The rule of a parent domain then applies, or else `xmpp.server.permission`.
+///
+/// # Errors
+/// - `FederationRuleNotFound`
+#[endpoint(DELETE "/hearth/v1/federation/domains/{domain}", FEDERATION, version(item))]
+async fn delete_rule(call: &Call, Path(Peer(name)): Path<Peer>) -> Result<Done> {
+    let deleted = call.service.federation.delete_rule(&call.caller, &name);
+    deleted.await.reword(|error| match error {
+        ServiceError::Refused(Refusal::FederationRuleNotFound(_)) => {
+            Some(FederationRuleNotFound.about(&name))
+        }
+        _ => None,
+    })?;
+    Ok(Done)
 }
 
-/// `GET /hearth/v1/federation/links`
-pub(crate) async fn list_links(call: Call) -> Result<Response> {
+/// List the links to other servers.
+///
+/// A link is the outgoing connection from one of our domains to one of theirs, so a chat service has links of its own.
+/// One gateway owns all links, and every node gives the same answer. The list has the links with a queue, and the 2,000
+/// that changed their state last.
+///
+/// Stanzas stay queued until the peer confirms them. After `xmpp.server.queue.seconds` they are returned to their
+/// senders.
+#[endpoint(GET "/hearth/v1/federation/links", FEDERATION, key("domain"), duplicate_keys)]
+async fn list_links(call: &Call) -> Result<JsonListing<FederationLinks>> {
     let state = call.state().await?;
     let links = link_reports(&state).into_iter().map(link).collect();
-    Ok(Response::json_list(FederationLinks { links }))
+    Ok(JsonListing(FederationLinks { links }))
 }
 
-/// `POST /hearth/v1/federation/checks`
-pub(crate) async fn check(call: Call) -> Result<Response> {
-    let FederationCheckRequest { domain } = call.read_json()?;
+/// Test the connection to another server step by step.
+///
+/// Opens a new connection from the node that gets the request, and reports each step up to the first that fails:
+///
+/// - `configuration`: this node is a gateway.
+/// - `policy`: the rules allow the domain.
+/// - `dns`, `tcp`, `tls`: the peer is found, accepts a connection, and encrypts it.
+/// - `certificate`: its certificate is valid for the domain, or the rule permits dialback.
+/// - `authentication`: the peer accepts us.
+/// - `return`: it connects back with the answer to a ping.
+///
+/// A failed check also has the status 200, with `ok` false. **A check can take 25 seconds.** That does not count
+/// towards the request timeout, but your client and a reverse proxy must wait long enough.
+///
+/// ```json
+/// {"domain": "partner.example"}
+/// ```
+#[endpoint(POST "/hearth/v1/federation/checks", FEDERATION, no_dry_run)]
+async fn check(
+    call: &Call,
+    Json(FederationCheckRequest { domain }): Json<FederationCheckRequest>,
+) -> Result<Json<FederationCheck>> {
     let running = call.service.federation.check(&domain);
     let steps = call.deadline.extend_during(running).await?;
     let step = |checked: CheckedStep| FederationCheckStep {
-        step: checked.step.name(),
+        step: checked.step.name().to_owned(),
         ok: checked.is_ok,
         message: checked.message,
     };
-    let check = FederationCheck {
+    Ok(Json(FederationCheck {
         domain,
         ok: steps.iter().all(|step| step.is_ok),
         steps: steps.into_iter().map(step).collect(),
-    };
-    Ok(Response::json(StatusCode::OK, &check))
+    }))
 }
 
 fn rule(domain: &Domain, Rule { policy, dialback }: Rule) -> FederationRule {
@@ -132,24 +208,4 @@ fn link(report: LinkReport) -> FederationLink {
             ..idle
         },
     }
-}
-
-fn not_found(name: &str) -> ApiError {
-    let message = "There is no federation rule for this domain";
-    ApiError::not_found("FederationRuleNotFoundException", message, name)
-}
-
-fn map_error(error: ServiceError, name: &str) -> ApiError {
-    map(error, |error| match error {
-        ServiceError::Refused(Refusal::FederationRuleNotFound(_)) => Some(not_found(name)),
-        ServiceError::Refused(Refusal::DomainInUse(domain)) => {
-            let message = "The domain belongs to a component or to a service of this server";
-            Some(ApiError::conflict("DomainInUseException", message, domain))
-        }
-        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
-            let message = refusal.to_string();
-            Some(ApiError::conflict("TooManyException", message, "domains"))
-        }
-        _ => None,
-    })
 }

@@ -4,98 +4,136 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use actix_web::error::PayloadError;
-use actix_web::http::StatusCode;
+use actix_web::web::Payload;
 use futures_util::StreamExt;
-use hearth_service::ServiceError;
 use hearth_service::files::{ReceiveError, SlotError, StoreFileError, UploadError, list_files};
-use hearth_state::Refusal;
 use hearth_state::files::{File, FileRefusal};
 
-use super::chat::chat_error;
+use super::prelude::*;
 use crate::bodies::chat::FileLink;
 use crate::entities::{Date, UploadedFile, UploadedFiles};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response, listing};
 
-/// `GET /hearth/v1/files`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let state = call.state().await?;
-    let (user, search) = (call.query.get("username"), call.query.get("search"));
-    let by_size = call.query.flag("largest");
-    let mut files = list_files(&state, user, search.unwrap_or_default(), by_size);
-    if call.query.flag("unavailable") {
-        call.service
-            .files
-            .retain_unavailable(&state, &mut files)
-            .await;
-    }
-    let files = files
-        .into_iter()
-        .map(|(number, file)| entity(number, &file));
-    Ok(listing::items::<UploadedFiles>(call.accept, files))
+#[derive(Parameters)]
+struct Filter {
+    /// Only the files of this user.
+    username: Option<String>,
+    /// Only files with this text in their names.
+    search: String,
+    /// Sort by size, largest first, instead of by date.
+    largest: Flag,
+    /// Only files that no reachable node stores.
+    unavailable: Flag,
 }
 
-/// `POST /hearth/v1/files`
-pub(crate) async fn upload(mut call: Call) -> Result<Response> {
-    call.query.allow_only(&["name", "from"])?;
-    let (payload, file) = call
-        .upload
-        .take()
-        .zip(call.file.take())
-        .ok_or_else(|| ApiError::plain(StatusCode::LENGTH_REQUIRED, &call.path))?;
-    let (service, name) = (&call.service, call.query.get("name").unwrap_or_default());
-    let owner = service
-        .messages
-        .sender(&call.caller, call.query.get("from"))
-        .map_err(chat_error)?;
-    let chunks = payload.inspect(|_| call.deadline.extend());
-    let uploaded = service.files.upload(
-        &call.caller,
-        &owner,
-        (name, file.size, file.media_type.as_deref()),
-        chunks,
-    );
-    let url = uploaded.await.map_err(|error| upload_error(error, name))?;
-    Ok(Response::json(StatusCode::CREATED, &FileLink { url }))
+/// List uploaded files.
+#[endpoint(GET "/hearth/v1/files", FILES, key("id"))]
+async fn list(call: &Call, Query(filter): Query<Filter>) -> Result<Listing<UploadedFiles>> {
+    let (state, user) = (call.state().await?, filter.username.as_deref());
+    let mut found = list_files(&state, user, &filter.search, filter.largest.0);
+    if filter.unavailable.0 {
+        let files = &call.service.files;
+        files.retain_unavailable(&state, &mut found).await;
+    }
+    let files = found.into_iter().map(|(id, file)| entity(id, &file));
+    Ok(listing::items(call.accept, files))
+}
+
+#[derive(Parameters)]
+struct NewFile {
+    /// The name of the file.
+    name: String,
+    /// Its owner; the default is the API key's account, or the server.
+    from: Option<String>,
+}
+
+/// A streamed body of a known size.
+struct Content {
+    chunks: Payload,
+    size: u64,
+    media_type: Option<String>,
+}
+
+impl Extract for Content {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::File)];
+
+    fn extract(call: &Call) -> Result<Self> {
+        let body = call.upload.take().zip(call.file.as_ref());
+        let (chunks, headers) = body.ok_or_else(|| LengthRequired.about(&call.path))?;
+        Ok(Self {
+            chunks,
+            size: headers.size,
+            media_type: headers.media_type.clone(),
+        })
+    }
+}
+
+/// Upload a file.
+///
+/// Stores the request's body as a file, on a quorum, and returns its URL for the `attachments` of a message.
+/// `Content-Type` is the file's media type. With an `Idempotency-Key`, a retry gets the same URL.
+///
+/// # Errors
+/// - `IllegalArgument`: `name` is missing or invalid, or the file is empty.
+/// - `UserNotFound`: there is no such user as `from`.
+/// - `NotAllowed`: uploads are turned off, a quota is exhausted, or the user is locked out.
+/// - `LengthRequired`
+/// - `PayloadTooLarge`: the file is larger than the upload limit.
+#[endpoint(POST "/hearth/v1/files", CHAT, no_dry_run, strict_names)]
+async fn upload(
+    call: &Call,
+    Query(NewFile { name, from }): Query<NewFile>,
+    content: Content,
+) -> Result<Created<Json<FileLink>>> {
+    let service = &call.service;
+    let owner = service.messages.sender(&call.caller, from.as_deref())?;
+    let file = (name.as_str(), content.size, content.media_type.as_deref());
+    let chunks = content.chunks.inspect(|_| call.deadline.extend());
+    let uploaded = service.files.upload(&call.caller, &owner, file, chunks);
+    let url = uploaded.await.map_err(|error| upload_error(error, &name))?;
+    Ok(Created(Json(FileLink { url })))
 }
 
 fn upload_error(error: UploadError<PayloadError>, name: &str) -> ApiError {
     let message = error.to_string();
     match error {
-        UploadError::Slot(SlotError::TooLarge(_)) => ApiError::new(
-            StatusCode::PAYLOAD_TOO_LARGE,
-            "PayloadTooLargeException",
-            message,
-            name,
-        ),
+        UploadError::Slot(SlotError::TooLarge(_)) => PayloadTooLarge.with(message, name),
         UploadError::Slot(SlotError::Name | SlotError::Empty)
         | UploadError::Storage(StoreFileError::NotReceived(
             ReceiveError::TooLong | ReceiveError::Truncated | ReceiveError::Stream(_),
-        )) => ApiError::illegal(message, name),
+        )) => IllegalArgument.with(message, name),
         UploadError::Slot(SlotError::Full(
             FileRefusal::Full | FileRefusal::DailyQuotaExceeded(_),
             _,
         ))
-        | UploadError::Disabled => ApiError::conflict("NotAllowedException", message, name),
-        UploadError::Refused(error) => chat_error(error),
+        | UploadError::Disabled => NotAllowed.with(message, name),
+        UploadError::Refused(error) => error.into(),
         UploadError::Slot(_) | UploadError::Busy | UploadError::Storage(_) => {
             ServiceError::Temporary(message).into()
         }
     }
 }
 
-/// `DELETE /hearth/v1/files/{file}`
-pub(crate) async fn remove(call: Call) -> Result<Response> {
-    let id = call.param(0);
-    let absent = || ApiError::not_found("FileNotFoundException", "There is no such file", id);
-    let number = id.parse().map_err(|_| absent())?;
-    let removed = call.service.files.remove_file(&call.caller, number).await;
-    removed.map_err(|error| {
-        map(error, |error| {
-            matches!(error, ServiceError::Refused(Refusal::FileNotFound(_))).then(absent)
-        })
-    })?;
-    Ok(DONE)
+struct FileId(u64);
+
+impl Segment for FileId {
+    const PARAMETER: Parameter =
+        Parameter::text("file", "The `id` of an uploaded file").example("4711");
+
+    fn parse(text: &str, _: &Call) -> Result<Self> {
+        text.parse().map(Self).map_err(|_| FileNotFound.about(text))
+    }
+}
+
+/// Remove an uploaded file.
+///
+/// The download URL stops working, including in old messages. The content is deleted a few minutes later.
+///
+/// # Errors
+/// - `FileNotFound`
+#[endpoint(DELETE "/hearth/v1/files/{file}", FILES)]
+async fn remove(call: &Call, Path(FileId(id)): Path<FileId>) -> Result<Done> {
+    call.service.files.remove_file(&call.caller, id).await?;
+    Ok(Done)
 }
 
 fn entity(number: u64, file: &Arc<File>) -> UploadedFile<'static> {

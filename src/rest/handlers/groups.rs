@@ -1,267 +1,316 @@
 //! Groups and the groups of a user.
 
-use actix_web::http::StatusCode;
+use hearth_base::jid::BareJid;
 use hearth_base::userref::PathUser;
+use hearth_service::Invalid;
 use hearth_service::groups::GroupInput;
-use hearth_service::{Invalid, ServiceError};
-use hearth_state::Refusal;
 use hearth_state::groups::{Group, Role, Sharing};
 
-use super::users::unknown_user;
+use super::prelude::*;
 use crate::entities::{Group as Entity, Groups, UserGroups};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{CREATED, Call, DONE, Response, listing};
 
-const CREATE: &str = "Could not create new group";
-const UPDATE: &str = "Could not update new group";
-const ADD: &str = "Could not add user to groups";
-const REMOVE: &str = "Could not remove user from groups";
+const CREATE_FAILED: &str = "Could not create new group";
+const UPDATE_FAILED: &str = "Could not update new group";
+const ADD_FAILED: &str = "Could not add user to groups";
+const REMOVE_FAILED: &str = "Could not remove user from groups";
 /// The `resource` of an error when the group's name is unknown.
 const UNNAMED_RESOURCE: &str = "groups";
 
-/// `GET /groups`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+text_segment! {
+    /// A group; letter case matters
+    pub(super) GroupName = "groupName", example "Night Shift"
+}
+
+pub(super) fn item(Path(name): Path<GroupName>) -> Item {
+    Item::Group(name.0)
+}
+
+/// The JID of a local user.
+struct Member(BareJid);
+
+impl Segment for Member {
+    const PARAMETER: Parameter = LocalUser::PARAMETER;
+
+    fn parse(text: &str, call: &Call) -> Result<Self> {
+        Ok(Self(call.service.jid(&LocalUser::parse(text, call)?.name)))
+    }
+}
+
+fn memberships(Path(Member(jid)): Path<Member>) -> Item {
+    Item::Memberships(jid)
+}
+
+/// List groups.
+///
+/// Sorted by name. Members and admins are not included.
+#[endpoint(GET "/plugins/restapi/v1/groups", GROUPS, key("name"))]
+async fn list(call: &Call) -> Result<Listing<Groups>> {
     let state = call.state().await?;
-    Ok(listing::records::<Groups, _>(
-        call.accept,
-        move |after, chunk| {
-            chunk.fill(state.groups.after(after), |name, group| {
-                Some(summary(name, group))
-            })
-        },
-    ))
+    Ok(listing::records(call.accept, move |after, chunk| {
+        chunk.fill(state.groups.after(after), |name, group| {
+            Some(summary(name, group))
+        })
+    }))
 }
 
-/// `GET /groups/{groupName}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
+/// Read a group.
+///
+/// # Errors
+/// - `GroupNotFound`
+#[endpoint(GET "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item))]
+async fn get(call: &Call, Path(name): Path<GroupName>) -> Result<Encoded<Entity>> {
     let state = call.state().await?;
-    let name = call.param(0);
-    let group = state.groups.get(name).ok_or_else(|| unknown_group(name))?;
-    Ok(call.entity(&full_entity(name, group)))
+    let group = state.groups.get(&name);
+    let group = group.ok_or_else(|| GroupNotFound.about(&*name))?;
+    Ok(call.encode(&full_entity(&name, group)))
 }
 
-/// `POST /groups`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    create_one(&call, call.read()?, None).await
+/// Create a group.
+///
+/// Only `name` is required. Give members and admins as JIDs, or as usernames for local users. A user in both lists
+/// becomes an admin. The members of a **shared** group appear in each other's rosters.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not create new group`: the name is missing, blank or too long, or has a control
+///   character.
+/// - `IllegalArgument`, `Cannot parse a member value as a JID: …`, or `Cannot parse a admin value as a JID: …`.
+/// - `GroupExists`, `Could not create a group`
+/// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
+#[endpoint(POST "/plugins/restapi/v1/groups", GROUPS)]
+async fn create(call: &Call, Body(group): Body<Entity>) -> Result<Created> {
+    create_one(call, group, None).await
 }
 
-pub(crate) async fn create_one(
+pub(super) async fn create_one(
     call: &Call,
     group: Option<Entity>,
     sharing: Option<Sharing>,
-) -> Result<Response> {
-    let nameless = || ApiError::illegal(CREATE, UNNAMED_RESOURCE);
-    let group = group.ok_or_else(nameless)?;
-    let name = group.name.clone().ok_or_else(nameless)?;
-    let definition = GroupInput {
-        admins: Some(group.admins.unwrap_or_default()),
-        members: Some(group.members.unwrap_or_default()),
-        sharing,
-        ..described(group.description, group.shared)
-    };
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::GroupExists(_)) => Some(ApiError::conflict(
-            "GroupAlreadyExistsException",
-            "Could not create a group",
-            &name,
-        )),
-        error => not_found_error(error).or_else(|| validation_error(error, CREATE, &name)),
-    };
-    call.service
-        .groups
-        .create_group(&call.caller, name.clone(), definition)
-        .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(CREATED)
+) -> Result<Created> {
+    let mut group = group.unwrap_or_default();
+    let name = group.name.take();
+    let name = name.ok_or_else(|| IllegalArgument.with(CREATE_FAILED, UNNAMED_RESOURCE))?;
+    group.admins.get_or_insert_default();
+    group.members.get_or_insert_default();
+    let groups = &call.service.groups;
+    let created = groups.create_group(&call.caller, name.clone(), input(group, sharing));
+    created.await.reword(|error| match error {
+        ServiceError::Refused(Refusal::GroupExists(_)) => Some(GroupExists.about(&name)),
+        _ => validation_error(error, CREATE_FAILED, &name),
+    })?;
+    Ok(Created(Done))
 }
 
-/// `PUT /groups/{groupName}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    update_one(&call, call.read()?, None).await
-}
-
-pub(crate) async fn update_one(
+/// Change a group.
+///
+/// **Always replaces `description` and `shared`:** omitting them removes the description and turns sharing off.
+/// `admins` and `members` are replaced if they are present. This endpoint cannot rename a group.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not update new group`: there is no body, the name is empty, or a value is too long.
+/// - `IllegalArgument`, `Could not update the group. The group name is different to the payload group name.`
+/// - `IllegalArgument`, `Cannot parse a member value as a JID: …`, or `Cannot parse a admin value as a JID: …`.
+/// - `GroupNotFound`
+/// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
+#[endpoint(PUT "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item))]
+async fn update(
     call: &Call,
+    Path(name): Path<GroupName>,
+    Body(group): Body<Entity>,
+) -> Result<Done> {
+    update_one(call, &name, group, None).await
+}
+
+pub(super) async fn update_one(
+    call: &Call,
+    name: &str,
     group: Option<Entity>,
     sharing: Option<Sharing>,
-) -> Result<Response> {
-    let nameless = || ApiError::illegal(UPDATE, UNNAMED_RESOURCE);
+) -> Result<Done> {
+    let nameless = || IllegalArgument.with(UPDATE_FAILED, UNNAMED_RESOURCE);
     let group = group.ok_or_else(nameless)?;
-    let name = call.param(0);
     match group.name.as_deref() {
         Some("") => return Err(nameless()),
         Some(other) if other != name => {
             let message = "Could not update the group. The group name is different to the payload group name.";
-            return Err(ApiError::illegal(message, format!("{name} != {other}")));
+            return Err(IllegalArgument.with(message, format!("{name} != {other}")));
         }
         _ => {}
     }
-    let definition = GroupInput {
-        admins: group.admins,
-        members: group.members,
-        sharing,
-        ..described(group.description, group.shared)
-    };
-    let map_error = |error: &ServiceError| {
-        not_found_error(error).or_else(|| validation_error(error, UPDATE, name))
-    };
-    call.service
-        .groups
-        .update_group(&call.caller, name.into(), definition)
+    let groups = &call.service.groups;
+    let updated = groups.update_group(&call.caller, name.into(), input(group, sharing));
+    updated
         .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(DONE)
+        .reword(|error| validation_error(error, UPDATE_FAILED, name))?;
+    Ok(Done)
 }
 
-/// `DELETE /groups/{groupName}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    call.service
-        .groups
-        .delete_group(&call.caller, call.param(0).into())
-        .await
-        .map_err(|error| map(error, not_found_error))?;
-    Ok(DONE)
+/// Delete a group.
+///
+/// The accounts are kept. Roster items that came only from this shared group are removed.
+///
+/// # Errors
+/// - `GroupNotFound`
+/// - `NotAllowed`: the LDAP directory manages the group.
+#[endpoint(DELETE "/plugins/restapi/v1/groups/{groupName}", GROUPS, version(item))]
+async fn delete(call: &Call, Path(name): Path<GroupName>) -> Result<Done> {
+    let groups = &call.service.groups;
+    groups.delete_group(&call.caller, name.0).await?;
+    Ok(Done)
 }
 
-/// `GET /users/{username}/groups`
-pub(crate) async fn of_user(call: Call) -> Result<Response> {
-    let raw_username = call.param(0);
-    let name = match &call.user {
-        PathUser::Local(name) => name,
-        PathUser::Remote => {
-            return Err(ApiError::new(
-                StatusCode::BAD_REQUEST,
-                "GroupNotFoundException",
-                "This service cannot be used for non-local users.",
-                raw_username,
-            ));
-        }
-        PathUser::Invalid => return Err(unknown_user(raw_username)),
-    };
-    let state = call.state().await?;
-    if !state.users.contains(name) {
-        return Err(unknown_user(if raw_username.contains('@') {
-            name
-        } else {
-            raw_username
-        }));
+/// List the groups of a user.
+///
+/// Lists the groups in which the user is a member or an admin, sorted by name.
+///
+/// # Errors
+/// - `InvalidGroup`
+/// - `UserNotFound`
+#[endpoint(GET "/plugins/restapi/v1/users/{username}/groups", MEMBERSHIPS, key(""), version(memberships))]
+async fn of_user(call: &Call, Path(path): Path<Username>) -> Result<Listing<UserGroups>> {
+    if matches!(path.user, PathUser::Remote) {
+        return Err(InvalidGroup.about(path.text));
     }
-    let jid = call.service.jid(name);
-    let groupnames = state.groups.of(&jid).map(ToString::to_string).collect();
-    Ok(listing::buffered::<UserGroups>(call.accept, groupnames))
+    let (LocalUser { name, text }, state) = (path.into_local()?, call.state().await?);
+    if !state.users.contains(&name) {
+        return Err(UserNotFound.about(if text.contains('@') { &*name } else { &*text }));
+    }
+    let jid = call.service.jid(&name);
+    let names = state.groups.of(&jid).map(ToString::to_string).collect();
+    Ok(listing::buffered(call.accept, names))
 }
 
-/// `POST /users/{username}/groups`
-pub(crate) async fn join_many(call: Call) -> Result<Response> {
-    let Some(groups) = call.read::<UserGroups>()? else {
-        return Ok(CREATED);
-    };
-    let groups = groups
-        .groupnames
-        .ok_or_else(|| ApiError::illegal(ADD, call.param(0)))?;
-    join(&call, groups).await
+/// Add a user to groups.
+///
+/// Missing groups are created, unshared and without admins. A group admin stays an admin. The user does not have to
+/// exist.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not add user to groups`: the list is missing, or the username is invalid.
+/// - `IllegalArgument`, `Could not create new group`: a name is blank or too long, or has a control character.
+/// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
+#[endpoint(POST "/plugins/restapi/v1/users/{username}/groups", MEMBERSHIPS, version(memberships))]
+async fn join_many(
+    call: &Call,
+    Path(user): Path<Username>,
+    Body(body): Body<UserGroups>,
+) -> Result<Created> {
+    match body.map(|body| body.groupnames) {
+        None => Ok(Created(Done)),
+        Some(None) => Err(IllegalArgument.with(ADD_FAILED, user.text)),
+        Some(Some(names)) => join(call, &user.text, names).await,
+    }
 }
 
-/// `POST /users/{username}/groups/{groupName}`
-pub(crate) async fn join_one(call: Call) -> Result<Response> {
-    join(&call, vec![call.param(1).to_owned()]).await
+/// Add a user to a group.
+///
+/// Works like `POST /users/{username}/groups`, for one group.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not add user to groups`: the username is invalid.
+/// - `IllegalArgument`, `Could not create new group`: the name is blank or too long, or has a control character.
+/// - `NotAllowed`, `The group has reached its member limit`: the limit is 100,000.
+#[endpoint(POST "/plugins/restapi/v1/users/{username}/groups/{groupName}", MEMBERSHIPS, version(item))]
+async fn join_one(
+    call: &Call,
+    Path(user): Path<Username>,
+    Path(name): Path<GroupName>,
+) -> Result<Created> {
+    join(call, &user.text, vec![name.0]).await
 }
 
-async fn join(call: &Call, groups: Vec<String>) -> Result<Response> {
-    let user = call.param(0);
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Invalid(Invalid::Username(_)) => Some(ApiError::illegal(ADD, user)),
-        ServiceError::Refused(Refusal::GroupFull(group)) => Some(group_full(group)),
-        error => validation_error(error, CREATE, UNNAMED_RESOURCE),
-    };
-    call.service
-        .groups
-        .join_groups(&call.caller, user, groups)
-        .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(CREATED)
+async fn join(call: &Call, user: &str, names: Vec<String>) -> Result<Created> {
+    let joined = call.service.groups.join_groups(&call.caller, user, names);
+    joined.await.reword(|error| match error {
+        ServiceError::Invalid(Invalid::Username(_)) => Some(IllegalArgument.with(ADD_FAILED, user)),
+        _ => validation_error(error, CREATE_FAILED, UNNAMED_RESOURCE),
+    })?;
+    Ok(Created(Done))
 }
 
-/// `DELETE /users/{username}/groups`
-pub(crate) async fn leave_many(call: Call) -> Result<Response> {
-    let Some(groups) = call.read::<UserGroups>()? else {
-        return Ok(DONE);
-    };
-    let groups = groups
-        .groupnames
-        .ok_or_else(|| ApiError::illegal(REMOVE, call.param(0)))?;
-    leave(&call, groups).await
+/// Remove a user from groups.
+///
+/// Removes the user as a member or an admin, from all of the groups or none. Succeeds even if the user is not in a
+/// group.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not remove user from groups`: the list is missing, or the username is invalid.
+/// - `GroupNotFound`, `Could not find group`: one of them does not exist.
+/// - `NotAllowed`: the LDAP directory manages the group.
+#[endpoint(DELETE "/plugins/restapi/v1/users/{username}/groups", MEMBERSHIPS, version(memberships))]
+async fn leave_many(
+    call: &Call,
+    Path(user): Path<Username>,
+    Body(body): Body<UserGroups>,
+) -> Result<Done> {
+    match body.map(|body| body.groupnames) {
+        None => Ok(Done),
+        Some(None) => Err(IllegalArgument.with(REMOVE_FAILED, user.text)),
+        Some(Some(names)) => leave(call, &user.text, names).await,
+    }
 }
 
-/// `DELETE /users/{username}/groups/{groupName}`
-pub(crate) async fn leave_one(call: Call) -> Result<Response> {
-    leave(&call, vec![call.param(1).to_owned()]).await
+/// Remove a user from a group.
+///
+/// Removes the user as a member or an admin. Succeeds even if the user is not in the group.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not remove user from groups`: the username is invalid.
+/// - `GroupNotFound`
+/// - `NotAllowed`: the LDAP directory manages the group.
+#[endpoint(DELETE "/plugins/restapi/v1/users/{username}/groups/{groupName}", MEMBERSHIPS, version(item))]
+async fn leave_one(
+    call: &Call,
+    Path(user): Path<Username>,
+    Path(name): Path<GroupName>,
+) -> Result<Done> {
+    leave(call, &user.text, vec![name.0]).await
 }
 
-async fn leave(call: &Call, groups: Vec<String>) -> Result<Response> {
-    let user = call.param(0);
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Invalid(_) => Some(ApiError::illegal(REMOVE, user)),
-        error => not_found_error(error),
-    };
-    call.service
-        .groups
-        .leave_groups(&call.caller, user, groups)
-        .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(DONE)
-}
-
-/// The 404 for an unknown group.
-pub(crate) fn unknown_group(name: &str) -> ApiError {
-    ApiError::not_found("GroupNotFoundException", "Could not find group", name)
-}
-
-fn not_found_error(error: &ServiceError) -> Option<ApiError> {
-    match error {
-        ServiceError::Refused(Refusal::GroupNotFound(name)) => Some(unknown_group(name)),
+async fn leave(call: &Call, user: &str, names: Vec<String>) -> Result<Done> {
+    let left = call.service.groups.leave_groups(&call.caller, user, names);
+    left.await.reword(|error| match error {
+        ServiceError::Invalid(_) => Some(IllegalArgument.with(REMOVE_FAILED, user)),
         _ => None,
-    }
-}
-
-fn group_full(name: &str) -> ApiError {
-    ApiError::conflict(
-        "NotAllowedException",
-        "The group has reached its member limit",
-        name,
-    )
+    })?;
+    Ok(Done)
 }
 
 /// Maps validation errors of a group definition.
 fn validation_error(error: &ServiceError, message: &'static str, group: &str) -> Option<ApiError> {
     match error {
         ServiceError::Invalid(Invalid::GroupName) => {
-            Some(ApiError::illegal(message, UNNAMED_RESOURCE))
+            Some(IllegalArgument.with(message, UNNAMED_RESOURCE))
         }
-        ServiceError::Invalid(Invalid::TooLong { of, .. }) => Some(ApiError::illegal(message, of)),
-        ServiceError::Invalid(Invalid::Member(value)) => Some(ApiError::illegal(
+        ServiceError::Invalid(Invalid::TooLong { of, .. }) => {
+            Some(IllegalArgument.with(message, of))
+        }
+        ServiceError::Invalid(Invalid::Member(value)) => Some(IllegalArgument.with(
             format!("Cannot parse a member value as a JID: {value}"),
             group,
         )),
-        ServiceError::Invalid(Invalid::Admin(value)) => Some(ApiError::illegal(
+        ServiceError::Invalid(Invalid::Admin(value)) => Some(IllegalArgument.with(
             format!("Cannot parse a admin value as a JID: {value}"),
             group,
         )),
-        ServiceError::Refused(Refusal::GroupFull(group)) => Some(group_full(group)),
+        ServiceError::Refused(Refusal::GroupFull(group)) => {
+            Some(NotAllowed.with("The group has reached its member limit", group))
+        }
         _ => None,
     }
 }
 
-fn described(description: Option<String>, shared: Option<bool>) -> GroupInput {
+fn input(group: Entity, sharing: Option<Sharing>) -> GroupInput {
     GroupInput {
-        description,
-        shared: shared.unwrap_or_default(),
-        ..GroupInput::default()
+        description: group.description,
+        shared: group.shared.unwrap_or_default(),
+        admins: group.admins,
+        members: group.members,
+        sharing,
     }
 }
 
 /// A group with its members and administrators.
-pub(crate) fn full_entity(name: &str, group: &Group) -> Entity {
+pub(super) fn full_entity(name: &str, group: &Group) -> Entity {
     let with_role = |role| Some(group.with_role(role).map(ToString::to_string).collect());
     Entity {
         admins: with_role(Role::Admin),
@@ -271,7 +320,7 @@ pub(crate) fn full_entity(name: &str, group: &Group) -> Entity {
 }
 
 /// A group without its members, as listings show it.
-pub(crate) fn summary(name: &str, group: &Group) -> Entity {
+pub(super) fn summary(name: &str, group: &Group) -> Entity {
     Entity {
         name: Some(name.to_owned()),
         description: group.description.as_deref().map(str::to_owned),

@@ -1,39 +1,70 @@
 //! The metrics history of the nodes.
 
-use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_service::cluster::history::{Event, NodeHistory, Period, Points, Series, Window};
 
-use super::cluster::node_parameter;
+use super::cluster_query::{ClusterQuery, NodeName, UnixSeconds};
+use super::prelude::*;
 use crate::bodies::history::{ClusterHistory, HistoryEvent, HistorySeries, MemberHistory};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
 
-const PARAMETERS: [&str; 6] = ["range", "startTime", "endTime", "step", "node", "series"];
+#[derive(Parameters)]
+struct Selection {
+    /// The length of the period, such as `90m`, `24h` or `30d`; the default is one hour.
+    range: Option<String>,
+    /// The start of the period in Unix seconds, instead of `range`.
+    start_time: UnixSeconds,
+    /// The end of the period in Unix seconds; the default is now.
+    end_time: UnixSeconds,
+    /// The length of one point, such as `5m`; the default is the finest that is kept.
+    step: Option<String>,
+    /// Only the node with this name or id.
+    node: NodeName,
+    /// Only these series, separated by commas.
+    series: Option<String>,
+}
 
-/// `GET /hearth/v1/cluster/history`
-pub(crate) async fn get(call: Call) -> Result<Response> {
-    check_parameters(&call)?;
+/// Read the metrics history of the nodes.
+///
+/// Returns what each node has recorded of its own metrics, with its elections, restarts and upgrades. This endpoint
+/// works without a quorum. A node that cannot answer is listed with an `error` and no data.
+///
+/// Point `i` of a series begins at `startDate + i * stepSeconds * 1000`, in Unix milliseconds. It has the `mean` and
+/// the `max` of the samples in that step, or null if there are none. The period is widened to whole steps, and may have
+/// up to 1,500 of them. `step` must be a multiple of the resolution that is kept for the start of the period: 5 seconds
+/// for the last hour, a minute for the last day, and 30 minutes before that.
+///
+/// The series are `sessions`, `online_users`, `occupied_rooms`, `messages`, `stanzas`, `writes`, `requests`, `errors`,
+/// `request_latency`, `request_latency_p99`, `fsync_time`, `fsync_time_p99`, `replication_lag`, `cpu`, `memory` and
+/// `disk_free`.
+///
+/// Unknown query parameters are rejected with 400.
+///
+/// # Errors
+/// - `IllegalArgument`, `The history covers at most 30 days`
+/// - `IllegalArgument`, `Give either a range or a start time, not both`
+/// - `ClusterNodeNotFound`
+#[endpoint(GET "/hearth/v1/cluster/history", CLUSTERING, strict_names)]
+async fn get(
+    call: &Call,
+    ClusterQuery(query): ClusterQuery<Selection>,
+) -> Result<Json<ClusterHistory>> {
     let period = Period {
-        range: call.query.get("range"),
-        start: time_parameter(&call, "startTime")?,
-        end: time_parameter(&call, "endTime")?,
-        step: call.query.get("step"),
+        range: query.range.as_deref(),
+        start: query.start_time.0,
+        end: query.end_time.0,
+        step: query.step.as_deref(),
     };
     let window = Window::of(period, Timestamp::now())
-        .map_err(|error| ApiError::illegal(error.to_string(), &call.path))?;
-    let (wanted, node) = (wanted_series(&call)?, node_parameter(&call, "node")?);
+        .map_err(|error| IllegalArgument.with(error.to_string(), &call.path))?;
+    let wanted = wanted_series(query.series.as_deref())?;
+    let node = query.node.find(call)?;
     let nodes = call.service.cluster.history(window, node).await;
     if let Some(node) = node
         && nodes.is_empty()
     {
-        return Err(ApiError::not_found(
-            "ClusterNodeNotFoundException",
-            "There is no such node",
-            node.to_string(),
-        ));
+        return Err(ClusterNodeNotFound.about(node.to_string()));
     }
-    let body = ClusterHistory {
+    Ok(Json(ClusterHistory {
         start_date: window.start().millis(),
         end_date: window.end().millis(),
         step_seconds: window.step_seconds(),
@@ -41,40 +72,17 @@ pub(crate) async fn get(call: Call) -> Result<Response> {
             .into_iter()
             .map(|node| member(node, &wanted))
             .collect(),
-    };
-    Ok(Response::json(StatusCode::OK, &body))
+    }))
 }
 
-/// A misspelled parameter would silently select the wrong period. All endpoints take `consistency`.
-fn check_parameters(call: &Call) -> Result<()> {
-    let mut names = call.query.iter().map(|(name, _)| name);
-    match names.find(|name| !PARAMETERS.contains(name) && *name != "consistency") {
-        Some(name) => {
-            let message = format!("Unknown parameter; there are {}", PARAMETERS.join(", "));
-            Err(ApiError::illegal(message, name))
-        }
-        None => Ok(()),
-    }
-}
-
-pub(super) fn time_parameter(call: &Call, name: &str) -> Result<Option<Timestamp>> {
-    let Some(text) = call.query.get(name) else {
-        return Ok(None);
-    };
-    let seconds: i64 = text
-        .parse()
-        .map_err(|_| ApiError::illegal(format!("{name} must be in Unix seconds"), &call.path))?;
-    Ok(Some(Timestamp(seconds.saturating_mul(1000))))
-}
-
-fn wanted_series(call: &Call) -> Result<Vec<Series>> {
-    let Some(names) = call.query.get("series") else {
+fn wanted_series(names: Option<&str>) -> Result<Vec<Series>> {
+    let Some(names) = names else {
         return Ok(Series::ALL.to_vec());
     };
     let unknown = |name: &str| {
         let known: Vec<_> = Series::ALL.iter().copied().map(Series::name).collect();
         let message = format!("Unknown series; there are {}", known.join(", "));
-        ApiError::illegal(message, name)
+        IllegalArgument.with(message, name)
     };
     let names = names.split(',');
     names
@@ -105,8 +113,8 @@ fn member(node: NodeHistory, wanted: &[Series]) -> MemberHistory {
 
 fn series(points: &Points) -> HistorySeries {
     HistorySeries {
-        name: points.series.name(),
-        unit: points.series.unit().name(),
+        name: points.series.name().to_owned(),
+        unit: points.series.unit().name().to_owned(),
         mean: widen(&points.mean),
         max: widen(&points.max),
     }

@@ -1,57 +1,104 @@
 //! Imports another server's data as JSON lines: `/hearth/v1/import`.
 
-use actix_web::http::StatusCode;
 use data_encoding::HEXLOWER_PERMISSIVE;
-use hearth_service::import::Import;
 use hearth_service::import::line::Line;
+use hearth_service::import::{Import, ImportResult};
 
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
+use super::prelude::*;
 
 /// The maximum number of lines in one request.
 const LINES_MAX: usize = 10_000;
 
-/// `POST /hearth/v1/import`
-pub(crate) async fn submit(call: Call) -> Result<Response> {
-    let mut import = import(&call)?;
-    let lines = lines(&call)?;
-    let on_progress = || call.deadline.extend();
-    let imported = call
-        .service
-        .import
-        .run(&call.caller, &mut import, lines, &on_progress);
-    Ok(Response::json(StatusCode::OK, &imported.await?))
+#[derive(Parameters)]
+struct ImportOptions {
+    /// A digest of all messages of the import, the same in each of its requests.
+    id: Digest,
+    /// The number of messages in the earlier requests of the import.
+    before: Count,
+    /// Whether existing items are replaced if they differ.
+    replace: Flag,
 }
 
-fn import(call: &Call) -> Result<Import> {
-    let text = |name| call.query.get(name).unwrap_or_default();
-    let id = HEXLOWER_PERMISSIVE.decode(text("id").as_bytes()).ok();
-    let id = id.and_then(|id| id.try_into().ok());
-    let id = id
-        .ok_or_else(|| ApiError::illegal("id must be a SHA-256 hash in hexadecimal", text("id")))?;
-    let before = match text("before") {
-        "" => Some(0),
-        number => number.parse().ok(),
+/// Import data from another server.
+///
+/// Used by `hearth import`, which reads another server's database dump. Each line of the body is a JSON object with one
+/// record: `begin`, then `service`, `user`, `node`, `vcard`, `private`, `seen`, `blocks`, `roster`, `group`, `room`,
+/// `retired`, `sharedBookmark`, `component`, `remoteDomain`, `communicationRules`, `roomVcard`, `message`, `property`,
+/// then `end`. Missing records are created and identical ones are left alone. Records that differ are also kept, unless
+/// `replace=true`. The property `conversation.maxAge` is never set. The response reports the outcome for each kind of
+/// record.
+///
+/// Messages must be in chronological order, and `before` is the number sent in earlier requests. In the response to
+/// `begin`, `messages` is the number that need not be sent again. Messages that were `skipped` because their account or
+/// room did not exist are added when they are sent again.
+///
+/// API keys cannot use this endpoint, because it sets passwords.
+///
+/// # Errors
+/// - `IllegalArgument`, `Line 3: …`: no part of the request was applied.
+/// - `IllegalArgument`: the other server has a different domain, or the archive already contains other messages.
+#[endpoint(POST "/hearth/v1/import", IMPORT)]
+async fn submit(
+    call: &Call,
+    Query(options): Query<ImportOptions>,
+    Lines(lines): Lines,
+) -> Result<Json<ImportResult>> {
+    let mut import = Import {
+        id: options.id.0,
+        replaces: options.replace.0,
+        message_offset: options.before.0,
     };
-    let before =
-        before.ok_or_else(|| ApiError::illegal("before must be a number", text("before")))?;
-    Ok(Import {
-        id,
-        replaces: call.query.flag("replace"),
-        message_offset: before,
-    })
+    let (importer, on_progress) = (&call.service.import, || call.deadline.extend());
+    let imported = importer.run(&call.caller, &mut import, lines, &on_progress);
+    Ok(Json(imported.await?))
 }
 
-fn lines(call: &Call) -> Result<Vec<Line>> {
-    let lines = call.body.split(|byte| *byte == b'\n');
-    let lines = (1..).zip(lines).filter(|(_, line)| !line.is_empty());
-    let read = |(number, line): (usize, &[u8])| {
-        let bad = |error| ApiError::illegal(format!("Line {number}: {error}"), &call.path);
-        if number > LINES_MAX {
-            let message = format!("A request can have at most {LINES_MAX} lines");
-            return Err(ApiError::illegal(message, &call.path));
+struct Digest([u8; 32]);
+
+impl QueryValue for Digest {
+    const TYPE: ValueType = ValueType::Text;
+
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        let text = query.get(name).unwrap_or_default();
+        let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok();
+        let digest = bytes.and_then(|bytes| bytes.try_into().ok()).map(Self);
+        let message = || format!("{name} must be a SHA-256 hash in hexadecimal");
+        digest.ok_or_else(|| IllegalArgument.with(message(), text))
+    }
+}
+
+struct Count(u64);
+
+impl QueryValue for Count {
+    const TYPE: ValueType = ValueType::Integer;
+
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        let text = query.get(name).unwrap_or_default();
+        match text.parse() {
+            Ok(count) => Ok(Self(count)),
+            Err(_) if text.is_empty() => Ok(Self(0)),
+            Err(_) => Err(IllegalArgument.with(format!("{name} must be a number"), text)),
         }
-        serde_json::from_slice(line).map_err(bad)
-    };
-    lines.map(read).collect()
+    }
+}
+
+struct Lines(Vec<Line>);
+
+impl Extract for Lines {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::Lines)];
+
+    fn extract(call: &Call) -> Result<Self> {
+        let lines = call.body.split(|byte| *byte == b'\n');
+        let lines = (1..).zip(lines).filter(|(_, line)| !line.is_empty());
+        let read = |(number, line): (usize, &[u8])| {
+            let line = match number > LINES_MAX {
+                true => Err(format!("A request can have at most {LINES_MAX} lines")),
+                false => {
+                    serde_json::from_slice(line).map_err(|why| format!("Line {number}: {why}"))
+                }
+            };
+            line.map_err(|message| IllegalArgument.with(message, &call.path))
+        };
+        lines.map(read).collect::<Result<_>>().map(Self)
+    }
 }

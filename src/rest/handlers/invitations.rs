@@ -1,38 +1,48 @@
 //! Invitations to a chat room.
 
-use super::rooms::{common_error, named_room};
+use super::prelude::*;
+use super::rooms::lookup::{JidOrName, RoomPath, item};
 use crate::entities::{Invitation, Invitations};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `POST /chatrooms/{roomName}/invite/{jid}`
-pub(crate) async fn one(call: Call) -> Result<Response> {
-    let invitation: Invitation = call.read()?.ok_or_else(|| missing_body(&call))?;
-    let jids = vec![call.param(1).to_owned()];
-    send(&call, jids, invitation.reason).await
+/// Invite a user or a group.
+///
+/// # Errors
+/// - `IllegalArgument`, `Unable to parse value as jid: …`
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+/// - `NotAllowed`: the invitee's offline queue is full.
+#[endpoint(POST "/plugins/restapi/v1/chatrooms/{roomName}/invite/{jid}", ROOMS, version(item))]
+async fn one(
+    call: &Call,
+    room: RoomPath,
+    Path(JidOrName(jid)): Path<JidOrName>,
+    Body(body): Body<Invitation>,
+) -> Result<Done> {
+    let invitations = body.map(|invitation| Invitations {
+        jids_to_invite: Some(vec![jid]),
+        reason: invitation.reason,
+    });
+    many(call, room, Body(invitations)).await
 }
 
-/// `POST /chatrooms/{roomName}/invite`
-pub(crate) async fn many(call: Call) -> Result<Response> {
-    let invitations: Invitations = call.read()?.ok_or_else(|| missing_body(&call))?;
-    let jids = invitations.jids_to_invite.unwrap_or_default();
-    send(&call, jids, invitations.reason).await
-}
-
-fn missing_body(call: &Call) -> ApiError {
-    ApiError::illegal("Could not invite user", named_room(call).display_name())
-}
-
-async fn send(call: &Call, jids: Vec<String>, reason: Option<String>) -> Result<Response> {
-    let room = named_room(call);
-    let sent = call
-        .service
-        .rooms
-        .invite(&call.caller, &room, &jids, reason);
-    sent.await.map_err(|error| {
-        map(error, |error| {
-            common_error(call, error, room.display_name())
-        })
-    })?;
-    Ok(DONE)
+/// Invite several users or groups.
+///
+/// Offline users receive the invitation at their next login. Inviting a group invites everyone in it. An invitation
+/// does not grant membership, and Hearth does not check whether the invitee may join.
+///
+/// # Errors
+/// - `IllegalArgument`, `Unable to parse value as jid: …`: no invitations are sent.
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+/// - `NotAllowed`: every invitee's offline queue is full. If only some are full, the request succeeds, and its audit
+///   entry says for how many.
+#[endpoint(POST "/plugins/restapi/v1/chatrooms/{roomName}/invite", ROOMS, version(item))]
+async fn many(call: &Call, room: RoomPath, Body(body): Body<Invitations>) -> Result<Done> {
+    let (rooms, named) = (&call.service.rooms, room.named());
+    let name = named.display_name();
+    let body = body.ok_or_else(|| IllegalArgument.with("Could not invite user", name))?;
+    let jids = body.jids_to_invite.unwrap_or_default();
+    let sent = rooms.invite(&call.caller, &named, &jids, body.reason).await;
+    sent.reword(|error| room.error(error, name))?;
+    Ok(Done)
 }

@@ -1,27 +1,32 @@
 //! Lockouts.
 
-use super::users::{local_user, not_found, unknown_user};
-use crate::request::error::{Result, map};
-use crate::request::{CREATED, Call, DONE, Response};
+use super::prelude::*;
+use super::users;
 
-/// `POST /lockouts/{username}`
-pub(crate) async fn lock(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    call.service
-        .auth
-        .lock_user(&call.caller, name)
-        .await
-        .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
-    Ok(CREATED)
+/// Lock a user out.
+///
+/// Blocks further logins and closes the user's sessions. Succeeds even if the user is already locked out.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(POST "/plugins/restapi/v1/lockouts/{username}", USERS, version(users::item))]
+async fn lock(call: &Call, Path(user): Path<LocalUser>) -> Result<Created> {
+    let locked = call.service.auth.lock_user(&call.caller, user.name.clone());
+    locked.await.reword(user.missing())?;
+    Ok(Created(Done))
 }
 
-/// `DELETE /lockouts/{username}`
-pub(crate) async fn unlock(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    call.service
-        .auth
-        .unlock_user(&call.caller, name)
-        .await
-        .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
-    Ok(DONE)
+/// Lift a lockout.
+///
+/// Succeeds even if the user is not locked out.
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `NotAllowed`: the account is disabled in the LDAP directory.
+#[endpoint(DELETE "/plugins/restapi/v1/lockouts/{username}", USERS, version(users::item))]
+async fn unlock(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    let auth = &call.service.auth;
+    let unlocked = auth.unlock_user(&call.caller, user.name.clone());
+    unlocked.await.reword(user.missing())?;
+    Ok(Done)
 }

@@ -2,25 +2,34 @@
 
 use std::time::Duration;
 
-use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_service::login_tokens::TokenRequest;
 
-use super::chat::chat_error;
-use super::users::{local_user, unknown_user};
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::login_tokens::{LoginToken, LoginTokenRequest, LoginTokenSecret, LoginTokens};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/users/{username}/logins`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let (state, name) = (call.state().await?, local_user(&call, unknown_user)?);
-    if !state.users.contains(&name) {
-        return Err(unknown_user(call.param(0)));
+struct TokenId(u64);
+
+impl Segment for TokenId {
+    const PARAMETER: Parameter = Parameter::text("login", "The `id` of a login token");
+
+    fn parse(text: &str, _: &Call) -> Result<Self> {
+        let id = text.parse().map(Self);
+        id.map_err(|_| IllegalArgument.with("The id of a login token must be a number", text))
     }
-    let logins = state.login_tokens.of(&name, Timestamp::now()).map(|token| {
-        let sessions = state.sessions.of(&name);
+}
+
+/// List the login tokens of a user.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/users/{username}/logins", LOGINS, key("id"))]
+async fn list(call: &Call, Path(user): Path<LocalUser>) -> Result<JsonListing<LoginTokens>> {
+    let (state, name) = (call.state().await?, &user.name);
+    user.find(&state)?;
+    let logins = state.login_tokens.of(name, Timestamp::now()).map(|token| {
+        let sessions = state.sessions.of(name);
         let sessions = sessions.filter(|session| session.login_token == Some(token.id));
         LoginToken {
             id: token.id,
@@ -32,48 +41,71 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
         }
     });
     let logins = logins.collect();
-    Ok(Response::json_list(LoginTokens { logins }))
+    Ok(JsonListing(LoginTokens { logins }))
 }
 
-/// `POST /hearth/v1/users/{username}/logins`
-pub(crate) async fn issue(call: Call) -> Result<Response> {
-    let user = local_user(&call, unknown_user)?;
-    let body: LoginTokenRequest = match call.body.is_empty() {
-        true => LoginTokenRequest::default(),
-        false => call.read_json()?,
-    };
+/// Issue a login token.
+///
+/// A client can log in with the token any number of times until it expires; expiry does not end a session. A user can
+/// have 32 app passwords and 32 other tokens. Beyond that, a new token replaces the oldest that is not an app password.
+/// Only administrators can issue a token for an administrator.
+///
+/// ```json
+/// {"seconds": 600}
+/// ```
+///
+/// # Errors
+/// - `IllegalArgument`: `seconds` or `name` is out of range.
+/// - `UserNotFound`
+/// - `NotAllowed`: the user is locked out, or has 32 app passwords.
+#[endpoint(POST "/hearth/v1/users/{username}/logins", LOGINS)]
+async fn issue(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    OptionalJson(body): OptionalJson<LoginTokenRequest>,
+) -> Result<Created<Json<LoginTokenSecret>>> {
+    let body = body.unwrap_or_default();
     let request = TokenRequest {
         name: body.name,
         lifetime: body.seconds.map(Duration::from_secs),
     };
-    let issued = call.service.login_tokens.issue(&call.caller, user, request);
-    let token = issued.await.map_err(chat_error)?;
-    let response = LoginTokenSecret {
+    let tokens = &call.service.login_tokens;
+    let token = tokens.issue(&call.caller, user.name, request).await?;
+    Ok(Created(Json(LoginTokenSecret {
         id: token.id,
         jid: token.jid.to_string(),
         password: token.password.expose().to_owned(),
         expires: DateTime(token.expires),
-    };
-    Ok(Response::json(StatusCode::CREATED, &response))
+    })))
 }
 
-/// `DELETE /hearth/v1/users/{username}/logins`
-pub(crate) async fn revoke_all(call: Call) -> Result<Response> {
-    revoke(&call, None).await
+/// Revoke all login tokens of a user.
+///
+/// Also closes every session that logged in with a token, even with one that has expired since.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(DELETE "/hearth/v1/users/{username}/logins", LOGINS)]
+async fn revoke_all(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    let tokens = &call.service.login_tokens;
+    tokens.revoke(&call.caller, user.name, None).await?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/users/{username}/logins/{login}`
-pub(crate) async fn revoke_one(call: Call) -> Result<Response> {
-    let raw_id = call.param(1);
-    let id = raw_id.parse();
-    let id =
-        id.map_err(|_| ApiError::illegal("The id of a login token must be a number", raw_id))?;
-    revoke(&call, Some(id)).await
-}
-
-async fn revoke(call: &Call, id: Option<u64>) -> Result<Response> {
-    let user = local_user(call, unknown_user)?;
-    let revoked = call.service.login_tokens.revoke(&call.caller, user, id);
-    revoked.await.map_err(chat_error)?;
-    Ok(DONE)
+/// Revoke a login token.
+///
+/// Also closes the sessions that logged in with the token.
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `LoginTokenNotFound`
+#[endpoint(DELETE "/hearth/v1/users/{username}/logins/{login}", LOGINS)]
+async fn revoke_one(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Path(TokenId(id)): Path<TokenId>,
+) -> Result<Done> {
+    let tokens = &call.service.login_tokens;
+    tokens.revoke(&call.caller, user.name, Some(id)).await?;
+    Ok(Done)
 }

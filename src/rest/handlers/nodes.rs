@@ -3,12 +3,15 @@
 use hearth_service::cluster::nodes::ClusterRole;
 use hearth_state::nodes::Member;
 
+use super::prelude::*;
 use crate::entities::{ClusterNode, ClusterNodes, Clustering, Date};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response, listing};
 
-/// `GET /clustering/status`
-pub(crate) async fn status(call: Call) -> Result<Response> {
+/// Read this node's clustering status.
+///
+/// The status is `Disabled` on a standalone node, and otherwise `SENIOR AND ONLY MEMBER`, `Senior member` or `Junior
+/// member`.
+#[endpoint(GET "/plugins/restapi/v1/clustering/status", CLUSTERING)]
+async fn status(call: &Call) -> Result<Encoded<Clustering>> {
     let state = call.state().await?;
     let status = match call.service.cluster.role(&state) {
         ClusterRole::Disabled => "Disabled",
@@ -17,43 +20,44 @@ pub(crate) async fn status(call: Call) -> Result<Response> {
         ClusterRole::Senior => "Senior member",
         ClusterRole::Junior => "Junior member",
     };
-    Ok(call.entity(&Clustering {
+    Ok(call.encode(&Clustering {
         status: Some(status.to_owned()),
     }))
 }
 
-/// `GET /clustering/nodes`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let state = call.state().await?;
-    let members = call.service.cluster.members(&state);
-    let cluster_nodes = members
-        .iter()
-        .enumerate()
-        .map(|(index, member)| entity(member, index == 0))
-        .collect();
-    Ok(listing::buffered::<ClusterNodes>(
-        call.accept,
-        cluster_nodes,
-    ))
+/// List the nodes of the cluster.
+///
+/// The senior member, which has been in the cluster longest, comes first. A standalone node lists no nodes.
+#[endpoint(GET "/plugins/restapi/v1/clustering/nodes", CLUSTERING, key("nodeID"))]
+async fn list(call: &Call) -> Result<Listing<ClusterNodes>> {
+    Ok(listing::buffered(call.accept, members(call).await?))
 }
 
-/// `GET /clustering/nodes/{nodeId}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
-    let (state, id) = (call.state().await?, call.param(0));
+text_segment! {
+    /// The `nodeID` of a node
+    NodeId = "nodeId", example "0b8e7b1e-2f5b-4c0e-9d8f-7a1c2d3e4f50"
+}
+
+/// Read a node of the cluster.
+///
+/// # Errors
+/// - `ClusterNodeNotFound`, `Could not find a cluster node with this NodeID.`
+#[endpoint(GET "/plugins/restapi/v1/clustering/nodes/{nodeId}", CLUSTERING)]
+async fn get(call: &Call, Path(NodeId(id)): Path<NodeId>) -> Result<Encoded<ClusterNode>> {
+    let nodes = members(call).await?;
+    match nodes.iter().find(|node| node.node_id.as_ref() == Some(&id)) {
+        Some(node) => Ok(call.encode(node)),
+        None => {
+            Err(ClusterNodeNotFound.with("Could not find a cluster node with this NodeID.", id))
+        }
+    }
+}
+
+async fn members(call: &Call) -> Result<Vec<ClusterNode>> {
+    let state = call.state().await?;
     let members = call.service.cluster.members(&state);
-    let found = members
-        .iter()
-        .enumerate()
-        .find(|(_, member)| member.node.to_string() == id);
-    let unknown = || {
-        ApiError::not_found(
-            "ClusterNodeNotFoundException",
-            "Could not find a cluster node with this NodeID.",
-            id,
-        )
-    };
-    let (index, member) = found.ok_or_else(unknown)?;
-    Ok(call.entity(&entity(member, index == 0)))
+    let ranked = members.iter().enumerate();
+    Ok(ranked.map(|(rank, one)| entity(one, rank == 0)).collect())
 }
 
 fn entity(member: &Member, senior_member: bool) -> ClusterNode {

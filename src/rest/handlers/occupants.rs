@@ -7,10 +7,9 @@ use hearth_state::State;
 use hearth_state::affiliations::Affiliation;
 use hearth_state::rooms::{Address, GroupchatMessage, Occupant, Role, Room};
 
-use super::rooms::room;
+use super::prelude::*;
+use super::rooms::lookup::{RoomPath, item};
 use crate::entities::{self, Occupants, Participant, Participants, RoomMessage, RoomMessages};
-use crate::request::error::Result;
-use crate::request::{Call, Response, listing};
 
 /// The occupant JID: the room's address with the nickname as resource.
 fn occupant_jid(address: &Address, nick: &Resource) -> String {
@@ -18,12 +17,8 @@ fn occupant_jid(address: &Address, nick: &Resource) -> String {
 }
 
 fn affiliation(occupant: &Occupant) -> Option<String> {
-    Some(
-        occupant
-            .affiliation
-            .map_or("none", Affiliation::as_str)
-            .to_owned(),
-    )
+    let name = occupant.affiliation.map_or("none", Affiliation::as_str);
+    Some(name.to_owned())
 }
 
 /// The occupants, in order of entry. Occupants whose node has failed are removed from the room in
@@ -36,10 +31,20 @@ fn live_occupants<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = 
     room.occupants().into_iter().filter(is_open)
 }
 
-/// `GET /chatrooms/{roomName}/participants`
-pub(crate) async fn participants(call: Call) -> Result<Response> {
+/// List the occupants whose role is participant.
+///
+/// Moderators and visitors are not included.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(
+    GET "/plugins/restapi/v1/chatrooms/{roomName}/participants",
+    ROOMS, key("jid"), duplicate_keys, version(item)
+)]
+async fn participants(call: &Call, room: RoomPath) -> Result<Listing<Participants>> {
     let state = call.state().await?;
-    let (address, room) = room(&call, &state)?;
+    let (address, room) = room.find(&state)?;
     // COMPAT(openfire): neither moderators nor visitors.
     let only = live_occupants(&state, room).filter(|occupant| occupant.role == Role::Participant);
     let participants = only
@@ -49,13 +54,20 @@ pub(crate) async fn participants(call: Call) -> Result<Response> {
             role: Some(occupant.role.as_str().to_owned()),
         })
         .collect();
-    Ok(listing::buffered::<Participants>(call.accept, participants))
+    Ok(listing::buffered(call.accept, participants))
 }
 
-/// `GET /chatrooms/{roomName}/occupants`
-pub(crate) async fn occupants(call: Call) -> Result<Response> {
+/// List the occupants.
+///
+/// Listed in the order in which they joined. A user who has joined with two clients appears twice.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(GET "/plugins/restapi/v1/chatrooms/{roomName}/occupants", ROOMS, key("jid"), duplicate_keys, version(item))]
+async fn occupants(call: &Call, room: RoomPath) -> Result<Listing<Occupants>> {
     let state = call.state().await?;
-    let (address, room) = room(&call, &state)?;
+    let (address, room) = room.find(&state)?;
     let occupants = live_occupants(&state, room)
         .map(|occupant| entities::Occupant {
             affiliation: affiliation(occupant),
@@ -64,19 +76,32 @@ pub(crate) async fn occupants(call: Call) -> Result<Response> {
             user_address: Some(occupant.session.to_string()),
         })
         .collect();
-    Ok(listing::buffered::<Occupants>(call.accept, occupants))
+    Ok(listing::buffered(call.accept, occupants))
 }
 
-/// `GET /chatrooms/{roomName}/chathistory`
-pub(crate) async fn history(call: Call) -> Result<Response> {
+/// Read the recent message history.
+///
+/// Returns the history that a joining user would receive: the last 25 messages with a body, oldest first, without
+/// private messages. The `body` of a removed message is `[retracted by the author]` or `[removed by a moderator]`. The
+/// stanza that announced the removal is listed with its fallback text, or as `[retracted a message]` or `[removed a
+/// message]`.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(
+    GET "/plugins/restapi/v1/chatrooms/{roomName}/chathistory",
+    ROOM_HISTORY, key("delay_stamp"), duplicate_keys, version(item)
+)]
+async fn history(call: &Call, room: RoomPath) -> Result<Listing<RoomMessages>> {
     let state = call.state().await?;
-    let (address, room) = room(&call, &state)?;
+    let (address, room) = room.find(&state)?;
     let messages = room
         .history
         .iter()
         .map(|entry| message(&address, room, entry))
         .collect();
-    Ok(listing::buffered::<RoomMessages>(call.accept, messages))
+    Ok(listing::buffered(call.accept, messages))
 }
 
 fn message(address: &Address, room: &Room, entry: &GroupchatMessage) -> RoomMessage {

@@ -1,28 +1,34 @@
 //! The OpenID Connect check and the bindings of accounts, in JSON: `/hearth/v1/oidc`.
 
-use actix_web::http::StatusCode;
-
-use super::users::{local_user, not_found, unknown_user};
+use super::directory::NullableJson;
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::oidc::{OidcBinding, OidcBindings, OidcCheck, OidcCheckRequest};
-use crate::request::error::{Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `POST /hearth/v1/oidc/check`
-pub(crate) async fn check(call: Call) -> Result<Response> {
-    let request: Option<OidcCheckRequest> = match call.body.is_empty() {
-        true => None,
-        false => call.read_json()?,
-    };
+/// Test the OpenID Connect settings step by step.
+///
+/// Tests single sign-on and the issuer of every API key that is bound to JWTs, from the node that gets the request.
+/// That node also refreshes its copy of their signing keys. With a `token`, the last step says whether the API accepts
+/// it, and if not, why. Only administrators can call this endpoint.
+///
+/// ```json
+/// {"token": "eyJhbGciOiJSUzI1NiJ9.e30.c2lnbmF0dXJl"}
+/// ```
+#[endpoint(POST "/hearth/v1/oidc/check", OIDC_CHECK, no_dry_run)]
+async fn check(
+    call: &Call,
+    NullableJson(request): NullableJson<OidcCheckRequest>,
+) -> Result<Json<OidcCheck>> {
     let token = request.map(|request| request.token);
     let running = call.service.oidc.check(&call.caller, token);
     let check = call.deadline.extend_during(running).await?;
     let good = check.passed();
-    Ok(Response::json(StatusCode::OK, &OidcCheck { good, check }))
+    Ok(Json(OidcCheck { good, check }))
 }
 
-/// `GET /hearth/v1/oidc/bindings`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+/// List the accounts that are bound to an identity.
+#[endpoint(GET "/hearth/v1/oidc/bindings", OIDC_BINDINGS, key("username"))]
+async fn list(call: &Call) -> Result<JsonListing<OidcBindings>> {
     let state = call.state().await?;
     let bindings = state
         .identities
@@ -35,13 +41,19 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
             last_login: DateTime(binding.last_login),
         });
     let bindings = bindings.collect();
-    Ok(Response::json_list(OidcBindings { bindings }))
+    Ok(JsonListing(OidcBindings { bindings }))
 }
 
-/// `DELETE /hearth/v1/oidc/bindings/{username}`
-pub(crate) async fn unbind(call: Call) -> Result<Response> {
-    let username = local_user(&call, unknown_user)?;
-    let removed = call.service.oidc.unbind(&call.caller, username).await;
-    removed.map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
-    Ok(DONE)
+/// Remove the binding of an account.
+///
+/// Also ends the user's console logins, and revokes their app passwords and login tokens. The next single sign-on whose
+/// username claim names the account binds it again. It is not an error if the account has no binding.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(DELETE "/hearth/v1/oidc/bindings/{username}", OIDC_BINDINGS)]
+async fn unbind(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    let removed = call.service.oidc.unbind(&call.caller, user.name.clone());
+    removed.await.reword(user.missing())?;
+    Ok(Done)
 }

@@ -3,17 +3,22 @@
 use chrono::DateTime;
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Scope;
-use hearth_service::{Invalid, ServiceError};
+use hearth_service::Invalid;
 use hearth_state::permissions::Permissions;
 use serde_json::Value;
 
-use super::users::{local_user, not_found, unknown_user};
-use crate::bodies::permissions::{Grant, PermissionsList, PermissionsRequest, UserPermissions};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
+use super::prelude::*;
+use super::users;
+use crate::bodies::permissions::{
+    CallerIdentity, Grant, PermissionsList, PermissionsRequest, UserPermissions,
+};
 
-/// `GET /hearth/v1/rights`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+/// List administrators and delegated administrators with their permissions.
+///
+/// Administrators have all permissions. Delegated administrators log in with their own username and password, and are
+/// restricted by `scopes`, `expires` and `addresses`, like API keys.
+#[endpoint(GET "/hearth/v1/rights", PERMISSIONS, key("username"), duplicate_keys)]
+async fn list(call: &Call) -> Result<JsonListing<PermissionsList>> {
     let (state, domain) = (call.state().await?, call.service.domain());
     let of = |username: String, administrator: bool, permissions: &Permissions| UserPermissions {
         username,
@@ -28,64 +33,91 @@ pub(crate) async fn list(call: Call) -> Result<Response> {
     let delegates = state.users.delegated_admins();
     let delegates = delegates.map(|(name, permissions)| of(name.to_string(), false, permissions));
     let rights = administrators.chain(delegates).collect();
-    Ok(Response::json_list(PermissionsList { rights }))
+    Ok(JsonListing(PermissionsList { rights }))
 }
 
-/// `PUT /hearth/v1/users/{username}/rights`
-pub(crate) async fn grant(call: Call) -> Result<Response> {
-    let (body, raw_username): (PermissionsRequest, _) = (call.read_json()?, call.param(0));
-    let (name, caller) = (local_user(&call, unknown_user)?, &call.caller);
-    let done = if !body.administrator {
-        let permissions = parse(&body.scopes, &body.expires, &body.addresses, raw_username)?;
-        call.service
-            .auth
-            .set_delegated_permissions(caller, &name, Some(permissions))
+/// Read the name and the permissions of the caller.
+#[endpoint(GET "/hearth/v1/whoami", OWN_KEY, strict)]
+async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
+    let permissions = call.caller.permissions();
+    Ok(Json(CallerIdentity {
+        name: call.caller.name.clone(),
+        restricted: permissions.is_some(),
+        grant: Grant::from(permissions.unwrap_or(&Permissions::default())),
+    }))
+}
+
+/// Make a user an administrator, or a delegated administrator with scopes.
+///
+/// Makes the user a delegated administrator with the given API key `scopes`, replacing any previous ones, or a full
+/// administrator with `{"administrator":true}`. `expires` and `addresses` are optional. Only administrators can create
+/// administrators, and callers cannot grant permissions that they lack.
+///
+/// ```json
+/// {"scopes": ["users:write", "rooms:read"], "expires": "2099-03-01T00:00:00Z", "addresses": ["127.0.0.0/8"]}
+/// ```
+///
+/// # Errors
+/// - `Forbidden`: the caller has fewer permissions than those requested, or than the user already has.
+/// - `UserNotFound`
+/// - `NotAllowed`, `an administrator already has every permission: …`: revoke those first.
+#[endpoint(PUT "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item))]
+async fn grant(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Json(body): Json<PermissionsRequest>,
+) -> Result<Done> {
+    let (auth, caller) = (&call.service.auth, &call.caller);
+    let granted = if !body.administrator {
+        let permissions = parse(&body.scopes, &body.expires, &body.addresses, &user.text)?;
+        auth.set_delegated_permissions(caller, &user.name, Some(permissions))
             .await
-    } else if !body.scopes.is_empty() {
-        let message = "An administrator can do everything, and needs no scopes";
-        return Err(ApiError::illegal(message, raw_username));
-    } else if !call.service.read_for(caller).await?.users.contains(&name) {
-        return Err(unknown_user(raw_username));
+    } else if body.scopes.is_empty() {
+        user.find(&*call.service.read_for(caller).await?)?;
+        auth.set_admin(caller, &user.name, true).await
     } else {
-        call.service.auth.set_admin(caller, &name, true).await
+        let message = "An administrator can do everything, and needs no scopes";
+        return Err(IllegalArgument.with(message, user.text));
     };
-    done.map_err(|error| api_error(error, raw_username))?;
-    Ok(DONE)
+    granted.reword(|error| permission_error(error, &user))?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/users/{username}/rights`
-pub(crate) async fn revoke(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    let done = call
-        .service
-        .auth
-        .revoke_permissions(&call.caller, &name)
-        .await;
-    done.map_err(|error| api_error(error, call.param(0)))?;
-    Ok(DONE)
+/// Revoke a user's administrative permissions.
+///
+/// Takes effect immediately on all nodes. API keys that the delegated administrator created are revoked too.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(DELETE "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item))]
+async fn revoke(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    let auth = &call.service.auth;
+    let revoked = auth.revoke_permissions(&call.caller, &user.name).await;
+    revoked.reword(|error| permission_error(error, &user))?;
+    Ok(Done)
 }
 
-fn api_error(error: ServiceError, raw_username: &str) -> ApiError {
-    map(error, |error| match error {
+fn permission_error(error: &ServiceError, user: &LocalUser) -> Option<ApiError> {
+    match error {
         ServiceError::Invalid(Invalid::Key(reason)) => {
-            Some(ApiError::illegal(*reason, raw_username))
+            Some(IllegalArgument.with(*reason, &user.text))
         }
-        error => not_found(error, raw_username),
-    })
+        _ => user.missing()(error),
+    }
 }
 
 /// Parses the permissions in a request body.
 ///
 /// # Errors
 /// 400, with `name` as the resource.
-pub(crate) fn parse(
+pub(super) fn parse(
     scopes: &[String],
     expires: &Value,
     addresses: &[String],
     name: &str,
 ) -> Result<Permissions> {
     let scope = |text: &String| {
-        let bad = |()| ApiError::illegal(format!("Not a scope: {text}"), name);
+        let bad = |()| IllegalArgument.with(format!("Not a scope: {text}"), name);
         text.parse::<Scope>().map_err(bad)
     };
     let date = |text: &str| DateTime::parse_from_rfc3339(text).ok();
@@ -94,7 +126,7 @@ pub(crate) fn parse(
         other => {
             let read = other.as_str().and_then(date);
             let message = "expires must be a date, such as 2027-03-01T00:00:00Z, or null";
-            let read = read.ok_or_else(|| ApiError::illegal(message, name))?;
+            let read = read.ok_or_else(|| IllegalArgument.with(message, name))?;
             Some(Timestamp(read.timestamp_millis()))
         }
     };

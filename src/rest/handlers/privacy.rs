@@ -1,54 +1,70 @@
 //! Export and erasure of a user's personal data (GDPR).
 
-use actix_web::http::StatusCode;
-use hearth_service::ServiceError;
+use hearth_service::backup::Download;
 use hearth_service::users::erasure::UserDataCounts;
 
-use super::users::{local_user, not_found, unknown_user};
+use super::prelude::*;
 use crate::bodies::privacy::PersonalDataCounts;
-use crate::request::error::{Result, map};
-use crate::request::{Call, Response};
 
-/// `GET /hearth/v1/users/{username}/export`
-pub(crate) async fn export(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    let exported = call.service.export.export_user(&call.caller, name).await;
-    Ok(Response::Download(
-        exported.map_err(|error| api_error(error, &call))?,
-    ))
+#[derive(Parameters)]
+struct Erasure {
+    /// Also erase the messages that the user sent to other users and to rooms.
+    messages: Flag,
 }
 
-/// `GET /hearth/v1/users/{username}/erasure`
-pub(crate) async fn preview_erasure(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
+/// Export all data stored about a user (XEP-0227).
+///
+/// Returns the user's data as XEP-0227 XML, including the message archive but no passwords.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/users/{username}/export", PRIVACY)]
+async fn export(call: &Call, Path(user): Path<LocalUser>) -> Result<Download> {
+    let export = &call.service.export;
+    let exported = export.export_user(&call.caller, user.name.clone());
+    exported.await.reword(user.missing())
+}
+
+/// Count the personal data that an erasure would remove.
+///
+/// Scans the whole archive, which can be slow. Returns counts of `contacts`, `groups`, `rooms`, `privateElements`,
+/// `blocked`, `files`, `publishedItems` (in the PubSub nodes of others), `ownMessages` (held only by this user) and
+/// `writtenMessages` (also held by others).
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/users/{username}/erasure", PRIVACY)]
+async fn preview_erasure(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+) -> Result<Json<PersonalDataCounts>> {
     let on_progress = || call.deadline.extend();
-    let found = call.service.users.count_user_data(&name, on_progress).await;
-    Ok(counts_response(
-        &found.map_err(|error| api_error(error, &call))?,
-    ))
+    let counted = call.service.users.count_user_data(&user.name, on_progress);
+    Ok(Json(describe(&counted.await.reword(user.missing())?)))
 }
 
-/// `POST /hearth/v1/users/{username}/erasure`
-pub(crate) async fn erase(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    let (with_authored_messages, on_progress) =
-        (call.query.flag("messages"), || call.deadline.extend());
-    let erased = call
-        .service
-        .users
-        .erase_user(&call.caller, name, with_authored_messages, on_progress)
-        .await;
-    Ok(counts_response(
-        &erased.map_err(|error| api_error(error, &call))?,
-    ))
+/// Erase a user, with messages that nobody else has.
+///
+/// Deletes the user like `DELETE /plugins/restapi/v1/users/{username}`, and also erases the messages that nobody else
+/// holds and the user's personal details in the audit log. Returns counts of what was erased. If the request is
+/// interrupted, retry it: the account is deleted last and stays locked until then.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(POST "/hearth/v1/users/{username}/erasure", PRIVACY, strict)]
+async fn erase(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    Query(query): Query<Erasure>,
+) -> Result<Json<PersonalDataCounts>> {
+    let (users, name) = (&call.service.users, user.name.clone());
+    let on_progress = || call.deadline.extend();
+    let erased = users.erase_user(&call.caller, name, query.messages.0, on_progress);
+    Ok(Json(describe(&erased.await.reword(user.missing())?)))
 }
 
-fn api_error(error: ServiceError, call: &Call) -> crate::request::error::ApiError {
-    map(error, |error| not_found(error, call.param(0)))
-}
-
-fn counts_response(data: &UserDataCounts) -> Response {
-    let fields = PersonalDataCounts {
+fn describe(data: &UserDataCounts) -> PersonalDataCounts {
+    PersonalDataCounts {
         contacts: data.contacts,
         groups: data.groups,
         rooms: data.rooms,
@@ -58,6 +74,5 @@ fn counts_response(data: &UserDataCounts) -> Response {
         files: data.files,
         own_messages: data.messages.own,
         written_messages: data.messages.written,
-    };
-    Response::json(StatusCode::OK, &fields)
+    }
 }

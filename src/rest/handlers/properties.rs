@@ -2,128 +2,145 @@
 
 use std::borrow::Cow;
 
-use hearth_service::{Invalid, ServiceError, properties};
-use hearth_state::{Refusal, State};
+use hearth_service::{Invalid, properties};
+use hearth_state::State;
 
+use super::prelude::*;
 use crate::entities::{Properties, Property};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{CREATED, Call, DONE, Response, listing};
 
-const NOT_FOUND: &str = "PropertyNotFoundException";
-
-/// `GET /system/properties`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let (state, mask) = (call.state().await?, masks_secrets(&call));
-    let keys = properties::keys(&state).into_iter();
-    Ok(listing::items::<Properties>(
-        call.accept,
-        keys.map(move |key| entity(&state, key, mask)),
-    ))
+text_segment! {
+    /// The key; letter case matters
+    Key = "propertyKey", example "lamp.color"
 }
 
-/// `GET /system/properties/{propertyKey}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
-    let (state, key) = (call.state().await?, call.param(0));
-    if !properties::exists(&state, key) {
-        return Err(unknown(key));
+fn item(Path(Key(key)): Path<Key>) -> Item {
+    Item::Property(key)
+}
+
+/// List system properties.
+///
+/// Sorted by key, upper case first. Includes the stored properties and all properties that Openfire defines. Each has
+/// its effective value: the stored one if it is valid, otherwise the default. For a boolean, any string other than
+/// `true` is `false`. Passwords and keys are masked as `***`, unless `[rest] mask_secrets` is off.
+#[endpoint(GET "/plugins/restapi/v1/system/properties", SYSTEM, key("key"))]
+async fn list(call: &Call) -> Result<Listing<Properties>> {
+    let (state, mask) = (call.state().await?, masks_secrets(call));
+    let keys = properties::keys(&state).into_iter();
+    let entities = keys.map(move |key| entity(&state, key, mask));
+    Ok(listing::items(call.accept, entities))
+}
+
+/// Read a system property.
+///
+/// Returns the value exactly as stored, or else the default.
+///
+/// # Errors
+/// - `PropertyNotFound`, `Could not find property`: it is neither stored nor defined by Openfire.
+#[endpoint(GET "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
+async fn get(call: &Call, Path(Key(key)): Path<Key>) -> Result<Encoded<Property<'static>>> {
+    let state = call.state().await?;
+    if !properties::exists(&state, &key) {
+        return Err(PropertyNotFound.about(key));
     }
     // COMPAT(openfire): returns the stored text, even if a different value is in effect.
-    let value = properties::displayed_stored_value(&state, key, masks_secrets(&call));
-    Ok(call.entity(&Property {
+    let value = properties::displayed_stored_value(&state, &key, masks_secrets(call));
+    Ok(call.encode(&Property {
         key: Some(key.into()),
         value: value.map(Cow::Owned),
     }))
 }
 
-/// `POST /system/properties`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let Property { key, value } = call.read()?.unwrap_or_default();
-    let key = key.unwrap_or_default();
-    let hearth = &call.service;
-    match value {
-        // COMPAT(openfire): where it is so configured, no value means deletion.
-        None if null_deletes(&call) && !key.is_empty() => {
-            hearth
-                .properties
-                .delete_property(&call.caller, &key, true)
-                .await
-        }
+/// Create or overwrite a system property.
+///
+/// Creates or overwrites a property. A key has at most 255 characters and a value 16,384. Surrounding whitespace and a
+/// trailing dot are stripped from the key. Numbers and booleans are stored as strings. `***` cannot be stored in a
+/// masked property. A property without a value is an error, unless `[rest] null_property_deletes` is set, in which case
+/// it is deleted.
+///
+/// # Errors
+/// - `IllegalArgument`, `Property key is missing`, or a message that names what is missing or too long.
+/// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
+#[endpoint(POST "/plugins/restapi/v1/system/properties", SYSTEM)]
+async fn create(call: &Call, Body(body): Body<Property<'static>>) -> Result<Created> {
+    let Property { key, value } = body.unwrap_or_default();
+    let (key, manager) = (key.unwrap_or_default(), &call.service.properties);
+    let written = match value.map(Cow::into_owned) {
         None if key.is_empty() => Err(Invalid::Missing("Property key").into()),
+        // COMPAT(openfire): where it is so configured, no value means deletion.
+        None if null_deletes(call) => manager.delete_property(&call.caller, &key, true).await,
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
-            add_warning(&call, &key);
-            hearth
-                .properties
-                .set_property(&call.caller, &key, value.into_owned())
-                .await
+            add_warning(call, &key);
+            manager.set_property(&call.caller, &key, value).await
         }
-    }
-    .map_err(|error| map(error, |error| validation_error(error, &key)))?;
-    Ok(CREATED)
+    };
+    written.reword(|error| key_error(error, &key))?;
+    Ok(Created(Done))
 }
 
-/// `PUT /system/properties/{propertyKey}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let key = call.param(0);
-    let Property {
-        key: body_key,
-        value,
-    } = call.read()?.ok_or_else(|| mismatch(key))?;
+/// Overwrite a system property.
+///
+/// The key in the body must match the key in the path.
+///
+/// # Errors
+/// - `IllegalArgument`, `Path property name and entity property name doesn't match`, or a message that names what is
+///   missing or too long.
+/// - `PropertyNotFound`, `Could not find property for update`: it is neither stored nor defined by Openfire.
+/// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
+#[endpoint(PUT "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
+async fn update(
+    call: &Call,
+    Path(Key(key)): Path<Key>,
+    Body(body): Body<Property<'static>>,
+) -> Result<Done> {
+    let body = body.ok_or_else(|| mismatch(&key))?;
     // A missing property is reported before an invalid body. If the body is valid, the state
     // machine checks for the property, so that the refusal is stored under the idempotency key and
     // a retry gets it again.
     let absent = || ApiError {
-        resource: body_key.as_deref().map(str::to_owned),
-        ..ApiError::not_found(NOT_FOUND, "Could not find property for update", "")
+        resource: body.key.as_deref().map(str::to_owned),
+        ..PropertyNotFound.with("Could not find property for update", "")
     };
-    let names_match = body_key.as_deref() == Some(key);
-    let has_value = value.is_some() || null_deletes(&call);
-    if !(names_match && has_value) {
-        if !properties::exists(&*call.service.read_for(&call.caller).await?, key) {
-            return Err(absent());
-        }
-        if !names_match {
-            return Err(mismatch(key));
-        }
+    let names_match = body.key.as_deref() == Some(&key);
+    let is_valid = names_match && (body.value.is_some() || null_deletes(call));
+    if !is_valid && !properties::exists(&*call.service.read_for(&call.caller).await?, &key) {
+        return Err(absent());
     }
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(absent()),
-        error => validation_error(error, key),
-    };
-    let hearth = &call.service;
-    match value {
-        None if null_deletes(&call) => {
-            hearth
-                .properties
-                .delete_property(&call.caller, key, properties::is_listed(key))
-                .await
+    if !names_match {
+        return Err(mismatch(&key));
+    }
+    let manager = &call.service.properties;
+    let written = match body.value.map(Cow::into_owned) {
+        None if null_deletes(call) => {
+            let is_listed = properties::is_listed(&key);
+            manager.delete_property(&call.caller, &key, is_listed).await
         }
         None => Err(Invalid::Missing("Property value").into()),
         Some(value) => {
-            add_warning(&call, key);
-            hearth
-                .properties
-                .update_property(&call.caller, key, value.into_owned())
-                .await
+            add_warning(call, &key);
+            manager.update_property(&call.caller, &key, value).await
         }
-    }
-    .map_err(|error| map(error, map_error))?;
-    Ok(DONE)
+    };
+    written.reword(|error| match error {
+        ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(absent()),
+        error => key_error(error, &key),
+    })?;
+    Ok(Done)
 }
 
-/// `DELETE /system/properties/{propertyKey}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    let key = call.param(0);
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(unknown(key)),
-        error => validation_error(error, key),
-    };
-    call.service
-        .properties
-        .delete_property(&call.caller, key, false)
-        .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(DONE)
+/// Delete a system property and everything below it.
+///
+/// **Deletes the property and all its children:** deleting `lamp` also deletes `lamp.color`. Properties that have a
+/// default revert to it.
+///
+/// # Errors
+/// - `PropertyNotFound`, `Could not find property`: nothing is stored under this exact key.
+#[endpoint(DELETE "/plugins/restapi/v1/system/properties/{propertyKey}", SYSTEM, version(item))]
+async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
+    let manager = &call.service.properties;
+    let deleted = manager.delete_property(&call.caller, &key, false).await;
+    deleted.reword(|error| key_error(error, &key))?;
+    Ok(Done)
 }
 
 /// In the form of RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
@@ -152,35 +169,28 @@ fn entity(state: &State, key: Cow<'static, str>, mask: bool) -> Property<'static
     }
 }
 
-fn unknown(key: &str) -> ApiError {
-    ApiError::not_found(NOT_FOUND, "Could not find property", key)
-}
-
 fn mismatch(key: &str) -> ApiError {
-    ApiError::illegal(
+    IllegalArgument.with(
         "Path property name and entity property name doesn't match",
         key,
     )
 }
 
-/// Maps validation errors of a key or a value.
-fn validation_error(error: &ServiceError, key: &str) -> Option<ApiError> {
+/// The errors whose resource is the key, as the client wrote it.
+fn key_error(error: &ServiceError, key: &str) -> Option<ApiError> {
     match error {
-        ServiceError::Invalid(Invalid::Missing("Property key")) => {
-            Some(ApiError::illegal("Property key is missing", ""))
-        }
+        ServiceError::Invalid(Invalid::Missing("Property key")) => None,
         ServiceError::Invalid(
             invalid @ (Invalid::Missing(_)
             | Invalid::TooLong { .. }
             | Invalid::Masked(_)
             | Invalid::ReadOnlyDomain(_)
             | Invalid::Setting(..)),
-        ) => Some(ApiError::illegal(invalid.to_string(), key)),
-        ServiceError::Refused(Refusal::TooManyProperties) => Some(ApiError::conflict(
-            "NotAllowedException",
-            "Too many properties are stored",
-            key,
-        )),
+        ) => Some(IllegalArgument.with(invalid.to_string(), key)),
+        ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(PropertyNotFound.about(key)),
+        ServiceError::Refused(Refusal::TooManyProperties) => {
+            Some(NotAllowed.with("Too many properties are stored", key))
+        }
         _ => None,
     }
 }

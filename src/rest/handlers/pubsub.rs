@@ -4,133 +4,190 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
-use hearth_base::userref::{PathUser, path_user};
-use hearth_service::ServiceError;
 use hearth_state::pubsub::{Address, Affiliation, Fault, Host, Item, Node, service};
-use hearth_state::{Refusal, State, rooms};
+use hearth_state::{State, rooms};
 
-use super::users::{local_user, not_found, unknown_user};
+use super::prelude::*;
 use crate::entities::{Date, PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response, listing};
 
-/// `GET /hearth/v1/pubsub/{owner}`
-pub(crate) async fn nodes(call: Call) -> Result<Response> {
-    let (host, state) = (host(&call)?, call.state().await?);
-    if let Host::Account(name) = &host
-        && !state.users.contains(name)
-    {
-        return Err(unknown_user(call.param(0)));
+/// The PubSub service or a room by its JID, or a user.
+struct Owner {
+    host: Host,
+    /// As the client wrote it, which errors repeat.
+    text: String,
+}
+
+impl Segment for Owner {
+    const PARAMETER: Parameter = Parameter::text(
+        "owner",
+        "A user, by name or by JID; or the service, by its address",
+    )
+    .example("pubsub.example.org");
+
+    fn parse(text: &str, call: &Call) -> Result<Self> {
+        let jid = BareJid::parse(text).ok();
+        let host = if jid.is_some() && jid == service(call.service.domain()) {
+            Host::Service
+        } else if let Some(room) = jid.and_then(|jid| room(&call.service.local(), &jid)) {
+            Host::Room(room)
+        } else if let Ok(user) = LocalUser::parse(text, call) {
+            Host::Account(user.name)
+        } else {
+            let message = "This is neither a user of this server nor its pubsub service";
+            return Err(IllegalArgument.with(message, text));
+        };
+        let text = text.to_owned();
+        Ok(Self { host, text })
     }
-    let account = account(&call, &host);
-    Ok(listing::records::<PubSubNodes, Arc<str>>(
-        call.accept,
-        move |after, chunk| {
-            let nodes = state.pubsub.after(&host, after.map_or("", AsRef::as_ref));
-            chunk.fill(nodes, |name, node| {
-                Some(node_entity(name, node, account.as_ref()))
-            })
-        },
-    ))
 }
 
-/// `GET /hearth/v1/pubsub/{owner}/{node}`
-pub(crate) async fn items(call: Call) -> Result<Response> {
-    let (address, state) = (address(&call)?, call.state().await?);
-    let node = state.pubsub.get(&address).cloned();
-    let node = node.ok_or_else(|| no_node(&call))?;
-    let account = account(&call, &address.host);
-    Ok(listing::records::<PubSubItems, Arc<str>>(
-        call.accept,
-        move |after, chunk| {
-            let items = node.items();
-            let last = items.iter().position(|item| Some(&item.id) == after);
-            let left = items.iter().skip(last.map_or(0, |last| last + 1));
-            chunk.fill(left.map(|item| (&item.id, item)), |_, item| {
-                Some(item_entity(item, account.as_ref()))
-            })
-        },
-    ))
+text_segment! {
+    /// A PubSub node
+    NodeName = "node", example "urn:xmpp:bookmarks:1"
 }
 
-/// `GET /hearth/v1/pubsub/{owner}/{node}/{item}`
-pub(crate) async fn item(call: Call) -> Result<Response> {
-    let (address, state) = (address(&call)?, call.state().await?);
-    let node = state.pubsub.get(&address);
-    let node = node.ok_or_else(|| no_node(&call))?;
-    let item = node.item(call.param(2)).ok_or_else(|| no_item(&call))?;
-    let read = call
-        .service
-        .pubsub
-        .read_payloads(vec![Arc::clone(item)])
-        .await?;
-    let (item, payload) = read.first().ok_or_else(|| no_item(&call))?;
-    let account = account(&call, &address.host);
-    Ok(call.entity(&PubSubItem {
+text_segment! {
+    /// The `id` of an item
+    ItemId = "item", example "tea@conference.example.org"
+}
+
+/// List the nodes of a user or of the service.
+///
+/// Sorted by name.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/pubsub/{owner}", PUBSUB, key("name"))]
+async fn nodes(
+    call: &Call,
+    Path(Owner { host, text }): Path<Owner>,
+) -> Result<Listing<PubSubNodes>> {
+    let (state, account) = (call.state().await?, account(call, &host));
+    if matches!(&host, Host::Account(name) if !state.users.contains(name)) {
+        return Err(UserNotFound.about(text));
+    }
+    Ok(listing::records(call.accept, move |after, chunk| {
+        let nodes = state.pubsub.after(&host, after.map_or("", Arc::as_ref));
+        chunk.fill(nodes, |name, node| {
+            Some(node_entity(name, node, account.as_ref()))
+        })
+    }))
+}
+
+/// List the items of a node.
+///
+/// Lists items oldest first, without payloads.
+///
+/// # Errors
+/// - `PubSubNodeNotFound`
+#[endpoint(GET "/hearth/v1/pubsub/{owner}/{node}", PUBSUB, key("id"))]
+async fn items(
+    call: &Call,
+    Path(owner): Path<Owner>,
+    Path(NodeName(name)): Path<NodeName>,
+) -> Result<Listing<PubSubItems>> {
+    let (state, account) = (call.state().await?, account(call, &owner.host));
+    let node = state.pubsub.get(&Address::new(owner.host, &name)).cloned();
+    let node = node.ok_or_else(|| PubSubNodeNotFound.about(name))?;
+    Ok(listing::records(call.accept, move |after, chunk| {
+        let items = node.items();
+        let last = items.iter().position(|item| Some(&item.id) == after);
+        let left = items.iter().skip(last.map_or(0, |last| last + 1));
+        chunk.fill(left.map(|item| (&item.id, item)), |_, item| {
+            Some(item_entity(item, account.as_ref()))
+        })
+    }))
+}
+
+/// Read an item with its payload.
+///
+/// Bookmark payloads can contain room passwords.
+///
+/// # Errors
+/// - `PubSubNodeNotFound`
+/// - `PubSubItemNotFound`
+#[endpoint(GET "/hearth/v1/pubsub/{owner}/{node}/{item}", PUBSUB)]
+async fn item(
+    call: &Call,
+    Path(owner): Path<Owner>,
+    Path(NodeName(name)): Path<NodeName>,
+    Path(ItemId(id)): Path<ItemId>,
+) -> Result<Encoded<PubSubItem<'static>>> {
+    let (state, account) = (call.state().await?, account(call, &owner.host));
+    let node = state.pubsub.get(&Address::new(owner.host, &name));
+    let node = node.ok_or_else(|| PubSubNodeNotFound.about(name))?;
+    let not_found = || PubSubItemNotFound.about(&id);
+    let item = Arc::clone(node.item(&id).ok_or_else(not_found)?);
+    let read = call.service.pubsub.read_payloads(vec![item]).await?;
+    let (item, payload) = read.first().ok_or_else(not_found)?;
+    Ok(call.encode(&PubSubItem {
         payload: Some(Cow::Borrowed(payload)),
         ..item_entity(item, account.as_ref())
     }))
 }
 
-/// `DELETE /hearth/v1/pubsub/{owner}/{node}`
-pub(crate) async fn remove_node(call: Call) -> Result<Response> {
-    let address = address(&call)?;
+/// Remove a node with all its items.
+///
+/// Subscribers are notified.
+///
+/// # Errors
+/// - `PubSubNodeNotFound`
+#[endpoint(DELETE "/hearth/v1/pubsub/{owner}/{node}", PUBSUB)]
+async fn remove_node(
+    call: &Call,
+    Path(owner): Path<Owner>,
+    Path(node): Path<NodeName>,
+) -> Result<Done> {
+    let address = Address::new(owner.host, &node);
     let removed = call.service.pubsub.remove_node(&call.caller, address).await;
-    removed.map_err(|error| api_error(error, &call))?;
-    Ok(DONE)
+    removed.reword(|error| missing_node(error, &node))?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/pubsub/{owner}/{node}/{item}`
-pub(crate) async fn remove_item(call: Call) -> Result<Response> {
-    let (address, ids) = (address(&call)?, vec![call.param(2).into()]);
-    let removed = call
-        .service
-        .pubsub
-        .remove_items(&call.caller, address, ids)
-        .await;
-    removed.map_err(|error| api_error(error, &call))?;
-    Ok(DONE)
-}
-
-/// `DELETE /hearth/v1/users/{username}/avatar`
-pub(crate) async fn remove_avatar(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    let removed = call
-        .service
-        .profiles
-        .remove_avatar(&call.caller, name)
-        .await;
-    removed.map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
-    Ok(DONE)
-}
-
-/// The node owner in the path: the PubSub service or a room by its JID, or a user.
-fn host(call: &Call) -> Result<Host> {
-    let (raw_owner, domain) = (call.param(0), call.service.domain());
-    let jid = BareJid::parse(raw_owner).ok();
-    if jid.is_some() && jid == service(domain) {
-        return Ok(Host::Service);
-    }
-    if let Some(room) = jid.and_then(|jid| room(&call.service.local(), &jid)) {
-        return Ok(Host::Room(room));
-    }
-    match path_user(raw_owner, domain) {
-        PathUser::Local(name) => Ok(Host::Account(name)),
-        PathUser::Remote | PathUser::Invalid => {
-            let message = "This is neither a user of this server nor its pubsub service";
-            Err(ApiError::illegal(message, raw_owner))
+/// Remove an item.
+///
+/// Subscribers are notified.
+///
+/// # Errors
+/// - `PubSubNodeNotFound`
+/// - `PubSubItemNotFound`
+#[endpoint(DELETE "/hearth/v1/pubsub/{owner}/{node}/{item}", PUBSUB)]
+async fn remove_item(
+    call: &Call,
+    Path(owner): Path<Owner>,
+    Path(node): Path<NodeName>,
+    Path(ItemId(id)): Path<ItemId>,
+) -> Result<Done> {
+    let (address, ids) = (Address::new(owner.host, &node), vec![id.as_str().into()]);
+    let removed = call.service.pubsub.remove_items(&call.caller, address, ids);
+    removed.await.reword(|error| match error {
+        // A non-persistent node has no items.
+        ServiceError::Refused(Refusal::PubSub(Fault::NoItem | Fault::NotPersistent)) => {
+            Some(PubSubItemNotFound.about(id))
         }
-    }
+        error => missing_node(error, &node),
+    })?;
+    Ok(Done)
+}
+
+/// Remove the avatar of a user.
+///
+/// The rest of the vCard is kept. Succeeds even if there is no avatar.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(DELETE "/hearth/v1/users/{username}/avatar", USERS)]
+async fn remove_avatar(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    let profiles = &call.service.profiles;
+    let removed = profiles.remove_avatar(&call.caller, user.name.clone());
+    removed.await.reword(user.missing())?;
+    Ok(Done)
 }
 
 /// The room address for a JID at a chat service.
 fn room(state: &State, jid: &BareJid) -> Option<rooms::Address> {
     state.services.get(jid.domain())?;
     rooms::Address::of(jid)
-}
-
-fn address(call: &Call) -> Result<Address> {
-    Ok(Address::new(host(call)?, call.param(1)))
 }
 
 /// The owner of PEP nodes, who is not among their affiliations.
@@ -141,25 +198,9 @@ fn account(call: &Call, host: &Host) -> Option<BareJid> {
     }
 }
 
-fn no_node(call: &Call) -> ApiError {
-    let message = "There is no such node";
-    ApiError::not_found("NodeNotFoundException", message, call.param(1))
-}
-
-fn no_item(call: &Call) -> ApiError {
-    let message = "There is no such item";
-    ApiError::not_found("ItemNotFoundException", message, call.param(2))
-}
-
-fn api_error(error: ServiceError, call: &Call) -> ApiError {
-    map(error, |error| match error {
-        ServiceError::Refused(Refusal::PubSub(Fault::NoNode)) => Some(no_node(call)),
-        // A non-persistent node has no items.
-        ServiceError::Refused(Refusal::PubSub(Fault::NoItem | Fault::NotPersistent)) => {
-            Some(no_item(call))
-        }
-        _ => None,
-    })
+fn missing_node(error: &ServiceError, name: &str) -> Option<ApiError> {
+    matches!(error, ServiceError::Refused(Refusal::PubSub(Fault::NoNode)))
+        .then(|| PubSubNodeNotFound.about(name))
 }
 
 fn node_entity<'a>(name: &'a str, node: &'a Node, account: Option<&'a BareJid>) -> PubSubNode<'a> {

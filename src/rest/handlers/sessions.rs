@@ -4,121 +4,145 @@ use hearth_base::jid::Jid;
 use hearth_state::sessions::{Presence, Session as Stored, Show};
 use uuid::Uuid;
 
+use super::prelude::*;
+use super::rooms::lookup::JidOrName;
 use crate::entities::{Date, Session, Sessions, SessionsCount};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, DONE, Response, listing};
 
-/// `GET /sessions`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let (state, local_node) = (call.state().await?, call.service.own_node());
-    Ok(listing::records::<Sessions, _>(
-        call.accept,
-        move |after, chunk| {
-            let sessions = state.sessions.after(after);
-            chunk.fill(
-                sessions.map(|session| (&session.jid, session)),
-                |_, session| Some(entity(session, local_node)),
-            )
-        },
-    ))
-}
-
-/// `GET /sessions/{username}`
+/// List client sessions.
 ///
-/// COMPAT(openfire): only available sessions; clients count them as devices that are online.
-pub(crate) async fn of_user(call: Call) -> Result<Response> {
-    let (state, local_node) = (call.state().await?, call.service.own_node());
-    let sessions = match call.user.local() {
-        Some(name) => state
-            .sessions
-            .of(name)
-            .filter(|session| session.presence.available)
-            .map(|session| entity(session, local_node))
-            .collect(),
-        None => Vec::new(),
-    };
-    Ok(listing::buffered::<Sessions>(call.accept, sessions))
+/// Lists the sessions on all nodes.
+#[endpoint(GET "/plugins/restapi/v1/sessions", SESSIONS, key("sessionId"))]
+async fn list(call: &Call) -> Result<Listing<Sessions>> {
+    all(call, local_or_remote(call.service.own_node())).await
 }
 
-/// `DELETE /sessions/{username}`
-pub(crate) async fn kick(call: Call) -> Result<Response> {
-    if let Some(name) = call.user.local() {
-        let kicked = call.service.sessions.kick_user(&call.caller, name.clone());
-        kicked.await?;
+/// List the available sessions of a user.
+///
+/// Lists only sessions with available presence. The list is empty for an unknown user.
+#[endpoint(GET "/plugins/restapi/v1/sessions/{username}", SESSIONS, key("sessionId"))]
+async fn of_user(call: &Call, Path(name): Path<Username>) -> Result<Listing<Sessions>> {
+    available(call, name, local_or_remote(call.service.own_node())).await
+}
+
+/// List client sessions with the names of their nodes.
+///
+/// Like Openfire's `GET /sessions`, but `node` is the name of the session's node, whichever node responds.
+#[endpoint(GET "/hearth/v1/sessions", SESSIONS, key("sessionId"), strict)]
+async fn list_named(call: &Call) -> Result<Listing<Sessions>> {
+    all(call, node_name(call)).await
+}
+
+/// List the available sessions of a user with the names of their nodes.
+///
+/// The list is empty for an unknown user.
+#[endpoint(GET "/hearth/v1/users/{username}/sessions", SESSIONS, key("sessionId"), strict)]
+async fn of_user_named(call: &Call, Path(name): Path<Username>) -> Result<Listing<Sessions>> {
+    available(call, name, node_name(call)).await
+}
+
+/// Close all sessions of a user.
+///
+/// Closes all of the user's sessions, including disconnected ones, so that none can be resumed. Succeeds even if there
+/// are none.
+#[endpoint(DELETE "/plugins/restapi/v1/sessions/{username}", SESSIONS)]
+async fn kick(call: &Call, Path(name): Path<Username>) -> Result<Done> {
+    if let Some(name) = name.user.local().cloned() {
+        call.service.sessions.kick_user(&call.caller, name).await?;
     }
-    Ok(DONE)
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/sessions/{jid}`
-pub(crate) async fn close(call: Call) -> Result<Response> {
-    let raw_jid = call.param(0);
-    let jid =
-        Jid::parse(raw_jid).map_err(|_| ApiError::illegal("This is not a full JID", raw_jid))?;
-    call.service
-        .sessions
-        .kick_session(&call.caller, jid)
-        .await?;
-    Ok(DONE)
+/// Close one session by its full JID.
+///
+/// Encode the slash in the JID as `%2F`. Succeeds even if the session does not exist.
+///
+/// # Errors
+/// - `IllegalArgument`, `This is not a full JID`
+#[endpoint(DELETE "/hearth/v1/sessions/{jid}", SESSIONS)]
+async fn close(call: &Call, Path(JidOrName(jid)): Path<JidOrName>) -> Result<Done> {
+    let jid = Jid::parse(&jid).map_err(|_| IllegalArgument.with("This is not a full JID", &jid))?;
+    let sessions = &call.service.sessions;
+    sessions.kick_session(&call.caller, jid).await?;
+    Ok(Done)
 }
 
-/// `GET /system/statistics/sessions`
-pub(crate) async fn count(call: Call) -> Result<Response> {
+/// Count client sessions.
+#[endpoint(GET "/plugins/restapi/v1/system/statistics/sessions", STATISTICS)]
+async fn count(call: &Call) -> Result<Encoded<SessionsCount>> {
     let state = call.state().await?;
     let number = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
     let local_sessions = number(state.sessions.len_on(call.service.own_node()));
-    Ok(call.entity(&SessionsCount {
+    Ok(call.encode(&SessionsCount {
         cluster_sessions: number(state.sessions.len()),
         local_sessions,
     }))
 }
 
-fn entity(session: &Stored, local_node: Uuid) -> Session {
-    let Stored {
-        jid,
-        node,
-        address,
-        secure,
-        anonymous,
-        opened,
-        active,
-        presence,
-        ..
-    } = session;
+async fn all(call: &Call, node: impl Fn(Uuid) -> String + 'static) -> Result<Listing<Sessions>> {
+    let state = call.state().await?;
+    Ok(listing::records(call.accept, move |after, chunk| {
+        let sessions = state.sessions.after(after).map(|one| (&one.jid, one));
+        chunk.fill(sessions, |_, session| Some(entity(session, &node)))
+    }))
+}
+
+/// COMPAT(openfire): a user's list has only available sessions; clients count them as devices that are online.
+async fn available(
+    call: &Call,
+    name: Username,
+    node: impl Fn(Uuid) -> String,
+) -> Result<Listing<Sessions>> {
+    let state = call.state().await?;
+    let sessions = name.user.local().map(|name| state.sessions.of(name));
+    let sessions = sessions
+        .into_iter()
+        .flatten()
+        .filter(|session| session.presence.available)
+        .map(|session| entity(session, &node));
+    Ok(listing::buffered(call.accept, sessions.collect()))
+}
+
+fn local_or_remote(own: Uuid) -> impl Fn(Uuid) -> String {
+    move |node| if node == own { "Local" } else { "Remote" }.to_owned()
+}
+
+/// A resumable session can outlive its node's membership, and then has the node's UUID.
+fn node_name(call: &Call) -> impl Fn(Uuid) -> String + use<> {
+    let names = call.service.cluster.node_names();
+    move |node| {
+        names
+            .get(&node)
+            .cloned()
+            .unwrap_or_else(|| node.to_string())
+    }
+}
+
+fn entity(session: &Stored, node: impl Fn(Uuid) -> String) -> Session {
+    let Stored { jid, presence, .. } = session;
     // COMPAT(openfire): Openfire does a reverse DNS lookup for every address. That can take
     // seconds, so only loopback gets a host name here.
-    let name = address.map(|address| match address.is_loopback() {
+    let host_name = session.address.map(|address| match address.is_loopback() {
         true => "localhost".to_owned(),
         false => address.to_string(),
     });
-    let address = address.map(|address| address.to_string());
+    let username = match session.anonymous {
+        true => "Anonymous",
+        false => session.username(),
+    };
     Session {
         session_id: Some(jid.to_string()),
-        username: Some(
-            if *anonymous {
-                "Anonymous"
-            } else {
-                session.username()
-            }
-            .to_owned(),
-        ),
+        username: Some(username.to_owned()),
         resource: jid.resource.as_ref().map(ToString::to_string),
-        node: Some(
-            if *node == local_node {
-                "Local"
-            } else {
-                "Remote"
-            }
-            .to_owned(),
-        ),
+        node: Some(node(session.node)),
         session_status: Some("Authenticated".to_owned()),
         presence_status: Some(status(presence).to_owned()),
         presence_message: presence.status.as_deref().map(str::to_owned),
         priority: presence.priority.into(),
-        host_name: name,
-        host_address: address,
-        creation_date: Some(Date(opened.millis())),
-        last_action_date: Some(Date(active.millis())),
-        secure: *secure,
+        host_name,
+        host_address: session.address.map(|address| address.to_string()),
+        creation_date: Some(Date(session.opened.millis())),
+        last_action_date: Some(Date(session.active.millis())),
+        secure: session.secure,
     }
 }
 
@@ -174,7 +198,11 @@ mod tests {
             deliveries: Deliveries::default(),
         };
         let json = |session: &Stored| {
-            String::from_utf8(encode(&entity(session, local_node), Format::Json)).unwrap()
+            String::from_utf8(encode(
+                &entity(session, local_or_remote(local_node)),
+                Format::Json,
+            ))
+            .unwrap()
         };
         let expected = concat!(
             r#"{"sessionId":"ann@corp.example/phone-7","username":"ann","resource":"phone-7","node":"Local","sessionStatus":"Authenticated","#,

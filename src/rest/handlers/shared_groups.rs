@@ -5,42 +5,66 @@ use std::sync::Arc;
 
 use hearth_state::groups::{Group, Sharing};
 
-use super::groups::{create_one, full_entity, summary, unknown_group, update_one};
+use super::groups::{GroupName, create_one, full_entity, item, summary, update_one};
+use super::prelude::*;
 use crate::entities::{Group as Entity, SharedGroup, SharedGroups};
-use crate::request::error::Result;
-use crate::request::{Call, Response, listing};
 
-/// `GET /hearth/v1/groups`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+/// List groups with their roster sharing settings.
+///
+/// Sorted by name. Members and admins are not included.
+#[endpoint(GET "/hearth/v1/groups", GROUPS, key("name"))]
+async fn list(call: &Call) -> Result<Listing<SharedGroups>> {
     let state = call.state().await?;
-    Ok(listing::records::<SharedGroups, _>(
-        call.accept,
-        move |after, chunk| {
-            chunk.fill(state.groups.after(after), |name, group| {
-                Some(entity(name, group, summary(name, group)))
-            })
-        },
-    ))
+    Ok(listing::records(call.accept, move |after, chunk| {
+        chunk.fill(state.groups.after(after), |name, group| {
+            Some(entity(name, group, summary(name, group)))
+        })
+    }))
 }
 
-/// `GET /hearth/v1/groups/{groupName}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
+/// Read a group with its roster sharing settings.
+///
+/// # Errors
+/// - `GroupNotFound`
+#[endpoint(GET "/hearth/v1/groups/{groupName}", GROUPS, version(item))]
+async fn get(call: &Call, Path(name): Path<GroupName>) -> Result<Encoded<SharedGroup>> {
     let state = call.state().await?;
-    let found = state.groups.find(call.param(0));
-    let (name, group) = found.ok_or_else(|| unknown_group(call.param(0)))?;
-    Ok(call.entity(&entity(name, group, full_entity(name, group))))
+    let found = state.groups.find(&name);
+    let (name, group) = found.ok_or_else(|| GroupNotFound.about(&*name))?;
+    Ok(call.encode(&entity(name, group, full_entity(name, group))))
 }
 
-/// `POST /hearth/v1/groups`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let (group, sharing) = call.read::<SharedGroup>()?.map(split_sharing).unzip();
-    create_one(&call, group, sharing).await
+/// Create a group with roster sharing settings.
+///
+/// Only `name` is required. The errors of the Openfire endpoint also apply.
+///
+/// # Errors
+/// - `GroupNotFound`, `Could not find group`: `sharedWithGroups` names a group that does not exist.
+/// - `GroupExists`
+/// - `NotAllowed`, `The group has reached its member limit`
+#[endpoint(POST "/hearth/v1/groups", GROUPS)]
+async fn create(call: &Call, Body(body): Body<SharedGroup>) -> Result<Created> {
+    let (group, sharing) = body.map(split_sharing).unzip();
+    create_one(call, group, sharing).await
 }
 
-/// `PUT /hearth/v1/groups/{groupName}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let (group, sharing) = call.read::<SharedGroup>()?.map(split_sharing).unzip();
-    update_one(&call, group, sharing).await
+/// Change a group and its roster sharing settings.
+///
+/// Works like the Openfire endpoint, with the same errors, and **also replaces the sharing settings:** `displayName`,
+/// `sharedWithEverybody` and `sharedWithGroups` are cleared if you omit them.
+///
+/// # Errors
+/// - `GroupNotFound`, `Could not find group`: there is no such group, or `sharedWithGroups` names one that does not
+///   exist.
+/// - `NotAllowed`, `The group has reached its member limit`
+#[endpoint(PUT "/hearth/v1/groups/{groupName}", GROUPS, version(item))]
+async fn update(
+    call: &Call,
+    Path(name): Path<GroupName>,
+    Body(body): Body<SharedGroup>,
+) -> Result<Done> {
+    let (group, sharing) = body.map(split_sharing).unzip();
+    update_one(call, &name, group, sharing).await
 }
 
 fn entity(name: &Arc<str>, group: &Group, plain: Entity) -> SharedGroup {

@@ -1,29 +1,41 @@
 //! Silences: `/hearth/v1/cluster/silences`.
 
-use actix_web::http::StatusCode;
-use hearth_service::ServiceError;
 use hearth_service::cluster::silences::SilenceRequest;
-use hearth_state::{Refusal, State};
+use hearth_state::State;
 
+use super::prelude::*;
 use crate::bodies::silences::{NewSilence, Silence, Silences};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
 
 pub(super) fn active(call: &Call, state: &State) -> Vec<Silence> {
     let silences = call.service.cluster.silences(state);
     silences.into_iter().map(Silence::from).collect()
 }
 
-/// `GET /hearth/v1/cluster/silences`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+/// List the silences.
+///
+/// Expired silences are not listed. `GET /hearth/v1/cluster` has the same list, and needs no quorum.
+#[endpoint(GET "/hearth/v1/cluster/silences", CLUSTERING, key("id"), strict)]
+async fn list(call: &Call) -> Result<JsonListing<Silences>> {
     let state = call.state().await?;
-    let silences = active(&call, &state);
-    Ok(Response::json_list(Silences { silences }))
+    let silences = active(call, &state);
+    Ok(JsonListing(Silences { silences }))
 }
 
-/// `POST /hearth/v1/cluster/silences`
-pub(crate) async fn add(call: Call) -> Result<Response> {
-    let body: NewSilence = call.read_json()?;
+/// Mute the notifications about a check or a node.
+///
+/// No alarms are sent about the matching incidents until the silence ends. An alarm that was sent before still gets its
+/// end. The new silence replaces one for the same check and node.
+///
+/// ```json
+/// {"check": "disk_space", "period": "2h", "comment": "new disks"}
+/// ```
+///
+/// # Errors
+/// - `IllegalArgument`: the check, node, period or comment is invalid, or the cluster does not write store format 5
+///   yet.
+/// - `NotAllowed`: there are 100 silences.
+#[endpoint(POST "/hearth/v1/cluster/silences", CLUSTERING, strict)]
+async fn add(call: &Call, Json(body): Json<NewSilence>) -> Result<Created<Json<Silence>>> {
     let request = SilenceRequest {
         check: body.check.as_deref(),
         node: body.node.as_deref(),
@@ -31,26 +43,25 @@ pub(crate) async fn add(call: Call) -> Result<Response> {
         comment: body.comment.as_deref(),
     };
     let cluster = &call.service.cluster;
-    let added = cluster.add_silence(&call.caller, request).await;
-    let added = added.map_err(|error| match error {
-        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
-            ApiError::conflict("NotAllowedException", refusal.to_string(), "")
-        }
-        error => error.into(),
-    })?;
-    Ok(Response::json(StatusCode::CREATED, &Silence::from(added)))
+    let added = cluster.add_silence(&call.caller, request).await?;
+    Ok(Created(Json(added.into())))
 }
 
-/// `DELETE /hearth/v1/cluster/silences/{silence}`
-pub(crate) async fn end(call: Call) -> Result<Response> {
-    if let Ok(id) = call.param(0).parse()
-        && call.service.cluster.end_silence(&call.caller, id).await?
-    {
-        return Ok(Response::Empty(StatusCode::OK));
+text_segment! {
+    /// The `id` of a silence
+    SilenceId = "silence"
+}
+
+/// End a silence.
+///
+/// Incidents that the silence has held back are announced if they still last.
+///
+/// # Errors
+/// - `NotFound`: no active silence has this id.
+#[endpoint(DELETE "/hearth/v1/cluster/silences/{silence}", CLUSTERING, strict)]
+async fn end(call: &Call, Path(SilenceId(text)): Path<SilenceId>) -> Result<Done> {
+    match text.parse() {
+        Ok(id) if call.service.cluster.end_silence(&call.caller, id).await? => Ok(Done),
+        _ => Err(NotFound.with("No active silence has this id", text)),
     }
-    Err(ApiError::not_found(
-        "NotFoundException",
-        "No active silence has this id",
-        call.param(0),
-    ))
 }

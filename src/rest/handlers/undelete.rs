@@ -2,20 +2,36 @@
 
 use std::io;
 
-use actix_web::http::StatusCode;
+use actix_web::web::Payload;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use hearth_service::undelete::UndeleteResult;
 
-use crate::request::error::Result;
-use crate::request::{Call, Response};
+use super::prelude::*;
 
-/// `POST /hearth/v1/undelete`
-pub(crate) async fn submit(mut call: Call) -> Result<Response> {
-    let body = stream::iter(call.upload.take())
-        .flatten()
-        .map_err(io::Error::other);
+/// A streamed body in the store format.
+struct Records(Option<Payload>);
+
+impl Extract for Records {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::File)];
+
+    fn extract(call: &Call) -> Result<Self> {
+        Ok(Self(call.upload.take()))
+    }
+}
+
+/// Bring deleted accounts, groups and rooms back from a backup.
+///
+/// Used by `hearth backup undelete`, which reads a backup and sends the parts that the cluster lacks. The body is
+/// binary, in the store format, and is not meant for other clients. Four zero bytes only check that the caller can
+/// undelete. Any request can be repeated, at any node.
+///
+/// API keys and delegated administrators cannot use this endpoint, because it sets passwords.
+///
+/// # Errors
+/// - `IllegalArgument`: the backup is not from this cluster's history, or the audit log since the backup is incomplete.
+#[endpoint(POST "/hearth/v1/undelete", IMPORT, no_dry_run, strict)]
+async fn submit(call: &Call, Records(body): Records) -> Result<Json<UndeleteResult>> {
+    let body = stream::iter(body).flatten().map_err(io::Error::other);
     let done = call.service.undelete.run(&call.caller, body.boxed_local());
-    Ok(Response::json(
-        StatusCode::OK,
-        &call.deadline.extend_during(done).await?,
-    ))
+    Ok(Json(call.deadline.extend_during(done).await?))
 }

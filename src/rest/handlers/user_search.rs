@@ -9,40 +9,53 @@ use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::users::User;
 
-use super::users::{has_property, local_user, properties, unknown_user};
+use super::prelude::*;
+use super::users::{self, PropertyFilter, properties};
 use crate::entities::{Date, People, Person};
-use crate::request::error::Result;
-use crate::request::{Call, Response, listing};
 
-/// `GET /hearth/v1/users`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let state = call.state().await?;
-    let (search, has_property) = (
-        SearchTerms::new(call.query.get("search").unwrap_or_default()),
-        has_property(&call),
-    );
-    let only_weak = call.query.flag("withoutSha256");
-    let shows_presence = may_see_presence(&call);
-    Ok(listing::records::<People, _>(
-        call.accept,
-        move |after, chunk| {
-            chunk.fill(state.users.after(after), |name, user| {
-                let is_wanted = has_property(user)
-                    && search.matches_user(name, user)
-                    && (!only_weak || user.lacks_sha256());
-                is_wanted.then(|| entity(&state, name, user, shows_presence))
-            })
-        },
-    ))
+#[derive(Parameters)]
+struct Search {
+    /// Only users with this in their name or email address.
+    search: String,
 }
 
-/// `GET /hearth/v1/users/{username}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
+#[derive(Parameters)]
+struct CredentialFilter {
+    /// Only users without SCRAM-SHA-256 credentials, who were imported from another server.
+    without_sha256: Flag,
+}
+
+/// List users with their lockout status.
+///
+/// Sorted by username. `search` matches any part of the username, full name or email address.
+#[endpoint(GET "/hearth/v1/users", USERS, key("username"))]
+async fn list(
+    call: &Call,
+    Query(query): Query<Search>,
+    Query(property): Query<PropertyFilter>,
+    Query(credentials): Query<CredentialFilter>,
+) -> Result<Listing<People>> {
+    let (state, search) = (call.state().await?, SearchTerms::new(&query.search));
+    let shows_presence = may_see_presence(call);
+    Ok(listing::records(call.accept, move |after, chunk| {
+        chunk.fill(state.users.after(after), |name, user| {
+            let is_wanted = property.matches(user)
+                && search.matches_user(name, user)
+                && (!credentials.without_sha256.0 || user.lacks_sha256());
+            is_wanted.then(|| entity(&state, name, user, shows_presence))
+        })
+    }))
+}
+
+/// Read a user, and whether they are locked out.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/hearth/v1/users/{username}", USERS, version(users::item))]
+async fn get(call: &Call, Path(user): Path<LocalUser>) -> Result<Encoded<Person<'static>>> {
     let state = call.state().await?;
-    let name = local_user(&call, unknown_user)?;
-    let user = state.users.get(&name);
-    let user = user.ok_or_else(|| unknown_user(call.param(0)))?;
-    Ok(call.entity(&entity(&state, &name, user, may_see_presence(&call))))
+    let found = user.find(&state)?;
+    Ok(call.encode(&entity(&state, &user.name, found, may_see_presence(call))))
 }
 
 fn may_see_presence(call: &Call) -> bool {

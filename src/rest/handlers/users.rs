@@ -2,200 +2,223 @@
 
 use std::borrow::Cow;
 
-use actix_web::http::StatusCode;
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
+use hearth_service::Invalid;
 use hearth_service::users::Account;
-use hearth_service::{Invalid, ServiceError};
-use hearth_state::Refusal;
 use hearth_state::users::User as Stored;
 
-use crate::entities::{self, NewUsers, Property, Users};
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{CREATED, Call, DONE, Response, listing};
+use super::prelude::*;
+use crate::entities::{Entity, NewUsers, Property, Readable, User, Users};
 
-const NOT_FOUND: &str = "UserNotFoundException";
-const EXISTS: &str = "UserAlreadyExistsException";
-const GET: &str = "Could not get user";
-const CREATE: &str = "Could not create new user";
-const UPDATE: &str = "Could not update user";
+const CREATE_FAILED: &str = "Could not create new user";
+const UPDATE_FAILED: &str = "Could not update user";
 
-/// The local user that the path names, or the 404 of the endpoint.
-pub(crate) fn local_user(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
-    let name = call.user.local();
-    name.cloned().ok_or_else(|| absent(call.param(0)))
-}
+/// One user or a list of them.
+impl Extract for Vec<Account> {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::Bulk(User::NAME))];
 
-/// The 404 for an unknown user.
-pub(crate) fn unknown_user(raw_name: &str) -> ApiError {
-    ApiError::not_found(NOT_FOUND, GET, raw_name)
-}
-
-/// `GET /users`
-pub(crate) async fn list(call: Call) -> Result<Response> {
-    let state = call.state().await?;
-    let user_filter = user_filter(&call);
-    Ok(listing::records::<Users, _>(
-        call.accept,
-        move |after, chunk| {
-            chunk.fill(state.users.after(after), |name, user| {
-                user_filter(name, user).then(|| entity(name, user))
-            })
-        },
-    ))
-}
-
-/// The filter that the query describes.
-fn user_filter(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
-    let search = call.query.get("search").unwrap_or_default().to_lowercase();
-    let (by_property, has_property) = (call.query.get("propertyKey").is_some(), has_property(call));
-    move |name, user| match by_property {
-        true => has_property(user),
-        false => search.is_empty() || name.contains(&search),
-    }
-}
-
-/// A filter for the property in the query. Without one, it matches all users.
-pub(crate) fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
-    let text = |name| call.query.get(name).map(str::to_owned);
-    let (key, value) = (text("propertyKey"), text("propertyValue"));
-    move |user| {
-        key.as_ref().is_none_or(|key| {
-            user.properties.iter().any(|(own_key, own_value)| {
-                own_key == key && value.as_ref().is_none_or(|value| own_value == value)
-            })
+    fn extract(call: &Call) -> Result<Self> {
+        Ok(match call.decode(NewUsers::decode)? {
+            None => Vec::new(),
+            Some(NewUsers::One(user)) => vec![account(user)],
+            Some(NewUsers::Many(users)) => users.into_iter().map(account).collect(),
         })
     }
 }
 
-/// `GET /users/{username}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
-    let state = call.state().await?;
-    let name = local_user(&call, unknown_user)?;
-    let user = state.users.get(&name);
-    let user = user.ok_or_else(|| unknown_user(call.param(0)))?;
-    Ok(call.entity(&entity(&name, user)))
-}
+/// One user, whom some clients wrap in a list.
+impl Extract for Option<NewUsers> {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::Entity(User::NAME))];
 
-/// `POST /users`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let accounts: Vec<Account> = match call.read::<NewUsers>()? {
-        None => Vec::new(),
-        Some(NewUsers::One(user)) => vec![account(user)],
-        Some(NewUsers::Many(users)) => users.into_iter().map(account).collect(),
-    };
-    if accounts.is_empty() {
-        return Err(ApiError::illegal(CREATE, "users"));
+    fn extract(call: &Call) -> Result<Self> {
+        call.decode(NewUsers::decode)
     }
-    call.service
-        .users
-        .create_users_with_progress(&call.caller, accounts, || call.deadline.extend())
-        .await
-        .map_err(|error| map(error, creation_error))?;
-    Ok(CREATED)
 }
 
-/// `PUT /users/{username}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let Some(body) = call.read::<NewUsers>()? else {
-        return Ok(DONE);
+#[derive(Parameters)]
+struct Search {
+    /// Only users whose name contains this.
+    search: String,
+}
+
+#[derive(Parameters)]
+pub(super) struct PropertyFilter {
+    /// Only users with a property of this key.
+    property_key: Option<String>,
+    /// … and this value.
+    property_value: Option<String>,
+}
+
+impl PropertyFilter {
+    pub(super) fn matches(&self, user: &Stored) -> bool {
+        let Some(wanted) = &self.property_key else {
+            return true;
+        };
+        user.properties.iter().any(|(key, value)| {
+            key == wanted && self.property_value.as_ref().is_none_or(|it| it == value)
+        })
+    }
+}
+
+pub(super) fn item(Path(user): Path<LocalUser>) -> Item {
+    Item::User(user.name)
+}
+
+/// List users.
+///
+/// Sorted by username. `search` is a case-insensitive substring match on the username; `GET /hearth/v1/users` also
+/// searches full names and email addresses. `search` is ignored if `propertyKey` is given.
+#[endpoint(GET "/plugins/restapi/v1/users", USERS, key("username"))]
+async fn list(
+    call: &Call,
+    Query(query): Query<Search>,
+    Query(property): Query<PropertyFilter>,
+) -> Result<Listing<Users>> {
+    let (state, search) = (call.state().await?, query.search.to_lowercase());
+    Ok(listing::records(call.accept, move |after, chunk| {
+        chunk.fill(state.users.after(after), |name, user| {
+            let is_wanted = match property.property_key {
+                Some(_) => property.matches(user),
+                None => search.is_empty() || name.contains(&search),
+            };
+            is_wanted.then(|| entity(name, user))
+        })
+    }))
+}
+
+/// Read a user.
+///
+/// # Errors
+/// - `UserNotFound`
+#[endpoint(GET "/plugins/restapi/v1/users/{username}", USERS, version(item))]
+async fn get(call: &Call, Path(user): Path<Username>) -> Result<Encoded<User<'static>>> {
+    let (state, user) = (call.state().await?, user.into_local()?);
+    Ok(call.encode(&entity(&user.name, user.find(&state)?)))
+}
+
+/// Create one or more users.
+///
+/// Requires `username` and `password`. A blank `name` or `email` is treated as absent.
+///
+/// **Bulk creation:** `{"users":[…]}`, or `<users>` with several `<user>` elements, creates all users or none. The
+/// error is that of the first user that fails. Hashing many passwords takes time. It does not count towards the request
+/// timeout, but a reverse proxy needs a long enough timeout of its own.
+///
+/// # Errors
+/// - `PasswordMissing`, `Could not create new user, because password is null`
+/// - `IllegalArgument`, `Could not create new user`: the name is missing or invalid, a string is too long, or a
+///   property has no key.
+/// - `IllegalArgument`, `the password of … has fewer than … characters`: the property `user.credentials.minLength` sets
+///   the minimum.
+/// - `IllegalArgument`, `the username … has the form that is reserved for guests; choose another`
+/// - `UserExists`, `Could not create new user`: the name is taken, or occurs twice.
+#[endpoint(POST "/plugins/restapi/v1/users", USERS)]
+async fn create(call: &Call, accounts: Vec<Account>) -> Result<Created> {
+    if accounts.is_empty() {
+        return Err(IllegalArgument.with(CREATE_FAILED, "users"));
+    }
+    let (users, on_progress) = (&call.service.users, || call.deadline.extend());
+    let created = users.create_users_with_progress(&call.caller, accounts, on_progress);
+    created.await.reword(creation_error)?;
+    Ok(Created(Done))
+}
+
+/// Change or rename a user.
+///
+/// Sets `name`, `email` and `password` if they are present. A blank `name` or `email` is removed. **All properties are
+/// replaced,** so omitting them removes them. A request without a body changes nothing.
+///
+/// **A different `username` renames the user.** Everything moves to the new name: group memberships and roles, roster
+/// items on both sides, room affiliations, the vCard, offline messages, a lockout and administrative permissions. The
+/// password is kept unless you send a new one. The user's sessions are closed.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not update user`: the password is empty, a string is too long, or a property has no key.
+///   When renaming: `Could not create new user`, also for an invalid name. A password that is too short and a guest's
+///   name get the errors of `POST /users`.
+/// - `UserNotFound`, `Could not get user`: there is no such user. When renaming: `Could not find user`.
+/// - `UserExists`, `Could not create new user`: the new name is taken.
+/// - `NotAllowed`: the LDAP directory manages the user.
+#[endpoint(PUT "/plugins/restapi/v1/users/{username}", USERS, version(item))]
+async fn update(call: &Call, Path(path): Path<Username>, body: Option<NewUsers>) -> Result<Done> {
+    let Some(body) = body else {
+        return Ok(Done);
     };
-    let user = body.single();
-    let user = user.ok_or_else(|| ApiError::illegal(UPDATE, call.param(0)))?;
-    let mut account = account(user);
+    let account = body.single().map(account);
+    let mut account = account.ok_or_else(|| IllegalArgument.with(UPDATE_FAILED, &path.text))?;
     // COMPAT(openfire): properties that the body omits are removed.
     account.properties.get_or_insert_default();
-    match &account.username {
-        Some(new) if !is_path_user(&call, new) => rename(&call, account).await,
-        _ => change(&call, account).await,
+    let is_other = |name: &str| Localpart::parse(name).ok().as_ref() != path.user.local();
+    match account.username.as_deref().is_some_and(is_other) {
+        true => rename(call, path, account).await,
+        false => change(call, path.into_local()?, account).await,
     }
 }
 
-fn is_path_user(call: &Call, name: &str) -> bool {
-    let name = Localpart::parse(name).ok();
-    name.as_ref() == call.user.local()
-}
-
-async fn change(call: &Call, account: Account) -> Result<Response> {
-    let raw_name = call.param(0);
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(unknown_user(raw_name)),
+async fn change(call: &Call, user: LocalUser, account: Account) -> Result<Done> {
+    let users = &call.service.users;
+    let updated = users.update_user(&call.caller, user.name.clone(), account);
+    updated.await.reword(|error| match error {
         ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation_error(error),
-        ServiceError::Invalid(_) => Some(ApiError::illegal(UPDATE, raw_name)),
-        _ => None,
-    };
-    let name = local_user(call, unknown_user)?;
-    call.service
-        .users
-        .update_user(&call.caller, name, account)
-        .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(DONE)
+        ServiceError::Invalid(_) => Some(IllegalArgument.with(UPDATE_FAILED, &user.text)),
+        _ => user.missing()(error),
+    })?;
+    Ok(Done)
 }
 
-async fn rename(call: &Call, account: Account) -> Result<Response> {
-    let raw_name = call.param(0);
-    let absent = |raw_name: &str| ApiError::not_found(NOT_FOUND, "Could not find user", raw_name);
+async fn rename(call: &Call, path: Username, account: Account) -> Result<Done> {
+    let not_found = || UserNotFound.with("Could not find user", &path.text);
+    let old = path.user.local().cloned().ok_or_else(not_found)?;
     let new = account.username.clone().unwrap_or_default();
-    let map_error = |error: &ServiceError| match error {
-        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(absent(raw_name)),
+    let renamed = call.service.users.rename_user(&call.caller, old, account);
+    renamed.await.reword(|error| match error {
+        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(not_found()),
         ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation_error(error),
         ServiceError::Invalid(Invalid::Request(_)) => None,
-        ServiceError::Invalid(_) => Some(ApiError::illegal(CREATE, new.clone())),
-        error => creation_error(error),
-    };
-    let from = local_user(call, absent)?;
-    call.service
-        .users
-        .rename_user(&call.caller, from, account)
-        .await
-        .map_err(|error| map(error, map_error))?;
-    Ok(DONE)
+        ServiceError::Invalid(_) => Some(IllegalArgument.with(CREATE_FAILED, new)),
+        _ => creation_error(error),
+    })?;
+    Ok(Done)
 }
 
-/// `DELETE /users/{username}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    let name = local_user(&call, unknown_user)?;
-    call.service
-        .users
-        .delete_user(&call.caller, name)
-        .await
-        .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
-    Ok(DONE)
-}
-
-/// Maps a missing user to the 404 for the user in the path.
-pub(crate) fn not_found(error: &ServiceError, raw_name: &str) -> Option<ApiError> {
-    matches!(error, ServiceError::Refused(Refusal::UserNotFound(_))).then(|| unknown_user(raw_name))
+/// Delete a user.
+///
+/// Closes the user's sessions and removes the user from all groups, rosters and rooms, and from the administrators.
+/// Rooms that had no other owner pass to the first administrator. Other users keep the messages that they received. A
+/// later account with the same name inherits nothing.
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `NotAllowed`: the LDAP directory manages the user.
+#[endpoint(DELETE "/plugins/restapi/v1/users/{username}", USERS, version(item))]
+async fn delete(call: &Call, Path(user): Path<LocalUser>) -> Result<Done> {
+    let users = &call.service.users;
+    let deleted = users.delete_user(&call.caller, user.name.clone());
+    deleted.await.reword(user.missing())?;
+    Ok(Done)
 }
 
 /// Maps the errors of `POST /users`.
 fn creation_error(error: &ServiceError) -> Option<ApiError> {
     match error {
-        ServiceError::Refused(Refusal::UserExists(raw_name))
-        | ServiceError::Invalid(Invalid::Duplicate(raw_name)) => {
-            Some(ApiError::conflict(EXISTS, CREATE, raw_name))
+        ServiceError::Refused(Refusal::UserExists(name))
+        | ServiceError::Invalid(Invalid::Duplicate(name)) => Some(UserExists.about(name)),
+        ServiceError::Invalid(Invalid::Missing(_)) => {
+            Some(IllegalArgument.with(CREATE_FAILED, "users"))
         }
-        ServiceError::Invalid(Invalid::Missing(_)) => Some(ApiError::illegal(CREATE, "users")),
-        ServiceError::Invalid(Invalid::Password(raw_name)) => Some(ApiError::new(
-            StatusCode::BAD_REQUEST,
-            "PasswordIsNull",
-            "Could not create new user, because password is null",
-            raw_name,
-        )),
+        ServiceError::Invalid(Invalid::Password(name)) => Some(PasswordMissing.about(name)),
         ServiceError::Invalid(invalid @ Invalid::ShortPassword { of, .. }) => {
-            Some(ApiError::illegal(invalid.to_string(), of))
+            Some(IllegalArgument.with(invalid.to_string(), of))
         }
         ServiceError::Invalid(
-            Invalid::Username(raw_name)
-            | Invalid::Property(raw_name)
-            | Invalid::TooLong { of: raw_name, .. },
-        ) => Some(ApiError::illegal(CREATE, raw_name)),
+            Invalid::Username(name) | Invalid::Property(name) | Invalid::TooLong { of: name, .. },
+        ) => Some(IllegalArgument.with(CREATE_FAILED, name)),
         _ => None,
     }
 }
 
-fn account(user: entities::User<'_>) -> Account {
+fn account(user: User<'_>) -> Account {
     let properties = user.properties.map(|properties| {
         let pair = |Property { key, value }| (key.map(Cow::into_owned), value.map(Cow::into_owned));
         properties.into_iter().map(pair).collect()
@@ -211,8 +234,8 @@ fn account(user: entities::User<'_>) -> Account {
 }
 
 /// A user as the API shows it: never with a password, always with a name.
-fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
-    entities::User {
+fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> User<'a> {
+    User {
         username: Some(Cow::Borrowed(username)),
         name: Some(user.name.as_deref().unwrap_or_default().into()),
         email: user.email.as_deref().map(Cow::Borrowed),
@@ -222,7 +245,7 @@ fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
 }
 
 /// A user's custom properties.
-pub(crate) fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
+pub(super) fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
     let property = |(key, value): &'a (String, String)| Property {
         key: Some(key.into()),
         value: Some(value.into()),

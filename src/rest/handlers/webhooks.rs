@@ -2,124 +2,189 @@
 
 use std::time::Duration;
 
-use actix_web::http::StatusCode;
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
+use hearth_service::Service;
 use hearth_service::webhooks::{StatedReach, WebhookStatus};
-use hearth_service::{Invalid, Service, ServiceError};
+use hearth_state::State;
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
-use hearth_state::{Refusal, State};
 
-use super::chat::chat_error;
 use super::feed::{kinds, position};
-use super::users::unknown_user;
+use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::keys::SecretRotation;
 use crate::bodies::webhooks as body;
 use crate::bodies::webhooks::{
     WebhookRequest, WebhookSecret, WebhookState, WebhookTakeover, Webhooks,
 };
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{Call, DONE, Response};
 
-/// `GET /hearth/v1/webhooks`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+struct WebhookId(u64);
+
+impl Segment for WebhookId {
+    const PARAMETER: Parameter =
+        Parameter::text("webhook", "The `id` of a webhook").example("1048640");
+
+    fn parse(text: &str, _: &Call) -> Result<Self> {
+        text.parse()
+            .map(Self)
+            .map_err(|_| WebhookNotFound.about(text))
+    }
+}
+
+fn item(Path(WebhookId(id)): Path<WebhookId>) -> Item {
+    Item::Webhook(id)
+}
+
+/// List webhooks.
+///
+/// `state` is `active`, `off` after a 410 response, `resting` while its `owner` lacks the permissions, or `restored`
+/// after a backup was restored. `at` is the position up to which all events have been delivered. `hasAuthorization`
+/// says whether deliveries carry an `Authorization` header. `issuedBy` is null if the webhook's creator is not
+/// recorded.
+#[endpoint(GET "/hearth/v1/webhooks", WEBHOOKS, key("id"))]
+async fn list(call: &Call) -> Result<JsonListing<Webhooks>> {
     let state = call.state().await?;
     let own = state.webhooks.iter();
     let own = own.filter(|(_, webhook)| webhook.is_managed_by(&call.caller.authority));
     let own = own.map(|(id, webhook)| entity(&call.service, &state, id, webhook));
     let webhooks = own.collect();
-    Ok(Response::json_list(Webhooks { webhooks }))
+    Ok(JsonListing(Webhooks { webhooks }))
 }
 
-/// `GET /hearth/v1/webhooks/{webhook}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
-    let (id, state) = (id(&call)?, call.state().await?);
+/// Read a webhook.
+///
+/// # Errors
+/// - `WebhookNotFound`
+#[endpoint(GET "/hearth/v1/webhooks/{webhook}", WEBHOOKS, version(item))]
+async fn get(call: &Call, Path(WebhookId(id)): Path<WebhookId>) -> Result<Json<body::Webhook>> {
+    let state = call.state().await?;
     let webhook = state.webhooks.get(id);
     let webhook = webhook.filter(|webhook| webhook.is_managed_by(&call.caller.authority));
-    let webhook = webhook.ok_or_else(|| not_found(&call))?;
-    let entity = entity(&call.service, &state, id, webhook);
-    Ok(Response::json(StatusCode::OK, &entity))
+    let webhook = webhook.ok_or(Refusal::WebhookNotFound(id))?;
+    Ok(Json(entity(&call.service, &state, id, webhook)))
 }
 
-/// `POST /hearth/v1/webhooks`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let body: WebhookRequest = call.read_json()?;
-    let (settings, after) = (settings(&call, &body).await?, position(&body.after)?);
-    let created = call
-        .service
-        .webhooks
-        .create_webhook(&call.caller, settings, after);
-    let (id, secret) = created.await.map_err(|error| map_error(error, &call))?;
-    let response = WebhookSecret {
-        id,
-        secret: secret.expose().to_owned(),
-    };
-    Ok(Response::json(StatusCode::CREATED, &response))
+/// Create a webhook.
+///
+/// Returns `id` and the signing `secret`, which is shown only once. `types` are those of `GET /changes` and default to
+/// all that you can read. `after` is the position to start from. `authorization` is sent as the `Authorization` header
+/// of each delivery and is never returned. It has at most 4,096 printable ASCII characters.
+///
+/// ```json
+/// {"url": "https://portal.example/changes", "types": ["users", "groups"]}
+/// ```
+///
+/// # Errors
+/// - `Forbidden`: the caller cannot read one of the `types`.
+/// - `UserNotFound`: `messages` names an unknown user.
+/// - `RoomNotFound`: `messages` names an unknown room.
+/// - `TooMany`: there are 100 webhooks already.
+#[endpoint(POST "/hearth/v1/webhooks", WEBHOOKS)]
+async fn create(
+    call: &Call,
+    Json(body): Json<WebhookRequest>,
+) -> Result<Created<Json<WebhookSecret>>> {
+    let (settings, after) = (settings(call, &body).await?, position(&body.after)?);
+    let (webhooks, caller) = (&call.service.webhooks, &call.caller);
+    let (id, secret) = webhooks.create_webhook(caller, settings, after).await?;
+    let secret = secret.expose().to_owned();
+    Ok(Created(Json(WebhookSecret { id, secret })))
 }
 
-/// `PUT /hearth/v1/webhooks/{webhook}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let (id, body): (_, WebhookRequest) = (id(&call)?, call.read_json()?);
-    let (settings, after) = (settings(&call, &body).await?, position(&body.after)?);
-    let updated = call
-        .service
-        .webhooks
-        .update_webhook(&call.caller, id, settings, after);
-    updated.await.map_err(|error| map_error(error, &call))?;
-    Ok(DONE)
+/// Update a webhook and re-enable it.
+///
+/// Replaces `url` and `types`, and re-enables the webhook. `after` moves its position, to replay or skip events. Omit
+/// `authorization` to keep the header, or send an empty string to remove it. If the webhook has that header and `url`
+/// changes, you must set or remove it.
+///
+/// ```json
+/// {"url": "https://portal.example/changes", "types": [], "after": "k3f9x2-1048612"}
+/// ```
+///
+/// # Errors
+/// - `Forbidden`: the caller cannot read one of the `types`.
+/// - `UserNotFound`: `messages` names an unknown user.
+/// - `RoomNotFound`: `messages` names an unknown room.
+/// - `WebhookNotFound`
+#[endpoint(PUT "/hearth/v1/webhooks/{webhook}", WEBHOOKS, version(item))]
+async fn update(
+    call: &Call,
+    Path(WebhookId(id)): Path<WebhookId>,
+    Json(body): Json<WebhookRequest>,
+) -> Result<Done> {
+    let (settings, after) = (settings(call, &body).await?, position(&body.after)?);
+    let (webhooks, caller) = (&call.service.webhooks, &call.caller);
+    webhooks.update_webhook(caller, id, settings, after).await?;
+    Ok(Done)
 }
 
-/// `DELETE /hearth/v1/webhooks/{webhook}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    let deleted = call
-        .service
-        .webhooks
-        .delete_webhook(&call.caller, id(&call)?)
-        .await;
-    deleted.map_err(|error| map_error(error, &call))?;
-    Ok(DONE)
+/// Delete a webhook.
+///
+/// # Errors
+/// - `WebhookNotFound`
+#[endpoint(DELETE "/hearth/v1/webhooks/{webhook}", WEBHOOKS, version(item))]
+async fn delete(call: &Call, Path(WebhookId(id)): Path<WebhookId>) -> Result<Done> {
+    let webhooks = &call.service.webhooks;
+    webhooks.delete_webhook(&call.caller, id).await?;
+    Ok(Done)
 }
 
-/// `POST /hearth/v1/webhooks/{webhook}/takeover`
-pub(crate) async fn take_over(call: Call) -> Result<Response> {
-    let WebhookTakeover {
-        account,
-        scopes,
-        unlimited,
-    } = match call.body.is_empty() {
-        true => WebhookTakeover::default(),
-        false => call.read_json()?,
-    };
+/// Take over a webhook as an administrator.
+///
+/// Makes the calling administrator the owner. A suspended webhook resumes where it stopped. API keys and delegated
+/// administrators get 403.
+///
+/// Without a body, the webhook keeps its `reach`: the scopes and the account of its former owner. To replace the reach,
+/// send one of `account`, `scopes` and `unlimited`. You must do so if `reach` is null or no longer covers the webhook's
+/// events.
+///
+/// ```json
+/// {"account": "helpdesk"}
+/// ```
+///
+/// # Errors
+/// - `UserNotFound`: the `account` does not exist.
+/// - `WebhookNotFound`
+#[endpoint(POST "/hearth/v1/webhooks/{webhook}/takeover", WEBHOOKS, version(item))]
+async fn take_over(
+    call: &Call,
+    Path(WebhookId(id)): Path<WebhookId>,
+    OptionalJson(body): OptionalJson<WebhookTakeover>,
+) -> Result<Done> {
+    let (webhooks, body) = (&call.service.webhooks, body.unwrap_or_default());
     let stated = StatedReach {
-        account,
-        scopes,
-        unlimited,
+        account: body.account,
+        scopes: body.scopes,
+        unlimited: body.unlimited,
     };
-    let taken = call
-        .service
-        .webhooks
-        .take_over_webhook(&call.caller, id(&call)?, stated)
-        .await;
-    taken.map_err(|error| map_error(error, &call))?;
-    Ok(DONE)
+    let taken = webhooks.take_over_webhook(&call.caller, id, stated).await;
+    taken.reword(|error| match error {
+        ServiceError::Refused(Refusal::UserNotFound(user)) => Some(UserNotFound.about(user)),
+        _ => None,
+    })?;
+    Ok(Done)
 }
 
-/// `POST /hearth/v1/webhooks/{webhook}/rotate`
-pub(crate) async fn rotate(call: Call) -> Result<Response> {
-    let (id, SecretRotation { overlap }) = (id(&call)?, call.read_json()?);
-    let overlap = Duration::from_secs(overlap);
-    let rotated = call
-        .service
-        .webhooks
-        .rotate_webhook(&call.caller, id, overlap)
-        .await;
-    let secret = rotated.map_err(|error| map_error(error, &call))?;
-    let response = WebhookSecret {
-        id,
-        secret: secret.expose().to_owned(),
-    };
-    Ok(Response::json(StatusCode::OK, &response))
+/// Rotate the signing secret of a webhook.
+///
+/// Returns the new `secret`. For `overlap` seconds, at most 30 days, deliveries are signed with both secrets.
+///
+/// ```json
+/// {"overlap": 86400}
+/// ```
+///
+/// # Errors
+/// - `WebhookNotFound`
+#[endpoint(POST "/hearth/v1/webhooks/{webhook}/rotate", WEBHOOKS, version(item))]
+async fn rotate(
+    call: &Call,
+    Path(WebhookId(id)): Path<WebhookId>,
+    Json(body): Json<SecretRotation>,
+) -> Result<Json<WebhookSecret>> {
+    let (webhooks, overlap) = (&call.service.webhooks, Duration::from_secs(body.overlap));
+    let secret = webhooks.rotate_webhook(&call.caller, id, overlap).await?;
+    let secret = secret.expose().to_owned();
+    Ok(Json(WebhookSecret { id, secret }))
 }
 
 async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
@@ -133,13 +198,10 @@ async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
         Some(requested) => {
             // The errors of a filter reveal which users and rooms exist.
             if !call.caller.has_scope(Area::Archive.read()) {
-                return Err(ServiceError::from(Refusal::LacksScope(Area::Archive.read())).into());
+                return Err(Refusal::LacksScope(Area::Archive.read()).into());
             }
             let (state, feed) = (call.state().await?, &call.service.feed);
-            Some(
-                feed.message_filter(&state, &call.caller, requested, false)
-                    .map_err(chat_error)?,
-            )
+            Some(feed.message_filter(&state, &call.caller, requested, false)?)
         }
         None => None,
     };
@@ -149,10 +211,6 @@ async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
         kinds,
         authorization,
     })
-}
-
-fn id(call: &Call) -> Result<u64> {
-    call.param(0).parse().map_err(|_| not_found(call))
 }
 
 fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body::Webhook {
@@ -181,22 +239,4 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body:
         last_error: failure.map(|failure| failure.reason.clone()),
         next_try: failure.map(|failure| DateTime(failure.retry_at)),
     }
-}
-
-fn not_found(call: &Call) -> ApiError {
-    let message = "There is no such webhook";
-    ApiError::not_found("WebhookNotFoundException", message, call.param(0))
-}
-
-fn map_error(error: ServiceError, call: &Call) -> ApiError {
-    map(error, |error| match error {
-        ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(not_found(call)),
-        ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
-            let message = refusal.to_string();
-            Some(ApiError::conflict("TooManyException", message, "webhooks"))
-        }
-        ServiceError::Refused(Refusal::UserNotFound(user)) => Some(unknown_user(user)),
-        ServiceError::Invalid(Invalid::Webhook(reason)) => Some(ApiError::illegal(*reason, "")),
-        _ => None,
-    })
 }

@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-use super::reference::Text;
 use super::schemas::Schemas;
 use crate::bodies::JsonType;
 use crate::bodies::changes::ChangesLostError;
@@ -14,7 +13,11 @@ use crate::routes::{RequestKind, ResponseKind};
 /// Names the schema of each line or event in a stream, for which OpenAPI 3.0 has no keyword.
 const ITEM_SCHEMA: &str = "x-itemSchema";
 
-pub(crate) fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>) -> Option<Value> {
+pub(crate) fn request(
+    schemas: &Schemas,
+    takes: RequestKind,
+    example: Option<Value>,
+) -> Option<Value> {
     let string = json!({ "type": "string" });
     Some(match takes {
         RequestKind::Nothing => return None,
@@ -22,8 +25,8 @@ pub(crate) fn request(schemas: &Schemas, takes: RequestKind, text: Option<&Text>
         RequestKind::Vcard => vcard(),
         RequestKind::Json { body, .. } => {
             let mut content = json_only(schemas.request(body));
-            if let Some(example) = text.and_then(|text| text.example.as_ref()) {
-                content["application/json"]["example"] = example.clone();
+            if let Some(example) = example {
+                content["application/json"]["example"] = example;
             }
             content
         }

@@ -1,4 +1,4 @@
-//! Builds an OpenAPI document from the routing tables, the entity descriptions and the reference
+//! Builds an OpenAPI document from the endpoints, the entity descriptions and the reference
 //! texts.
 
 use std::collections::BTreeSet;
@@ -9,7 +9,8 @@ use super::context::Context;
 use super::operation::operation;
 use super::{headers, security, userservice};
 use crate::auth::Kinds;
-use crate::entities::{self, Admins, Entity, Members, Outcasts, Owners};
+use crate::entities::{self, Admins, Entity, ErrorBody, Members, Outcasts, Owners};
+use crate::error::ErrorKind;
 use crate::routes::{Base, Route};
 
 /// Client generators for Java, Python and other languages support this version, and few support a
@@ -64,7 +65,7 @@ impl DocumentBuilder {
     }
 
     fn tags(&self) -> Vec<Value> {
-        let endpoints = self.routes().flat_map(|route| route.endpoints);
+        let endpoints = self.routes().flat_map(|route| &route.endpoints);
         let headings: BTreeSet<&str> = endpoints
             .map(|endpoint| endpoint.section.heading)
             .chain((self.context.base == Base::Openfire).then_some(userservice::TAG))
@@ -79,7 +80,7 @@ impl DocumentBuilder {
         let operations = |route: &'static Route| {
             let operations = route.endpoints.iter().map(|endpoint| {
                 let method = endpoint.method.as_str().to_lowercase();
-                (method, operation(&self.context, route, endpoint))
+                (method, operation(&self.context, endpoint))
             });
             let operations: Map<_, _> = operations.collect();
             (format!("{prefix}{}", route.path), operations.into())
@@ -106,17 +107,28 @@ impl DocumentBuilder {
         if name == Members::NAME {
             add_other_affiliations(&mut schema);
         }
-        let Some(text) = self.context.text(&format!("## {name}")) else {
-            return schema;
-        };
-        let what = schema["description"].as_str().unwrap_or_default();
-        schema["description"] = format!("{what}\n\n{}", text.about).trim().into();
-        let examples = text.example.as_ref().and_then(Value::as_object);
+        let text = self.context.text(&format!("## {name}"));
+        let errors = (name == ErrorBody::NAME).then(error_table);
+        for more in text.map(|text| &text.about).into_iter().chain(&errors) {
+            let what = schema["description"].as_str().unwrap_or_default();
+            schema["description"] = format!("{what}\n\n{more}").trim().into();
+        }
+        let examples = text.and_then(|text| text.example.as_ref()?.as_object());
         for (field, example) in examples.into_iter().flatten() {
             schema["properties"][field]["example"] = example.clone();
         }
         schema
     }
+}
+
+/// The catalogue of errors, in Markdown.
+fn error_table() -> String {
+    let mut table = "| Status | `exception` | Meaning |\n| --- | --- | --- |\n".to_owned();
+    for kind in ErrorKind::ALL {
+        let (status, exception) = (kind.status().as_u16(), kind.exception());
+        table += &format!("| {status} | `{exception}` | {} |\n", kind.meaning());
+    }
+    table
 }
 
 /// One path serves all four affiliation lists of a room, and generated clients know its body as

@@ -2,11 +2,11 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::routes::{Access, Endpoint, ResponseKind, Route};
-use crate::server::item::has_version;
+use crate::error::ErrorKind;
+use crate::routes::{Access, Base, CONSISTENCY_PARAMETER, Endpoint, ResponseKind};
 
 /// The response headers, each with its JSON type and description.
-const RESPONSE_HEADERS: [(&str, &str, &str); 10] = [
+const RESPONSE_HEADERS: [(&str, &str, &str); 11] = [
     (
         "Content-Disposition",
         "string",
@@ -30,6 +30,11 @@ const RESPONSE_HEADERS: [(&str, &str, &str); 10] = [
         "The URL of the next page, as `<…>; rel=\"next\"`. The last page has none",
     ),
     ("Location", "string", "The URL of the job"),
+    (
+        "Preference-Applied",
+        "string",
+        "`handling=strict`, if the request asked for it",
+    ),
     (
         "RateLimit",
         "string",
@@ -58,13 +63,13 @@ const RESPONSE_HEADERS: [(&str, &str, &str); 10] = [
 ];
 
 /// Whether the endpoint evaluates `If-Match` and `If-None-Match`.
-pub(crate) fn is_conditional(route: &Route, endpoint: &Endpoint) -> bool {
+pub(crate) fn is_conditional(endpoint: &Endpoint) -> bool {
     match endpoint.is_read() {
         true => !matches!(
             endpoint.gives,
             ResponseKind::Nothing | ResponseKind::Download
         ),
-        false => has_version(route),
+        false => endpoint.version.is_some(),
     }
 }
 
@@ -84,11 +89,15 @@ pub(crate) fn parameter(name: &str, description: &str, is_required: bool) -> Val
 }
 
 /// The request headers, as parameters.
-pub(crate) fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
+pub(crate) fn parameters(endpoint: &Endpoint) -> Vec<Value> {
     let mut all = Vec::new();
-    if is_conditional(route, endpoint) {
+    if is_conditional(endpoint) {
         let about = "Respond with 412 unless the resource has one of these entity tags";
-        let is_required = endpoint.refusals.contains(&428);
+        let is_required = endpoint
+            .reference
+            .errors
+            .iter()
+            .any(|(kind, _)| *kind == ErrorKind::PreconditionRequired);
         all.push(parameter("If-Match", about, is_required));
         let about = match endpoint.is_read() {
             true => {
@@ -106,7 +115,7 @@ pub(crate) fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
         all.push(parameter("Idempotency-Key", about, false));
     }
     if reads_state(endpoint) {
-        let about = "With `local`, the node responds from its own state, which may be stale";
+        let about = CONSISTENCY_PARAMETER.about;
         let mut consistency = parameter("X-Hearth-Consistency", about, false);
         consistency["schema"]["enum"] = json!(["local"]);
         all.push(consistency);
@@ -114,6 +123,10 @@ pub(crate) fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
     if matches!(endpoint.gives, ResponseKind::Feed { .. }) {
         let about = "Resumes an event stream after this position. It takes precedence over `after`";
         all.push(parameter("Last-Event-ID", about, false));
+    }
+    if endpoint.base == Base::Hearth {
+        let about = "With `handling=strict`, unknown parameters, values and bodies get 400 instead of being ignored";
+        all.push(parameter("Prefer", about, false));
     }
     all
 }
@@ -131,6 +144,10 @@ pub(crate) fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value
         ("Hearth-Position", is_read && !is_download && !is_feed),
         ("Link", is_read && endpoint.key.is_some()),
         ("Location", status == 202),
+        (
+            "Preference-Applied",
+            endpoint.base == Base::Hearth && (status < 400 || is_handled),
+        ),
         ("RateLimit", status == 429),
         ("RateLimit-Policy", status == 429),
         ("Retry-After", matches!(status, 429 | 503)),

@@ -1,4 +1,4 @@
-//! Generates the OpenAPI documents from the routing tables, and serves the Swagger UI page. There
+//! Generates the OpenAPI documents from the endpoints, and serves the Swagger UI page. There
 //! is one document for Openfire's API and one for Hearth's own.
 
 mod callback;
@@ -19,50 +19,30 @@ pub(crate) mod yaml;
 
 use std::sync::OnceLock;
 
-use actix_web::http::StatusCode;
-use bytes::Bytes;
 use document::DocumentBuilder;
 pub(crate) use page::DOCS;
 pub(crate) use page::{File, file};
 
-use super::request::error::Result;
-use super::request::{Call, Response};
+use super::request::Call;
 use super::routes::Base;
 use crate::auth::{Kinds, accepted_kinds};
 
 /// A document as JSON and as YAML.
-struct RenderedDocument {
-    json: Bytes,
-    yaml: Bytes,
+pub(crate) struct RenderedDocument {
+    pub json: String,
+    pub yaml: String,
 }
 
 /// Each document is rendered once for each set of accepted credential types.
 static RENDERED: [[OnceLock<RenderedDocument>; 3]; 2] =
     [const { [const { OnceLock::new() }; 3] }; 2];
 
-/// `GET /openapi.yaml`
-pub(crate) async fn yaml(call: Call) -> Result<Response> {
-    Ok(response("application/yaml", &rendered(&call).yaml))
-}
-
-/// `GET /openapi.json`
-pub(crate) async fn json(call: Call) -> Result<Response> {
-    Ok(response("application/json", &rendered(&call).json))
-}
-
-fn response(content_type: &'static str, bytes: &Bytes) -> Response {
-    Response::Body {
-        status: StatusCode::OK,
-        content_type,
-        bytes: bytes.clone(),
-    }
-}
-
-fn rendered(call: &Call) -> &'static RenderedDocument {
+/// The document of the API that the request is for.
+pub(crate) fn rendered(call: &Call) -> &'static RenderedDocument {
     let [openfire, hearth] = &RENDERED;
-    let (base, [basic, secret, both]) = match call.path.starts_with(Base::Hearth.path()) {
-        true => (Base::Hearth, hearth),
-        false => (Base::Openfire, openfire),
+    let (base, [basic, secret, both]) = match call.endpoint.base {
+        Base::Hearth => (Base::Hearth, hearth),
+        Base::Openfire => (Base::Openfire, openfire),
     };
     let (rendered, kinds) = match accepted_kinds(&call.service.local()) {
         Kinds::Basic => (basic, Kinds::Basic),
@@ -94,7 +74,7 @@ pub fn has_field(name: &str) -> bool {
 fn render(base: Base, kinds: Kinds) -> RenderedDocument {
     let document = DocumentBuilder::new(base, kinds).document();
     RenderedDocument {
-        json: document.to_string().into(),
-        yaml: yaml::write(&document).into(),
+        json: document.to_string(),
+        yaml: yaml::write(&document),
     }
 }

@@ -10,33 +10,37 @@ use super::context::Context;
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
 use super::{callback, content, headers, security};
-use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Route};
+use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Strictness};
 
-pub(crate) fn operation(context: &Context, route: &Route, endpoint: &Endpoint) -> Value {
-    let text = context.text(&format!("## {} {}", endpoint.method, route.path));
+pub(crate) fn operation(context: &Context, endpoint: &Endpoint) -> Value {
+    let text = Text::of(endpoint.reference.description);
     let scope = endpoint
         .scope()
         .filter(|_| endpoint.access == Access::Admin);
     let scope = scope.map(|scope| format!("An API key needs the scope `{scope}`."));
-    let about = text.map(|text| text.about.clone());
-    let about = about
+    let strict = (endpoint.strictness == Strictness::Strict)
+        .then(|| "Unknown parameters, values and bodies get 400.".to_owned());
+    let about = [text.about]
         .into_iter()
+        .chain(strict)
         .chain(scope)
         .filter(|text| !text.is_empty());
-    let parameters: Vec<Value> = path_parameters(route)
+    let parameters: Vec<Value> = endpoint
+        .path_parameters()
+        .map(path_parameter)
         .chain(endpoint.parameters().map(query_parameter))
-        .chain(headers::parameters(route, endpoint))
+        .chain(headers::parameters(endpoint))
         .collect();
     let mut operation = json!({
         "tags": [endpoint.section.heading],
-        "summary": endpoint.summary,
+        "summary": endpoint.reference.summary,
         "description": about.collect::<Vec<_>>().join("\n\n"),
-        "operationId": id(route, endpoint),
+        "operationId": id(endpoint),
         "parameters": parameters,
-        "responses": responses(context, route, endpoint, text),
+        "responses": responses(context, endpoint),
         "security": security::requirements(endpoint.access, context.kinds),
     });
-    if let Some(content) = content::request(&context.schemas, endpoint.takes, text) {
+    if let Some(content) = content::request(&context.schemas, endpoint.takes, text.example) {
         let is_optional = matches!(
             endpoint.takes,
             RequestKind::Json {
@@ -46,15 +50,15 @@ pub(crate) fn operation(context: &Context, route: &Route, endpoint: &Endpoint) -
         );
         operation["requestBody"] = json!({ "required": !is_optional, "content": content });
     }
-    if route.path == "/webhooks" && endpoint.method == Method::POST {
+    if endpoint.path == "/webhooks" && endpoint.method == Method::POST {
         operation["callbacks"] = callback::delivery(&context.schemas);
     }
     operation
 }
 
 /// `getUsersUsername` for `GET /users/{username}`.
-fn id(route: &Route, endpoint: &Endpoint) -> String {
-    let words = route
+fn id(endpoint: &Endpoint) -> String {
+    let words = endpoint
         .path
         .split(|c: char| !c.is_ascii_alphanumeric())
         .filter(|word| !word.is_empty());
@@ -67,20 +71,7 @@ fn id(route: &Route, endpoint: &Endpoint) -> String {
     id
 }
 
-fn path_parameters(route: &Route) -> impl Iterator<Item = Value> {
-    let names = route
-        .path
-        .split('/')
-        .filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'));
-    names.map(path_parameter)
-}
-
-fn responses(
-    context: &Context,
-    route: &Route,
-    endpoint: &Endpoint,
-    text: Option<&Text>,
-) -> Map<String, Value> {
+fn responses(context: &Context, endpoint: &Endpoint) -> Map<String, Value> {
     let mut responses = Map::new();
     let mut add = |status: u16, description: &str, content: Option<Value>| {
         let mut response = json!({ "description": description });
@@ -94,33 +85,45 @@ fn responses(
         responses.insert(status.to_string(), response);
     };
     let success = content::success(&context.schemas, endpoint.gives);
-    add(endpoint.success, reason(endpoint.success), success);
+    let status = endpoint.success.as_u16();
+    add(status, reason(status), success);
     if matches!(endpoint.gives, ResponseKind::Vcard) {
         add(204, "The user has no vCard", None);
     }
-    if endpoint.is_read() && headers::is_conditional(route, endpoint) {
+    if endpoint.is_read() && headers::is_conditional(endpoint) {
         add(304, reason(304), None);
     }
-    let section = context.text(&format!("# {}", endpoint.section.heading));
-    for status in error_statuses(route, endpoint) {
-        let errors = |text: &'_ Text| text.errors.get(&status).cloned();
-        let errors = text.and_then(errors).or_else(|| section.and_then(errors));
-        let description = match errors {
-            Some(errors) => format!("{}\n{errors}", reason(status)),
-            None => reason(status).to_owned(),
-        };
+    for status in error_statuses(endpoint) {
+        let mut description = format!("{}\n", reason(status));
+        for (kind, note) in endpoint
+            .reference
+            .errors
+            .iter()
+            .filter(|(kind, _)| kind.status() == status)
+        {
+            description.extend(["\n- `", kind.exception(), "`", note]);
+            if note.is_empty() {
+                description.extend([": ", kind.meaning()]);
+            }
+        }
         let content = content::error(&context.schemas, endpoint.gives, status);
-        add(status, &description, Some(content));
+        add(status, description.trim_end(), Some(content));
     }
     responses
 }
 
 /// The error statuses of an endpoint: its own, and those of the checks that run before its handler.
-pub(crate) fn error_statuses(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
+fn error_statuses(endpoint: &Endpoint) -> BTreeSet<u16> {
     // Any request can have an invalid target or parameter, hit an internal error, or find the
     // cluster unavailable.
     let mut all = BTreeSet::from([400, 500, 503]);
-    all.extend(endpoint.refusals);
+    all.extend(
+        endpoint
+            .reference
+            .errors
+            .iter()
+            .map(|(kind, _)| kind.status().as_u16()),
+    );
     if endpoint.access == Access::Admin {
         all.extend([401, 403, 429]);
     }
@@ -130,7 +133,7 @@ pub(crate) fn error_statuses(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16
     if endpoint.supports_dry_run {
         all.extend([409, 413]); // the state machine refuses the write, or it exceeds a log entry's budget
     }
-    if headers::is_conditional(route, endpoint) {
+    if headers::is_conditional(endpoint) {
         all.insert(412);
     }
     if !matches!(endpoint.takes, RequestKind::Nothing) {

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::operation::error_statuses;
 use super::*;
 use crate::routes::{Base, Route};
 
 fn document(base: Base, kinds: Kinds) -> Value {
-    serde_json::from_slice(&render(base, kinds).json).unwrap()
+    serde_json::from_str(&render(base, kinds).json).unwrap()
 }
 
 /// Openfire's API.
@@ -47,7 +46,7 @@ fn every_route_but_its_own_is_described() {
             .collect();
         let mut served = BTreeSet::new();
         for route in routes(base) {
-            for endpoint in route.endpoints {
+            for endpoint in &route.endpoints {
                 let path = format!("{}{}", base.path(), route.path);
                 served.insert((path, endpoint.method.as_str().to_lowercase()));
             }
@@ -62,7 +61,7 @@ fn every_route_but_its_own_is_described() {
 
 /// Otherwise a text under a stale heading would silently disappear from the document.
 #[test]
-fn the_reference_describes_only_existing_routes_and_fields() {
+fn the_reference_describes_only_existing_sections_and_fields() {
     for base in Base::ALL {
         let value = document(base, Kinds::Both);
         let mut texts = reference::texts(base);
@@ -71,15 +70,6 @@ fn the_reference_describes_only_existing_routes_and_fields() {
         text(format!("# {}", value["info"]["title"].as_str().unwrap()));
         for tag in value["tags"].as_array().unwrap() {
             text(format!("# {}", tag["name"].as_str().unwrap()));
-        }
-        for route in routes(base) {
-            for endpoint in route.endpoints {
-                let heading = format!("## {} {}", endpoint.method, route.path);
-                let possible = error_statuses(route, endpoint);
-                for status in text(heading.clone()).errors.keys() {
-                    assert!(possible.contains(status), "{heading}: {status}");
-                }
-            }
         }
         for (name, schema) in value["components"]["schemas"].as_object().unwrap() {
             let text = text(format!("## {name}"));
@@ -109,8 +99,8 @@ fn no_heading_of_the_reference_is_repeated() {
 fn no_two_schemas_have_the_same_name() {
     let context = context::Context::new(Base::Hearth, Kinds::Both);
     for route in routes(Base::Hearth) {
-        for endpoint in route.endpoints {
-            operation::operation(&context, route, endpoint);
+        for endpoint in &route.endpoints {
+            operation::operation(&context, endpoint);
         }
     }
     let entities = crate::entities::own_schemas().into_iter();

@@ -1,4 +1,4 @@
-//! Describes the legacy User Service in the OpenAPI document. It is not in the routing tables: it
+//! Describes the legacy User Service in the OpenAPI document. It is not an `#[endpoint]`: it
 //! handles requests itself, with its own error format.
 
 use serde_json::{Map, Value, json};
@@ -49,14 +49,7 @@ fn parameters() -> Vec<Value> {
         "required": true,
         "schema": { "type": "string", "enum": TYPES },
     });
-    let text = |(name, about)| {
-        query_parameter(&Parameter {
-            name,
-            about,
-            kind: "string",
-            values: &[],
-        })
-    };
+    let text = |(name, about)| query_parameter(&Parameter::text(name, about));
     [kind]
         .into_iter()
         .chain(PARAMETERS.into_iter().map(text))

@@ -2,8 +2,8 @@
 
 use hearth_state::properties::boolean;
 
-use super::error::{ApiError, Result};
-use super::path::Query;
+use super::path::QueryString;
+use crate::error::{ApiError, ErrorKind, Result};
 
 /// The query parameter of all writes that support a dry run.
 pub(crate) const DRY_RUN: &str = "dryRun";
@@ -13,7 +13,7 @@ pub(crate) const DRY_RUN: &str = "dryRun";
 ///
 /// # Errors
 /// 400 if the parameter is misspelled, is not a boolean, or has conflicting values.
-pub(crate) fn is_requested(query: &Query) -> Result<bool> {
+pub(crate) fn is_requested(query: &QueryString) -> Result<bool> {
     let mut requested = None;
     for (name, value) in query.iter().filter(|(name, _)| resembles_dry_run(name)) {
         let value = boolean::parse(value).ok_or_else(|| invalid_parameter(name))?;
@@ -32,7 +32,7 @@ fn resembles_dry_run(name: &str) -> bool {
 }
 
 fn invalid_parameter(name: &str) -> ApiError {
-    ApiError::illegal("dryRun must be true or false", name)
+    ErrorKind::IllegalArgument.with("dryRun must be true or false", name)
 }
 
 #[cfg(test)]
@@ -41,7 +41,7 @@ mod tests {
 
     #[test]
     fn a_misspelled_parameter_is_rejected() {
-        let requested = |query: &str| is_requested(&Query::parse(query)).ok();
+        let requested = |query: &str| is_requested(&QueryString::parse(query)).ok();
         for (query, expected) in [
             ("", Some(false)),
             ("search=dryRun&laundry=1", Some(false)),

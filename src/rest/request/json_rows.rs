@@ -9,19 +9,26 @@ use schemars::generate::SchemaSettings;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use super::Response;
 use super::rows::{Rows, Visitor};
-use crate::bodies::JsonList;
+use super::{Reply, Response};
+use crate::bodies::{JsonList, JsonType};
 use crate::entities::Layout;
+use crate::error::Result;
+use crate::routes::ResponseKind;
 
-impl Response {
-    /// 200 with a list that can be paginated.
-    pub(crate) fn json_list<L: JsonList>(list: L) -> Self {
-        Self::List(Box::new(JsonRows {
+/// A list in JSON that can be paginated.
+pub(crate) struct JsonListing<L>(pub L);
+
+impl<L: JsonList + JsonSchema> Reply for JsonListing<L> {
+    const BODY: ResponseKind = ResponseKind::Json(JsonType::of::<L>());
+    const IS_LIST: bool = true;
+
+    fn into_response(self) -> Result<Response> {
+        Ok(Response::List(Box::new(JsonRows {
             key: L::KEY,
             schema: LazyCell::new(schema::<L::Row> as fn() -> Value),
-            rows: Box::new(list.into_rows().into_iter().map(to_value::<L::Row>)),
-        }))
+            rows: Box::new(self.0.into_rows().into_iter().map(to_value::<L::Row>)),
+        })))
     }
 }
 

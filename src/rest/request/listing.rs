@@ -6,20 +6,33 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use actix_web::http::StatusCode;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use hearth_base::jid::{Jid, Localpart};
 use hearth_service::pagination::FieldType;
 
-use super::Response;
 use super::rows::{Rows, Visitor};
-use crate::entities::{Format, Item, Layout, List, ListWriter};
+use super::{Reply, Response};
+use crate::entities::{Entity, Format, Item, Layout, List, ListWriter};
+use crate::error::Result;
+use crate::routes::ResponseKind;
 
 /// A chunk is sent once it has this many bytes.
 const CHUNK_BYTES: usize = 32 * 1024;
 /// A chunk ends after this many records were scanned, whether or not they matched.
 const MAX_RECORDS_PER_CHUNK: usize = 1024;
+
+/// A list of entities, in XML or JSON, that can be paginated.
+pub(crate) struct Listing<L>(Box<dyn Rows>, PhantomData<L>);
+
+impl<L: Entity> Reply for Listing<L> {
+    const BODY: ResponseKind = ResponseKind::Entity(L::NAME);
+    const IS_LIST: bool = true;
+
+    fn into_response(self) -> Result<Response> {
+        Ok(Response::List(self.0))
+    }
+}
 
 /// Receives the next rows of a list.
 pub(crate) enum RowSink<'p, L> {
@@ -158,11 +171,7 @@ where
         let mut writer = ListWriter::new(self.format);
         while self.advance(RowSink::Encode(&mut writer)) && self.source == Source::Buffered {}
         if self.is_finished {
-            return Response::Body {
-                status: StatusCode::OK,
-                content_type,
-                bytes: writer.finish().into(),
-            };
+            return Response::ok(content_type, writer.finish().into());
         }
         let first = Bytes::from(writer.take());
         let others = stream::unfold((self, Some(writer)), |(mut records, writer)| async move {
@@ -180,22 +189,23 @@ fn list_response<L: List + 'static, K: Resume + 'static>(
     format: Format,
     source: Source,
     fill: impl FnMut(Option<&K>, &mut RowSink<L>) -> Option<K> + 'static,
-) -> Response {
-    Response::List(Box::new(Records::<L, K, _> {
+) -> Listing<L> {
+    let records = Records::<L, K, _> {
         format,
         source,
         after: None,
         is_finished: false,
         fill,
         list: PhantomData,
-    }))
+    };
+    Listing(Box::new(records), PhantomData)
 }
 
 fn from_iterator<L: List + 'static>(
     format: Format,
     source: Source,
     mut items: impl Iterator<Item = L::Item<'static>> + 'static,
-) -> Response {
+) -> Listing<L> {
     list_response(format, source, move |_, chunk: &mut RowSink<L>| {
         chunk.fill(items.by_ref().map(|item| (&(), item)), |(), item| {
             Some(item)
@@ -208,7 +218,7 @@ fn from_iterator<L: List + 'static>(
 pub(crate) fn records<L: List + 'static, K: Resume + 'static>(
     format: Format,
     fill: impl FnMut(Option<&K>, &mut RowSink<L>) -> Option<K> + 'static,
-) -> Response {
+) -> Listing<L> {
     list_response(format, Source::Streamed, fill)
 }
 
@@ -216,7 +226,7 @@ pub(crate) fn records<L: List + 'static, K: Resume + 'static>(
 pub(crate) fn items<L: List + 'static>(
     format: Format,
     items: impl Iterator<Item = L::Item<'static>> + 'static,
-) -> Response {
+) -> Listing<L> {
     from_iterator::<L>(format, Source::Streamed, items)
 }
 
@@ -224,7 +234,7 @@ pub(crate) fn items<L: List + 'static>(
 pub(crate) fn buffered<L: List + 'static>(
     format: Format,
     items: Vec<L::Item<'static>>,
-) -> Response {
+) -> Listing<L> {
     from_iterator::<L>(format, Source::Buffered, items.into_iter())
 }
 
@@ -233,6 +243,6 @@ pub(crate) fn range<L: List + 'static>(
     format: Format,
     items: impl Iterator<Item = L::Item<'static>> + 'static,
     has_more: bool,
-) -> Response {
+) -> Listing<L> {
     from_iterator::<L>(format, Source::Range { has_more }, items)
 }

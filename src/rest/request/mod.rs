@@ -1,16 +1,17 @@
-//! The request that a handler receives ([`Call`]), and the response that it returns.
+//! The request that a handler receives ([`Call`]), and the types of its other arguments and its result.
 
 mod deadline;
 pub(crate) mod dry_run;
-pub mod error;
+mod extract;
 mod json_rows;
 pub(crate) mod listing;
 pub mod negotiation;
 pub mod path;
+mod query;
+mod reply;
 pub(crate) mod rows;
 
 use std::cell::{Cell, RefCell};
-use std::fmt::Display;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -18,19 +19,23 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use bytes::Bytes;
 pub(crate) use deadline::Deadline;
-use error::{ApiError, Result};
+pub(crate) use extract::{Body, Extract, Json, OptionalJson, Path, Query, Segment, text_segment};
 use futures_util::stream::LocalBoxStream;
-use hearth_base::userref::PathUser;
 use hearth_service::backup::Download;
 use hearth_service::{Caller, Service};
 use hearth_state::State;
-use path::Query;
+pub(crate) use json_rows::JsonListing;
+pub(crate) use listing::Listing;
+pub(crate) use path::QueryString;
+pub(crate) use query::{Flag, Number, Parameters, QueryValue};
+pub(crate) use reply::{Accepted, Created, Done, Encoded, EncodedJson, Reply};
 use rows::{PageRange, Rows};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::entities::{self, BadBody, Entity, Format, Limits, Readable};
+use crate::entities::{BadBody, Format, Limits};
+use crate::error::Result;
+use crate::routes::Endpoint;
 
 /// Headers that a handler adds to its response.
 #[derive(Clone, Debug, Default)]
@@ -46,22 +51,24 @@ impl Headers {
     }
 }
 
-/// A request that has passed every check before its handler.
+/// A request that has passed every check before its handler. Only extractors read its parameters
+/// and its body, so that a handler's signature names all of them.
 pub struct Call {
+    pub endpoint: &'static Endpoint,
     pub service: Arc<Service>,
     pub caller: Caller,
     /// The path as received, for errors about the whole request.
     pub path: String,
     /// The path parameters as received, in route order.
     pub params: Vec<String>,
-    /// The user that the path names.
-    pub user: PathUser,
-    pub query: Query,
+    pub query: QueryString,
     pub body: Bytes,
     /// The streamed body, for handlers that read it themselves.
-    pub upload: Option<Payload>,
+    pub upload: Cell<Option<Payload>>,
     /// What the headers say about a body that is a file.
     pub file: Option<Box<FileHeaders>>,
+    /// Whether unknown fields of the body are refused.
+    pub is_strict: bool,
     /// Whether the body is CSV.
     pub is_csv: bool,
     /// Whether the client is the `hearth` command of release 0.3.0.
@@ -99,24 +106,11 @@ pub struct EventStreamRequest {
 }
 
 impl Call {
-    /// The `n`th path parameter, as received.
-    pub(crate) fn param(&self, n: usize) -> &str {
-        self.params.get(n).map_or("", String::as_str)
-    }
-
-    /// Reads the body; `None` where there is nothing to read (no body, or JSON `null`).
+    /// Reads an XML or JSON body; `None` where there is nothing to read (no body, or JSON `null`).
     ///
     /// # Errors
     /// 400 when the body cannot be read.
-    pub fn read<T: Readable>(&self) -> Result<Option<T>> {
-        self.read_with(T::decode)
-    }
-
-    /// Like [`Call::read`], with a custom decoder.
-    ///
-    /// # Errors
-    /// 400 when the body cannot be read.
-    pub(crate) fn read_with<T>(
+    pub(crate) fn decode<T>(
         &self,
         decode: impl FnOnce(&[u8], Format, &Limits) -> std::result::Result<Option<T>, BadBody>,
     ) -> Result<Option<T>> {
@@ -124,20 +118,6 @@ impl Call {
             return Ok(None);
         };
         decode(&self.body, format, &self.limits()).map_err(|error| self.bad_body(&error))
-    }
-
-    /// Reads a body that exists only in JSON.
-    ///
-    /// # Errors
-    /// 400 if the body is not valid JSON for `T`.
-    pub(crate) fn read_json<T: DeserializeOwned>(&self) -> Result<T> {
-        let text = entities::json_text(&self.body).map_err(|error| self.bad_body(&error))?;
-        serde_json::from_str(&text).map_err(|error| self.bad_body(&error))
-    }
-
-    fn bad_body(&self, error: &dyn Display) -> ApiError {
-        let message = format!("Could not parse the request body: {error}");
-        ApiError::illegal(message, &self.path)
     }
 
     pub fn limits(&self) -> Limits {
@@ -163,18 +143,9 @@ impl Call {
             .set(self.read_index.get().or(Some(state.index)));
         Ok(state)
     }
-
-    /// 200 with an entity.
-    pub(crate) fn entity(&self, entity: &impl Entity) -> Response {
-        Response::Body {
-            status: StatusCode::OK,
-            content_type: self.accept.content_type(),
-            bytes: entities::encode(entity, self.accept).into(),
-        }
-    }
 }
 
-/// A handler's successful response.
+/// The response that a handler's result becomes.
 pub enum Response {
     /// A status without a body.
     Empty(StatusCode),
@@ -198,34 +169,21 @@ pub enum Response {
 }
 
 impl Response {
-    /// A JSON response for Hearth's own endpoints. The keys are sorted.
-    pub fn json(status: StatusCode, body: &impl Serialize) -> Self {
-        Self::json_in_field_order(status, &json!(body))
-    }
-
-    /// Like [`Response::json`], for a body with messages, whose metadata must keep its numbers.
-    pub(crate) fn exact_json(status: StatusCode, body: &impl Serialize) -> Self {
+    pub(crate) fn ok(content_type: &'static str, bytes: Bytes) -> Self {
         Self::Body {
-            status,
-            content_type: "application/json",
-            bytes: hearth_service::exact_json::to_string(body)
-                .into_bytes()
-                .into(),
+            status: StatusCode::OK,
+            content_type,
+            bytes,
         }
     }
 
-    /// Like [`Response::json`], but cheaper, for a body whose fields are declared in sorted order.
-    pub(crate) fn json_in_field_order(status: StatusCode, body: &impl Serialize) -> Self {
+    /// The keys are sorted.
+    pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Self {
         Self::Body {
             status,
             content_type: "application/json",
-            // Serialisation fails only for a map whose keys are not strings, and no body has one.
-            bytes: serde_json::to_vec(body).unwrap_or_default().into(),
+            // A `Value` can always be serialised.
+            bytes: serde_json::to_vec(&json!(body)).unwrap_or_default().into(),
         }
     }
 }
-
-/// 200 without a body.
-pub(crate) const DONE: Response = Response::Empty(StatusCode::OK);
-/// 201 without a body.
-pub(crate) const CREATED: Response = Response::Empty(StatusCode::CREATED);

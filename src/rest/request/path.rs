@@ -1,11 +1,7 @@
 //! Splits and decodes the path and the query of a request.
 
 use std::borrow::Cow;
-use std::ops::RangeInclusive;
 
-use super::error::ApiError;
-
-use hearth_state::properties::boolean;
 use percent_encoding::percent_decode_str;
 
 /// A path with an invalid percent-escape.
@@ -44,12 +40,12 @@ fn decode(text: &str) -> Cow<'_, str> {
 
 /// The parameters of a query, in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Query(Vec<(String, String)>);
+pub struct QueryString(Vec<(String, String)>);
 
 /// How many query parameters are read; further ones are ignored.
 const MAX_PARAMETERS: usize = 256;
 
-impl Query {
+impl QueryString {
     /// Reads a query without its `?`, or a form body, which has the same syntax.
     ///
     /// COMPAT(openfire): a `%` that does not start an escape is taken literally.
@@ -78,63 +74,14 @@ impl Query {
             .map(|(_, value)| value.as_str())
     }
 
+    /// Whether parameters may have been ignored, because there were too many.
+    pub(crate) fn is_full(&self) -> bool {
+        self.0.len() >= MAX_PARAMETERS
+    }
+
     /// All parameters, in order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (&**name, &**value))
-    }
-
-    /// A boolean parameter: `true` in any letter case is true, everything else is false.
-    pub fn flag(&self, name: &str) -> bool {
-        self.get(name).is_some_and(boolean::is_true)
-    }
-
-    /// A flag that must be `true`, `false` or absent.
-    pub(crate) fn boolean(&self, name: &str) -> Result<bool, ApiError> {
-        match self.get(name) {
-            None | Some("false") => Ok(false),
-            Some("true") => Ok(true),
-            Some(other) => Err(ApiError::illegal(
-                format!("{name} must be true or false"),
-                other,
-            )),
-        }
-    }
-
-    /// An integer within a range.
-    pub(crate) fn number(
-        &self,
-        name: &str,
-        default: usize,
-        range: RangeInclusive<usize>,
-    ) -> Result<usize, ApiError> {
-        let text = self.get(name).unwrap_or_default();
-        if text.is_empty() {
-            return Ok(default);
-        }
-        let number = text.parse().ok().filter(|number| range.contains(number));
-        number.ok_or_else(|| {
-            let (min, max) = (range.start(), range.end());
-            ApiError::illegal(format!("{name} must be a number from {min} to {max}"), text)
-        })
-    }
-
-    /// The values of a parameter that can be repeated, or separated by commas.
-    pub(crate) fn list(&self, name: &str) -> Vec<String> {
-        let values = self.iter().filter(|(key, _)| *key == name);
-        let values = values.flat_map(|(_, value)| value.split(','));
-        values.map(|value| value.trim().to_owned()).collect()
-    }
-
-    /// Rejects other parameters, where a mistyped filter would widen the result.
-    pub(crate) fn allow_only(&self, names: &[&str]) -> Result<(), ApiError> {
-        let is_unknown = |(name, _): &(&str, &str)| *name != "consistency" && !names.contains(name);
-        match self.iter().find(is_unknown) {
-            None => Ok(()),
-            Some((name, _)) => {
-                let message = format!("Unknown parameter; the known ones are {}", names.join(", "));
-                Err(ApiError::illegal(message, name))
-            }
-        }
     }
 }
 
@@ -172,17 +119,16 @@ mod tests {
 
     #[test]
     fn the_first_of_repeated_parameters_wins() {
-        let query = Query::parse("a=1&a=2&b&c=x%20y+z&=q");
+        let query = QueryString::parse("a=1&a=2&b&c=x%20y+z&=q");
         assert_eq!(query.get("a"), Some("1"));
         assert_eq!(query.get("b"), Some(""));
         assert_eq!(query.get("c"), Some("x y z"));
         assert_eq!(query.get("d"), None);
-        assert!(!query.flag("a"));
     }
 
     #[test]
     fn a_percent_sign_in_a_query_need_not_be_encoded() {
-        let query = Query::parse("search=100%&%=1&x=%4x%41");
+        let query = QueryString::parse("search=100%&%=1&x=%4x%41");
         let values = ["search", "%", "x"].map(|name| query.get(name));
         assert_eq!(values, [Some("100%"), Some("1"), Some("%4xA")]);
     }

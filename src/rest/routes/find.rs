@@ -11,7 +11,7 @@ use crate::entities::AffiliationList;
 /// A route and the segments of its path.
 type Pattern = (&'static Route, Vec<&'static str>);
 
-/// Patterns by base and number of segments, in the order of the table.
+/// Patterns by base and number of segments, in the order of the routes.
 static PATTERNS: LazyLock<HashMap<(Base, usize), Vec<Pattern>>> = LazyLock::new(|| {
     let mut patterns: HashMap<_, Vec<_>> = HashMap::new();
     for base in Base::ALL {
@@ -24,7 +24,8 @@ static PATTERNS: LazyLock<HashMap<(Base, usize), Vec<Pattern>>> = LazyLock::new(
     patterns
 });
 
-/// The route that decoded `segments` match, with its path parameters. Earlier routes win.
+/// The route that decoded `segments` match, with its path parameters. A literal segment wins
+/// over a parameter.
 pub fn find(base: Base, segments: &[impl AsRef<str>]) -> Option<(&'static Route, Vec<String>)> {
     let (route, pattern) = PATTERNS
         .get(&(base, segments.len()))?
@@ -77,6 +78,7 @@ impl Route {
         };
         self.endpoints
             .iter()
+            .copied()
             .find(|endpoint| endpoint.method == *method)
     }
 

@@ -1,50 +1,62 @@
-//! The routing tables: every path of the API with its methods, bodies and handlers.
-//!
-//! Both request routing and the OpenAPI documents use these tables, so the two always agree. Each
-//! area of the API has its own table.
+//! All endpoints of the API, by path. The router, the OpenAPI documents and the command line use
+//! these descriptions, which come from the handlers' signatures.
 
-mod api_keys;
-mod archive_search;
-mod audit;
-mod backup;
-mod certificate;
-mod chat;
-mod cluster;
-mod communication_rules;
-mod components;
-mod diagnostics;
-mod directory;
-mod documents;
+mod declare;
 mod endpoint;
-mod federation;
-mod feed;
-pub(crate) mod find;
-mod jobs;
-mod oidc;
-mod pubsub;
-mod quotas;
-mod rooms;
-mod sessions;
-mod shared_bookmarks;
-mod system;
-mod users;
+mod find;
+mod parameter;
+pub(crate) mod sections;
 
-pub(crate) use endpoint::Section;
-pub use endpoint::{Access, Endpoint, PAGE_LIMIT_MAX, Parameter, RequestKind, ResponseKind};
+use std::sync::LazyLock;
+
+pub use endpoint::{Access, Endpoint, Reference, RequestKind, ResponseKind};
+pub(crate) use endpoint::{Input, Strictness};
 pub use find::find;
 pub(crate) use find::is_below_public;
+pub(crate) use parameter::{CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER};
+pub use parameter::{PAGE_LIMIT_MAX, Parameter, ValueType};
+use sections::Section;
+
+/// In the order of a route's endpoints.
+const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
+
+/// `#[endpoint]` submits one for each handler.
+pub(crate) struct Registration(pub &'static Endpoint);
+
+inventory::collect!(Registration);
+
+/// Sorted by path. `{` sorts after letters, so `/keys/self` precedes `/keys/{name}`.
+static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
+    let mut all: Vec<&Endpoint> = inventory::iter::<Registration>().map(|one| one.0).collect();
+    all.sort_by_key(|one| {
+        (
+            one.base,
+            one.path,
+            METHODS.iter().position(|method| one.method == *method),
+        )
+    });
+    let routes = all.chunk_by(|a, b| (a.base, a.path) == (b.base, b.path));
+    routes
+        .map(|endpoints| Route {
+            base: endpoints[0].base,
+            path: endpoints[0].path,
+            endpoints: endpoints.to_vec(),
+        })
+        .collect()
+});
 
 /// A path with its endpoints.
 #[derive(Debug)]
 pub struct Route {
+    base: Base,
     /// The path below the base; `{name}` stands for one segment.
     pub path: &'static str,
     /// One endpoint per method.
-    pub endpoints: &'static [Endpoint],
+    pub endpoints: Vec<&'static Endpoint>,
 }
 
 /// The base path of a set of routes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Base {
     /// The API of Openfire.
     Openfire,
@@ -63,43 +75,46 @@ impl Base {
         }
     }
 
-    /// Its routes, in the order of the OpenAPI document.
     pub fn routes(self) -> impl Iterator<Item = &'static Route> {
-        let tables = match self {
-            Self::Openfire => vec![
-                users::ROUTES,
-                rooms::ROUTES,
-                system::ROUTES,
-                sessions::ROUTES,
-                audit::ROUTES,
-                cluster::ROUTES,
-                documents::ROUTES,
-            ],
-            Self::Hearth => vec![
-                users::OWN_ROUTES,
-                chat::OWN_ROUTES,
-                archive_search::OWN_ROUTES,
-                communication_rules::OWN_ROUTES,
-                shared_bookmarks::OWN_ROUTES,
-                pubsub::OWN_ROUTES,
-                quotas::OWN_ROUTES,
-                documents::ROUTES,
-                cluster::OWN_ROUTES,
-                diagnostics::OWN_ROUTES,
-                feed::OWN_ROUTES,
-                audit::OWN_ROUTES,
-                backup::OWN_ROUTES,
-                jobs::OWN_ROUTES,
-                cluster::REMOVAL_ROUTES,
-                sessions::OWN_ROUTES,
-                api_keys::OWN_ROUTES,
-                components::OWN_ROUTES,
-                federation::OWN_ROUTES,
-                directory::OWN_ROUTES,
-                oidc::OWN_ROUTES,
-                certificate::OWN_ROUTES,
-            ],
-        };
-        tables.into_iter().flatten()
+        ROUTES.iter().filter(move |route| route.base == self)
+    }
+
+    pub fn endpoints(self) -> impl Iterator<Item = &'static Endpoint> {
+        self.routes()
+            .flat_map(|route| route.endpoints.iter().copied())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_endpoint_is_reached_by_its_own_path_and_method() {
+        for endpoint in Base::ALL.into_iter().flat_map(Base::endpoints) {
+            let path = endpoint.path.replace("{affiliation}", "members");
+            let segments: Vec<&str> = path.split('/').skip(1).collect();
+            let route = find(endpoint.base, &segments).map(|(route, _)| route);
+            let found = route.and_then(|route| route.endpoint(&endpoint.method));
+            assert!(
+                found.is_some_and(|found| std::ptr::eq(found, endpoint)),
+                "{endpoint}"
+            );
+            assert_eq!(
+                route.map(Route::access),
+                Some(endpoint.access),
+                "{endpoint}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_conditional_write_gets_its_tag_from_the_read_of_the_same_path() {
+        for route in ROUTES.iter() {
+            let is_versioned = route.endpoints.iter().any(|one| one.version.is_some());
+            for read in route.endpoints.iter().filter(|one| one.is_read()) {
+                assert_eq!(read.version.is_some(), is_versioned, "{read}");
+            }
+        }
     }
 }

@@ -13,12 +13,11 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
 use futures_util::stream;
-use hearth_service::{Condition, ServiceError};
+use hearth_service::Condition;
 use hearth_state::{Precondition, Refusal, Tag, Tags};
 use sha2::{Digest, Sha256};
 
-use super::item::Resource;
-use crate::request::error::{ApiError, Result};
+use crate::error::{ApiError, ErrorKind, Result};
 use crate::request::{Call, Response};
 
 /// The maximum number of tags in one header.
@@ -77,16 +76,16 @@ impl Conditions {
     ///
     /// # Errors
     /// 400 if the path has no tag.
-    pub(crate) fn guard(&self, call: &mut Call, resource: Resource) -> Result<()> {
+    pub(crate) fn guard(&self, call: &mut Call) -> Result<()> {
         if *self == Self::default() {
             return Ok(());
         }
-        let Resource::Item(item) = resource else {
+        let Some(item) = call.endpoint.version else {
             let message = "Requests to this path cannot be conditional";
-            return Err(ApiError::illegal(message, &call.path));
+            return Err(ErrorKind::IllegalArgument.with(message, &call.path));
         };
         let condition = Condition::new(Precondition {
-            item,
+            item: item(call),
             key: call.service.tag_key(),
             if_match: self.matches.as_ref().map(TagList::versions),
             if_none_match: self.none_matches.as_ref().map(TagList::versions),
@@ -99,8 +98,8 @@ impl Conditions {
     ///
     /// # Errors
     /// 503 without a quorum.
-    pub(crate) async fn version(&self, call: &mut Call, resource: Resource) -> Result<Option<Tag>> {
-        let Resource::Item(Some(item)) = resource else {
+    pub(crate) async fn version(&self, call: &mut Call) -> Result<Option<Tag>> {
+        let Some(item) = call.endpoint.version.and_then(|item| item(call)) else {
             return Ok(None);
         };
         let state = call.state().await?;
@@ -125,7 +124,7 @@ impl Conditions {
         };
         let has = |tag_list: &TagList| tag_list.has(tag.as_deref());
         if self.matches.as_ref().is_some_and(|tag_list| !has(tag_list)) {
-            return Err(ServiceError::from(Refusal::PreconditionFailed).into());
+            return Err(Refusal::PreconditionFailed.into());
         }
         let is_known = self.none_matches.as_ref().is_some_and(has);
         let response = match is_known {
@@ -214,7 +213,7 @@ fn tag_list(request: &HttpRequest, name: &header::HeaderName) -> Result<Option<T
 
 fn unreadable(name: &header::HeaderName) -> ApiError {
     let message = format!("{name} takes * or up to {TAGS_MAX} tags in double quotes");
-    ApiError::illegal(message, name.as_str())
+    ErrorKind::IllegalArgument.with(message, name.as_str())
 }
 
 /// Parses a list of tags. Proxies that compress bodies add `W/` or `-gzip` to a tag. Both are

@@ -1,7 +1,7 @@
 //! The request pipeline, from an authenticated caller to the handler's response.
 //!
 //! HTTP requests and the lines of a job both pass through [`dispatch`]: routing, scopes, rate limit,
-//! body limits, idempotency, dry run, preconditions and error mapping.
+//! body limits, strictness, idempotency, dry run, preconditions and error mapping.
 //!
 //! Every request allocates and moves the future of the whole pipeline, so the futures of optional
 //! steps are boxed.
@@ -10,26 +10,23 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use actix_web::http::{Method, StatusCode};
+use actix_web::http::Method;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use futures_util::TryFutureExt;
 use futures_util::future::Either;
-use hearth_base::jid::Domain;
 use hearth_base::telemetry::metrics::Bound;
-use hearth_base::userref::{PathUser, path_user};
-use hearth_service::{Caller, IdempotencyKey, Service, ServiceError};
+use hearth_service::{Caller, IdempotencyKey, Service};
 use hearth_state::{Refusal, RequestId};
 
 use super::conditions::{Conditions, Tagged};
-use super::item::Resource;
-use super::{dry_run, pagination, permission};
+use super::{dry_run, pagination, permission, strict};
 use crate::entities::Format;
-use crate::request::error::{ApiError, Result};
-use crate::request::path::{Query, segments};
+use crate::error::{ApiError, ErrorKind, Result};
+use crate::request::path::{QueryString, segments};
 use crate::request::{Call, Deadline, EventStreamRequest, FileHeaders, Headers, Response};
 use crate::routes::{
-    Access, Base, Endpoint, RequestKind, ResponseKind, Route, find, is_below_public,
+    Access, Base, Endpoint, RequestKind, ResponseKind, Route, Strictness, find, is_below_public,
 };
 
 /// A request, independent of how it arrived. The provided methods stand for optional HTTP headers.
@@ -74,6 +71,8 @@ pub(super) trait Request {
         None
     }
 
+    fn prefers_strict(&self) -> bool;
+
     fn wants_local_reads(&self) -> bool {
         false
     }
@@ -108,7 +107,7 @@ impl Target {
             fits.then_some((base, below))
         })?;
         let Ok(segments) = segments(below) else {
-            return Some(Err(ApiError::plain(StatusCode::BAD_REQUEST, path)));
+            return Some(Err(ErrorKind::IllegalArgument.about(path)));
         };
         let route = find(base, segments.as_slice());
         let access = match &route {
@@ -138,7 +137,10 @@ impl Target {
         endpoint.is_some_and(|endpoint| {
             endpoint.is_read()
                 || endpoint.scope().is_some_and(|scope| !scope.writes)
-                || matches!(dry_run::applies(endpoint, &Query::parse(query)), Ok(true))
+                || matches!(
+                    dry_run::applies(endpoint, &QueryString::parse(query)),
+                    Ok(true)
+                )
         })
     }
 }
@@ -152,11 +154,12 @@ pub(super) async fn dispatch<R: Request>(
     deadline: Option<Deadline>,
 ) -> Result<Handled> {
     let path = request.path();
-    let not_found = || ApiError::plain(StatusCode::NOT_FOUND, path);
+    let not_found = || ErrorKind::NotFound.about(path);
     let (route, params) = target.route.ok_or_else(not_found)?;
-    let endpoint = route.endpoint(request.method()).ok_or_else(|| ApiError {
-        allow: Some(route.allow()),
-        ..ApiError::plain(StatusCode::METHOD_NOT_ALLOWED, path)
+    let endpoint = route.endpoint(request.method()).ok_or_else(|| {
+        ErrorKind::MethodNotAllowed
+            .about(path)
+            .header("allow", route.allow())
     })?;
     permission::check_scope(&caller, endpoint.scope(), path)?;
     if R::IS_RATE_LIMITED_ON_ARRIVAL {
@@ -164,7 +167,19 @@ pub(super) async fn dispatch<R: Request>(
     }
     let (content, accept) = request.formats(endpoint)?;
     let limits = &service.config().limits;
+    let headers = Headers::default();
+    let mut strictness = endpoint.strictness;
+    if strict::can_be_preferred(endpoint) && request.prefers_strict() {
+        strictness = Strictness::Strict;
+        headers.add("preference-applied", "handling=strict".to_owned());
+    }
+    let is_strict = strictness == Strictness::Strict;
     let (body, upload) = match endpoint.takes {
+        RequestKind::Nothing if is_strict => {
+            let body = request.body(endpoint, limits.body_bytes).await?;
+            strict::check_no_body(&body, request.path())?;
+            (Bytes::new(), None)
+        }
         RequestKind::Nothing => (Bytes::new(), None),
         RequestKind::Upload | RequestKind::File => (Bytes::new(), request.upload()),
         RequestKind::Bulk(_) | RequestKind::Lines | RequestKind::Table => {
@@ -176,11 +191,13 @@ pub(super) async fn dispatch<R: Request>(
     };
     let path = request.path();
     caller.idempotency_key = request.idempotency_key(&caller.name, &body)?;
-    let query = Query::parse(request.query()).with_default("encoding", request.csv_charset());
-    if dry_run::applies(endpoint, &query)? {
+    let query = QueryString::parse(request.query());
+    let is_dry_run = dry_run::applies(endpoint, &query)?;
+    strict::check_query(endpoint, strictness, &query)?;
+    let query = query.with_default("encoding", request.csv_charset());
+    if is_dry_run {
         caller = Box::pin(dry_run::start(service, caller)).await?;
     }
-    let headers = Headers::default();
     if let Some(response) = replay_response(service, endpoint, &caller).await? {
         return Ok(Handled {
             response: (response, None),
@@ -196,7 +213,9 @@ pub(super) async fn dispatch<R: Request>(
     let call = Call {
         deadline: deadline.clone(),
         headers: headers.clone(),
-        upload,
+        endpoint,
+        is_strict,
+        upload: Cell::new(upload),
         is_csv: request.is_csv(),
         is_from_cli_0_3: request.user_agent() == Some(b"hearth/0.3.0"),
         file: matches!(endpoint.takes, RequestKind::File)
@@ -206,7 +225,6 @@ pub(super) async fn dispatch<R: Request>(
         page: None,
         read_index: Rc::clone(&read_index),
         live: request.live(),
-        user: user(route, &params, service.domain()),
         service: Arc::clone(service),
         caller,
         path: path.to_owned(),
@@ -224,13 +242,13 @@ pub(super) async fn dispatch<R: Request>(
     // A feed has its position in the body.
     let reports_position = !matches!(endpoint.gives, ResponseKind::Feed { .. })
         && (target.base == Base::Hearth || conditions.is_some() || has_pages);
-    let handled = handle(endpoint, route, call, conditions);
+    let handled = handle(endpoint, call, conditions);
     let response = deadline.limit(handled).await.ok_or_else(|| {
         Bound::RequestTime.hit();
-        ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1)
+        ErrorKind::Unavailable.about(path).retry_after(1)
     })?;
     Ok(Handled {
-        response: response.map_err(|error| error.about(path))?,
+        response: response.map_err(|error| error.at(path))?,
         headers,
         is_local_read: local_reads,
         position: read_index
@@ -240,12 +258,7 @@ pub(super) async fn dispatch<R: Request>(
 }
 
 pub(super) fn too_large(max_bytes: usize, path: &str) -> ApiError {
-    ApiError::new(
-        StatusCode::PAYLOAD_TOO_LARGE,
-        "IllegalArgumentException",
-        format!("The body is larger than {max_bytes} bytes"),
-        path,
-    )
+    ErrorKind::BodyTooLarge.with(format!("The body is larger than {max_bytes} bytes"), path)
 }
 
 /// The stored response for a retry of a write that was already applied under its idempotency key.
@@ -267,10 +280,8 @@ async fn replay_response(
         .requests
         .recall(RequestId(key.id), Some(key.fingerprint))
     {
-        Some(Ok(_)) => Ok(StatusCode::from_u16(endpoint.success)
-            .ok()
-            .map(Response::Empty)),
-        Some(Err(refusal @ Refusal::RequestMismatch)) => Err(ServiceError::from(refusal).into()),
+        Some(Ok(_)) => Ok(Some(Response::Empty(endpoint.success))),
+        Some(Err(refusal @ Refusal::RequestMismatch)) => Err(refusal.into()),
         Some(Err(_)) | None => Ok(None),
     }
 }
@@ -278,7 +289,6 @@ async fn replay_response(
 /// Calls the handler. Not an `async fn`, whose future would hold copies of the call.
 fn handle(
     endpoint: &'static Endpoint,
-    route: &'static Route,
     call: Call,
     conditions: Option<Conditions>,
 ) -> impl Future<Output = Result<Tagged>> {
@@ -291,7 +301,7 @@ fn handle(
             Either::Left(response.map_ok(|response| (response, None::<String>)))
         }
         Some(conditions) => {
-            let response = handle_conditional(endpoint, route, call, conditions);
+            let response = handle_conditional(endpoint, call, conditions);
             Either::Right(Box::pin(response))
         }
     }
@@ -300,32 +310,22 @@ fn handle(
 /// Calls the handler, and evaluates the preconditions of the request.
 async fn handle_conditional(
     endpoint: &Endpoint,
-    route: &Route,
     mut call: Call,
     conditions: Conditions,
 ) -> Result<Tagged> {
-    let resource = Resource::of(route, &call);
     if endpoint.method == Method::GET {
-        let version = conditions.version(&mut call, resource).await?;
+        let version = conditions.version(&mut call).await?;
         return conditions
             .tag(version, pagination::read(endpoint, call).await?)
             .await;
     }
-    conditions.guard(&mut call, resource)?;
+    conditions.guard(&mut call)?;
     let (service, condition) = (Arc::clone(&call.service), call.caller.condition.clone());
     let response = (endpoint.handler)(call).await?;
     if let Some(condition) = condition
         && !condition.is_met(&*service.read().await?)
     {
-        return Err(ServiceError::from(Refusal::PreconditionFailed).into());
+        return Err(Refusal::PreconditionFailed.into());
     }
     Ok((response, None))
-}
-
-/// The user that the path names.
-fn user(route: &Route, params: &[String], domain: &Domain) -> PathUser {
-    match params.first() {
-        Some(name) if route.path.contains("{username}") => path_user(name, domain),
-        _ => PathUser::Invalid,
-    }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
+use actix_web::http::Method;
 use actix_web::http::header::{self, AcceptEncoding, Encoding, Header};
-use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
@@ -11,8 +11,8 @@ use hearth_http::HttpService;
 
 use super::request_metrics;
 use super::respond::{RequestInfo, error_response};
+use crate::error::ErrorKind;
 use crate::openapi::{DOCS, File, file};
-use crate::request::error::ApiError;
 
 /// Whether the page is served.
 pub(crate) struct Docs(pub bool);
@@ -49,7 +49,7 @@ fn page(request: &HttpRequest) -> HttpResponse {
         false => found.and_then(File::decompressed),
     };
     let Some(file) = found else {
-        let error = ApiError::plain(StatusCode::NOT_FOUND, path);
+        let error = ErrorKind::NotFound.about(path);
         return error_response(&error, &RequestInfo::of(request));
     };
     let mut response = HttpResponse::Ok();

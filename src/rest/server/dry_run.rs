@@ -6,22 +6,22 @@
 
 use hearth_service::{Caller, Service};
 
+use crate::error::{ErrorKind, Result};
 use crate::request::dry_run::{DRY_RUN, is_requested};
-use crate::request::error::{ApiError, Result};
-use crate::request::path::Query;
+use crate::request::path::QueryString;
 use crate::routes::Endpoint;
 
 /// Whether the request is a write that asks for a dry run.
 ///
 /// # Errors
 /// 400 if the parameter is malformed or the endpoint does not support dry runs.
-pub(crate) fn applies(endpoint: &Endpoint, query: &Query) -> Result<bool> {
+pub(crate) fn applies(endpoint: &Endpoint, query: &QueryString) -> Result<bool> {
     if endpoint.is_read() || !is_requested(query)? {
         return Ok(false);
     }
     if !endpoint.supports_dry_run {
         let message = "This endpoint does not support dry runs";
-        return Err(ApiError::illegal(message, DRY_RUN));
+        return Err(ErrorKind::IllegalArgument.with(message, DRY_RUN));
     }
     Ok(true)
 }

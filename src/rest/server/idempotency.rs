@@ -7,7 +7,7 @@ use hearth_service::IdempotencyKey;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::request::error::{ApiError, Result};
+use crate::error::{ErrorKind, Result};
 
 const HEADER: HeaderName = HeaderName::from_static("idempotency-key");
 /// Maximum key length, in bytes.
@@ -26,7 +26,7 @@ pub(crate) fn key(
         return Ok(None);
     };
     if value.is_empty() || value.len() > MAX_KEY_BYTES {
-        return Err(ApiError::illegal(
+        return Err(ErrorKind::IllegalArgument.with(
             format!("An Idempotency-Key must have 1 to {MAX_KEY_BYTES} bytes"),
             "Idempotency-Key",
         ));

@@ -1,6 +1,6 @@
 //! A line of a job, as a request to the [pipeline](super::dispatch).
 
-use actix_web::http::{Method, StatusCode};
+use actix_web::http::Method;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use hearth_service::Caller;
@@ -10,8 +10,8 @@ use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
 use crate::bodies::jobs::JobLineFields;
 use crate::entities::Format;
-use crate::request::error::{ApiError, Result};
-use crate::request::path::Query;
+use crate::error::{ErrorKind, Result};
+use crate::request::path::QueryString;
 use crate::request::{Call, dry_run};
 use crate::routes::{Base, Endpoint, RequestKind, ResponseKind};
 
@@ -22,16 +22,17 @@ pub(crate) struct JobLine {
     if_match: Option<String>,
     if_none_match: Option<String>,
     body: Value,
+    is_strict: bool,
 }
 
 impl JobLine {
-    /// `resource` is reported as the resource of a syntax error.
+    /// A line is as strict as `job`, the request that submits it.
     ///
     /// # Errors
     /// 400 if the line is not a request, 405 if its method is not a write.
-    pub(crate) fn parse(line: &[u8], resource: &str) -> Result<Self> {
+    pub(crate) fn parse(line: &[u8], job: &Call) -> Result<Self> {
         let fields: JobLineFields = serde_json::from_slice(line).map_err(|error| {
-            ApiError::illegal(format!("Could not parse the line: {error}"), resource)
+            ErrorKind::IllegalArgument.with(format!("Could not parse the line: {error}"), &job.path)
         })?;
         let (path, query) = fields
             .path
@@ -43,8 +44,7 @@ impl JobLine {
         };
         let method = Method::from_bytes(fields.method.to_ascii_uppercase().as_bytes()).ok();
         let method = method.filter(|method| !method.is_safe());
-        let method =
-            method.ok_or_else(|| ApiError::plain(StatusCode::METHOD_NOT_ALLOWED, &path))?;
+        let method = method.ok_or_else(|| ErrorKind::MethodNotAllowed.about(&path))?;
         Ok(Self {
             method,
             query: query.to_owned(),
@@ -52,11 +52,12 @@ impl JobLine {
             if_match: fields.if_match,
             if_none_match: fields.if_none_match,
             body: fields.body,
+            is_strict: job.is_strict,
         })
     }
 
     pub(crate) fn is_dry_run(&self) -> bool {
-        dry_run::is_requested(&Query::parse(&self.query)) == Ok(true)
+        dry_run::is_requested(&QueryString::parse(&self.query)) == Ok(true)
     }
 
     /// Passes the line through the pipeline, within the deadline of the job's own request.
@@ -64,7 +65,7 @@ impl JobLine {
     /// # Errors
     /// Those of the same request over HTTP, and 400 if the endpoint cannot be used in a job.
     pub(crate) async fn send(&self, outer: &Call, caller: Caller) -> Result<()> {
-        let not_found = || ApiError::plain(StatusCode::NOT_FOUND, &self.path);
+        let not_found = || ErrorKind::NotFound.about(&self.path);
         let target = Target::of(&self.path).ok_or_else(not_found)??;
         let deadline = Some(outer.deadline.clone());
         let handled = dispatch(&outer.service, target, caller, self, deadline).await;
@@ -91,16 +92,15 @@ impl Request for &JobLine {
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
         if !endpoint.supports_dry_run || !matches!(endpoint.gives, ResponseKind::Nothing) {
             let message = "A job can contain only writes that return no response body";
-            return Err(ApiError::illegal(message, &self.path));
+            return Err(ErrorKind::IllegalArgument.with(message, &self.path));
         }
         let content = match (endpoint.takes, &self.body) {
             (RequestKind::Nothing, _) | (_, Value::Null) => None,
             (RequestKind::Vcard, Value::String(_)) => Some(Format::Xml),
             (RequestKind::Vcard, _) => {
-                return Err(ApiError::illegal(
-                    "A vCard must be a string of XML",
-                    &self.path,
-                ));
+                return Err(
+                    ErrorKind::IllegalArgument.with("A vCard must be a string of XML", &self.path)
+                );
             }
             _ => Some(Format::Json),
         };
@@ -117,6 +117,10 @@ impl Request for &JobLine {
             true => Err(too_large(max_bytes, &self.path)),
             false => Ok(body.into()),
         }
+    }
+
+    fn prefers_strict(&self) -> bool {
+        self.is_strict
     }
 
     fn upload(&mut self) -> Option<Payload> {

@@ -5,7 +5,6 @@ mod dispatch;
 mod docs;
 pub(crate) mod dry_run;
 mod idempotency;
-pub(crate) mod item;
 pub(crate) mod job_line;
 mod metrics;
 mod pagination;
@@ -16,6 +15,7 @@ mod proxied;
 pub(crate) mod request_metrics;
 pub(crate) mod respond;
 pub mod startup;
+mod strict;
 
 use std::io;
 use std::net::SocketAddr;

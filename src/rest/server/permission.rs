@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use actix_web::http::StatusCode;
 use hearth_base::scopes::Scope;
 use hearth_service::jobs::is_visible;
 use hearth_service::{Caller, Service};
 use hearth_state::permissions::Rate;
 
-use crate::request::error::{ApiError, Result};
+use crate::error::{ApiError, ErrorKind, Result};
 use crate::routes::Route;
 
 /// # Errors
@@ -18,11 +17,10 @@ pub(crate) fn check_scope(caller: &Caller, scope: Option<Scope>, path: &str) -> 
         // RFC 6750 §3.1.
         let challenge = format!(r#"Bearer error="insufficient_scope", scope="{scope}""#);
         let article = if caller.api_key.is_some() { "The " } else { "" };
-        return Err(ApiError {
-            message: format!("{article}{} lacks the scope {scope}", caller.name).into(),
-            headers: [("www-authenticate", challenge)].into(),
-            ..ApiError::plain(StatusCode::FORBIDDEN, path)
-        });
+        let message = format!("{article}{} lacks the scope {scope}", caller.name);
+        return Err(ErrorKind::Forbidden
+            .with(message, path)
+            .header("www-authenticate", challenge));
     }
     Ok(())
 }
@@ -71,10 +69,10 @@ pub(crate) fn rate_limit_error(
     let wait = u32::try_from(wait.as_millis().div_ceil(1000)).unwrap_or(seconds);
     let policy = format!(r#""key";q={requests};w={seconds}"#);
     let remaining = format!(r#""key";r=0;t={wait}"#);
-    ApiError {
-        message: format!("The API key is limited to {requests} requests in {seconds} seconds")
-            .into(),
-        headers: [("ratelimit-policy", policy), ("ratelimit", remaining)].into(),
-        ..ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(wait)
-    }
+    let message = format!("The API key is limited to {requests} requests in {seconds} seconds");
+    ErrorKind::TooManyRequests
+        .with(message, path)
+        .header("ratelimit-policy", policy)
+        .header("ratelimit", remaining)
+        .retry_after(wait)
 }

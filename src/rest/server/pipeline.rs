@@ -22,13 +22,13 @@ use hearth_service::{Caller, IdempotencyKey, Service};
 use super::conditions::Conditions;
 use super::dispatch::{Handled, Request, Target, dispatch, too_large};
 use super::respond::{RequestInfo, error_response, respond, with_headers};
-use super::{idempotency, position, request_metrics};
+use super::{idempotency, position, request_metrics, strict};
 use crate::auth::{self, Identity, allows_address, authenticate, client_address};
 use crate::entities::Format;
-use crate::request::error::{ApiError, Result};
+use crate::error::{ErrorKind, Result};
 use crate::request::negotiation::{self, BadContentType};
 use crate::request::{EventStreamRequest, FileHeaders};
-use crate::routes::{Access, Endpoint, RequestKind, ResponseKind};
+use crate::routes::{Access, Base, Endpoint, RequestKind, ResponseKind};
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
 static CONSISTENCY_HEADER: HeaderName = HeaderName::from_static("x-hearth-consistency");
@@ -62,7 +62,7 @@ impl HttpService for Api {
             let handler = pin!(async {
                 let response = match target {
                     Some(target) => self.handle(&request, &heads, payload, target).await,
-                    None => Err(ApiError::plain(StatusCode::NOT_FOUND, &heads.path)),
+                    None => Err(ErrorKind::NotFound.about(&heads.path)),
                 };
                 response.unwrap_or_else(|error| error_response(&error, &heads))
             });
@@ -92,6 +92,9 @@ impl Api {
             && *request.method() == Method::OPTIONS
         {
             let mut response = with_headers(StatusCode::OK);
+            if target.base == Base::Hearth {
+                response.append_header((header::ACCESS_CONTROL_ALLOW_HEADERS, "prefer"));
+            }
             // The common header has only the methods of Openfire's API.
             if route.endpoint(&Method::PATCH).is_some() {
                 response.insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, route.allow()));
@@ -136,8 +139,7 @@ impl Api {
     ) -> Result<Reservation> {
         let limits = &self.service.config().limits;
         let reserved = hearth_http::reserve_body(request, &caller.name, limits).await;
-        reserved
-            .ok_or_else(|| ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1))
+        reserved.ok_or_else(|| ErrorKind::Unavailable.about(path).retry_after(1))
     }
 
     fn incoming<'r>(
@@ -164,14 +166,14 @@ impl Api {
         handled: Result<Handled>,
     ) -> Result<Handled> {
         let path = &heads.path;
-        let not_found = || ApiError::plain(StatusCode::NOT_FOUND, path);
+        let not_found = || ErrorKind::NotFound.about(path);
         let target = Target::of(path).ok_or_else(not_found)??;
         let caller = self.admit(request, path, target.access()).await?;
         if caller.permissions() == before.permissions() {
             return handled;
         }
         drop(handled);
-        let retry = || Err(ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1));
+        let retry = || Err(ErrorKind::Unavailable.about(path).retry_after(1));
         if has_body(request) {
             return retry();
         }
@@ -200,13 +202,13 @@ impl Api {
         }
         let mut state = self.service.local();
         if !self.service.auth.api_enabled(&state) {
-            return Err(ApiError::plain(StatusCode::FORBIDDEN, path));
+            return Err(ErrorKind::Forbidden.about(path));
         }
         if *request.method() == Method::OPTIONS {
             return Ok(anonymous());
         }
         if !allows_address(&self.service, &state, address) {
-            return Err(ApiError::plain(StatusCode::UNAUTHORIZED, path));
+            return Err(ErrorKind::Unauthorized.about(path));
         }
         let _authentication = trace::phase(Phase::Authentication);
         let identity = authenticate(&self.service, &mut state, request, address).await?;
@@ -277,8 +279,8 @@ impl Request for Incoming<'_> {
         let read = reading::read(self.request, payload, max_bytes, self.timeout).await;
         read.map_err(|error| match error {
             BodyError::TooLarge => too_large(max_bytes, self.path()),
-            BodyError::TimedOut => ApiError::plain(StatusCode::REQUEST_TIMEOUT, self.path()),
-            BodyError::Broken => ApiError::plain(StatusCode::BAD_REQUEST, self.path()),
+            BodyError::TimedOut => ErrorKind::RequestTimeout.about(self.path()),
+            BodyError::Broken => ErrorKind::IllegalArgument.about(self.path()),
         })
     }
 
@@ -324,6 +326,10 @@ impl Request for Incoming<'_> {
         Some(charset.trim().trim_matches('"'))
     }
 
+    fn prefers_strict(&self) -> bool {
+        strict::is_preferred(self.request)
+    }
+
     fn wants_local_reads(&self) -> bool {
         let consistency = self.request.headers().get(&CONSISTENCY_HEADER);
         consistency.is_some_and(|value| value == "local")
@@ -353,7 +359,7 @@ fn request_format(
     heads: &RequestInfo,
     has_body: bool,
 ) -> Result<Option<Format>> {
-    let plain = |status| Err(ApiError::plain(status, &heads.path));
+    let plain = |kind: ErrorKind| Err(kind.about(&heads.path));
     if matches!(
         endpoint.takes,
         RequestKind::Nothing
@@ -367,13 +373,13 @@ fn request_format(
     let vcard = matches!(endpoint.takes, RequestKind::Vcard);
     let json = matches!(endpoint.takes, RequestKind::Json { .. });
     match heads.content_type.as_deref().map(negotiation::body) {
-        Some(Ok(Format::Json)) if vcard => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
-        Some(Ok(Format::Xml)) if json => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
+        Some(Ok(Format::Json)) if vcard => plain(ErrorKind::UnsupportedMediaType),
+        Some(Ok(Format::Xml)) if json => plain(ErrorKind::UnsupportedMediaType),
         Some(Ok(format)) => Ok(Some(format)),
-        Some(Err(BadContentType::Malformed)) => plain(StatusCode::BAD_REQUEST),
-        Some(Err(BadContentType::Unsupported)) => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
+        Some(Err(BadContentType::Malformed)) => plain(ErrorKind::IllegalArgument),
+        Some(Err(BadContentType::Unsupported)) => plain(ErrorKind::UnsupportedMediaType),
         None if vcard => Ok(Some(Format::Xml)),
-        None if has_body => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
+        None if has_body => plain(ErrorKind::UnsupportedMediaType),
         None => Ok(None),
     }
 }
@@ -388,5 +394,5 @@ fn response_format(endpoint: &Endpoint, heads: &RequestInfo) -> Result<Format> {
         ResponseKind::Entity(_) => heads.accept.success(),
         ResponseKind::Vcard => heads.accept.accepts_xml().then_some(Format::Xml),
     };
-    format.ok_or_else(|| ApiError::plain(StatusCode::NOT_ACCEPTABLE, &heads.path))
+    format.ok_or_else(|| ErrorKind::NotAcceptable.about(&heads.path))
 }

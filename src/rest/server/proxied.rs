@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
@@ -16,7 +15,7 @@ use hearth_service::Service;
 use hearth_service::cluster::health::Readiness;
 
 use super::respond::{RequestInfo, error_response};
-use crate::request::error::ApiError;
+use crate::error::ErrorKind;
 
 const REQUIRE_READY: &str = "x-hearth-require-ready";
 
@@ -53,7 +52,7 @@ impl HttpService for Proxied {
         }
         Box::pin(async move {
             if requires_ready && !self.is_ready().await {
-                let error = ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, request.path());
+                let error = ErrorKind::Unavailable.about(request.path());
                 return error_response(&error, &RequestInfo::of(&request));
             }
             let mut response = self.inner.handle(request, payload).await;

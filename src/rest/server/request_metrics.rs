@@ -25,13 +25,7 @@ pub(crate) static UNMATCHED: LazyLock<Meter> = LazyLock::new(|| Meter::new("none
 pub(crate) static DOCS: LazyLock<Meter> = LazyLock::new(|| Meter::new(openapi::DOCS.into(), "GET"));
 
 fn route_meters(base: Base, route: &Route) -> Vec<Meter> {
-    let has = |method: &&str| {
-        let mut endpoints = route.endpoints.iter();
-        endpoints.any(|endpoint| endpoint.method.as_str() == *method)
-    };
-    let methods = ["GET", "POST", "PUT", "PATCH", "DELETE"]
-        .into_iter()
-        .filter(has);
+    let methods = route.endpoints.iter().map(|&one| one.method.as_str());
     let endpoint = format!("{}{}", base.path(), route.path);
     let is_probe = route.access() == Access::Public;
     methods
@@ -54,7 +48,7 @@ pub(crate) fn of(base: Base, route: Option<&Route>, method: &Method) -> &'static
     meter.unwrap_or(&UNMATCHED)
 }
 
-/// Writes the metrics in route table order.
+/// Writes the metrics in the order of the routes.
 pub(crate) fn write(page: &mut Page) {
     let routes = Base::ALL
         .into_iter()
@@ -94,7 +88,7 @@ mod tests {
     fn every_endpoint_has_its_own_meter() {
         for base in Base::ALL {
             for route in base.routes() {
-                for endpoint in route.endpoints {
+                for endpoint in &route.endpoints {
                     let meter = of(base, Some(route), &endpoint.method);
                     let path = format!("{}{}", base.path(), route.path);
                     assert_eq!(meter.endpoint, path);

@@ -11,8 +11,8 @@ use hearth_service::backup::Download;
 
 use super::conditions::Tagged;
 use crate::entities::{ErrorBody, encode};
+use crate::error::ApiError;
 use crate::request::Response;
-use crate::request::error::ApiError;
 use crate::request::negotiation::Accept;
 
 /// The last log index that a local read reflects.
@@ -146,18 +146,12 @@ pub(crate) fn respond(
 pub(crate) fn error_response(error: &ApiError, heads: &RequestInfo) -> HttpResponse {
     let format = heads.accept.error(heads.content_type.as_deref());
     let body = ErrorBody {
-        exception: Some(error.exception.into()),
+        exception: Some(error.kind.exception().into()),
         message: Some(error.message.to_string()),
         resource: error.resource.clone(),
     };
-    let mut response = with_headers(error.status);
-    if let Some(allow) = &error.allow {
-        response.insert_header((header::ALLOW, allow.as_str()));
-    }
-    if let Some(seconds) = error.retry_after {
-        response.insert_header((header::RETRY_AFTER, seconds.to_string()));
-    }
-    for (name, value) in error.headers.iter() {
+    let mut response = with_headers(error.kind.status());
+    for (name, value) in &error.headers {
         response.insert_header((*name, value.as_str()));
     }
     response

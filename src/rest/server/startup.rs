@@ -16,7 +16,7 @@ use hearth_http::HttpSpan;
 use hearth_http::{Connections, HttpService, Listener, Server, Settings};
 
 use super::respond::{RequestInfo, error_response, with_headers};
-use crate::request::error::ApiError;
+use crate::error::ErrorKind;
 use crate::routes::Base;
 
 const MAX_CONNECTIONS: usize = 256;
@@ -72,9 +72,6 @@ fn starting_response(heads: &RequestInfo) -> HttpResponse {
         true => "Not ready: server",
         false => "This node is starting",
     };
-    let error = ApiError {
-        message: message.into(),
-        ..ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, &heads.path)
-    };
+    let error = ErrorKind::Unavailable.with(message, &heads.path);
     error_response(&error.retry_after(RETRY_AFTER_SECONDS), heads)
 }

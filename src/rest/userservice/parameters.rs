@@ -1,20 +1,20 @@
 //! The parameters of a request, from its query and its form.
 
+use crate::error::ApiError;
 use crate::request::dry_run::is_requested;
-use crate::request::error::ApiError;
-use crate::request::path::Query;
+use crate::request::path::QueryString;
 
 /// Holds secrets, so it has no `Debug`.
 pub(crate) struct Parameters {
-    query: Query,
-    form: Query,
+    query: QueryString,
+    form: QueryString,
 }
 
 impl Parameters {
     pub(crate) fn read(query: &str, form: &[u8]) -> Self {
         Self {
-            query: Query::parse(query),
-            form: Query::parse(&String::from_utf8_lossy(form)),
+            query: QueryString::parse(query),
+            form: QueryString::parse(&String::from_utf8_lossy(form)),
         }
     }
 

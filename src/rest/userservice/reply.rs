@@ -7,6 +7,8 @@ use hearth_base::xml::{EscapeContext, escaped};
 use hearth_service::ServiceError;
 use hearth_state::Refusal;
 
+use crate::error::ErrorKind;
+
 /// An error code; clients match on its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Code {
@@ -28,10 +30,10 @@ pub(crate) enum Code {
 impl Code {
     fn text(self) -> &'static str {
         match self {
-            Self::Illegal => "IllegalArgumentException",
-            Self::NotFound => "UserNotFoundException",
-            Self::Exists => "UserAlreadyExistsException",
-            Self::SharedGroup => "SharedGroupException",
+            Self::Illegal => ErrorKind::IllegalArgument.exception(),
+            Self::NotFound => ErrorKind::UserNotFound.exception(),
+            Self::Exists => ErrorKind::UserExists.exception(),
+            Self::SharedGroup => ErrorKind::SharedContact.exception(),
             Self::NotAuthorised => "RequestNotAuthorised",
             Self::Disabled => "UserServiceDisabled",
             Self::Unavailable => "ServiceUnavailable",

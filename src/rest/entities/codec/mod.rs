@@ -30,4 +30,5 @@ pub(crate) mod secret;
 pub(crate) mod selection;
 pub(crate) mod shape;
 pub(crate) mod streaming;
+pub(super) mod strict;
 pub(crate) mod xml;

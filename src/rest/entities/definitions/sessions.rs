@@ -12,7 +12,7 @@ entity! {
         username: Option<String> => element("username"),
         /// The resourcepart.
         resource: Option<String> => element("resource"),
-        /// Local if the session is on the responding node, otherwise Remote.
+        /// Local if the session is on the responding node, otherwise Remote. Under `/hearth/v1`, the node's name.
         node: Option<String> => element("node"),
         /// Closed, Connected, Authenticated or Unknown.
         session_status: Option<String> => element("sessionStatus"),

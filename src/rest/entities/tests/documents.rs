@@ -3,7 +3,7 @@
 use super::{json, text, texts, xml};
 use crate::entities::*;
 use crate::handlers::affiliations;
-use crate::request::Response;
+use crate::request::{Reply, Response};
 
 fn body(found: &str) -> Message {
     Message { body: text(found) }
@@ -395,7 +395,8 @@ fn affiliation_lists_are_named_by_the_path() {
     for (list, name) in lists {
         assert_eq!(list.singular(), name);
         let encode = |format| {
-            let mut response = affiliations::list_response(list, vec!["a@b".to_owned()], format);
+            let reply = affiliations::Affiliates(list, vec!["a@b".to_owned()], format);
+            let mut response = reply.into_response().unwrap();
             if let Response::List(rows) = response {
                 response = rows.into_response();
             }

@@ -21,8 +21,8 @@ use tokio::time::{Instant, sleep_until};
 
 use super::position;
 use crate::bodies::changes::{StreamData, StreamPosition};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
+use crate::error::{ApiError, Result};
+use crate::request::Call;
 
 /// The maximum time between two frames. Proxies close idle connections.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
@@ -39,42 +39,34 @@ struct EventStream {
     _permit: OwnedSemaphorePermit,
 }
 
-/// Streams the events after `Last-Event-ID`, or else after `after`: a reconnecting browser sends
-/// both, and `after` is stale.
-pub(crate) async fn open(call: Call, topic: Topic) -> Result<Response> {
-    let live = call.live.as_ref();
-    let last = live.and_then(|live| live.last_event.as_deref());
-    let after = call.query.get("after").unwrap_or_default();
-    let requested = last.filter(|last| !last.is_empty()).unwrap_or(after);
-    let full = || {
+/// Streams the events that follow the position `after`.
+pub(super) async fn open(
+    call: &Call,
+    topic: Topic,
+    after: &str,
+) -> Result<stream::LocalBoxStream<'static, Bytes>> {
+    let feed = &call.service.feed;
+    let permit = feed.stream().ok_or_else(|| {
         ServiceError::Temporary("Too many clients are reading the change feed on this node".into())
-    };
-    let permit = call.service.feed.stream().ok_or_else(full)?;
-    let refused = |error| match error {
-        FollowError::Service(error) => ApiError::from(error),
-        FollowError::PositionExpired(_) => ServiceError::Overloaded.into(), // it has just restarted at the current position
-    };
+    })?;
     let mut first = "retry: 1000\n".to_owned();
-    let reader = match call
-        .service
-        .feed
-        .subscribe(&topic, position(requested)?)
-        .await
-    {
+    let reader = match feed.subscribe(&topic, position(after)?).await {
         Err(FollowError::PositionExpired(lost)) => {
-            first += &frame(
-                &lost.now,
-                &StreamData::Lost(ChangesLostEvent::new(&lost, requested)),
-            );
-            call.service.feed.subscribe(&topic, Some(lost.now)).await
+            let event = StreamData::Lost(ChangesLostEvent::new(&lost, after));
+            first += &frame(&lost.now, &event);
+            feed.subscribe(&topic, Some(lost.now)).await
         }
         found => found,
     };
-    let reader = reader.map_err(refused)?;
+    let reader = reader.map_err(|error| match error {
+        FollowError::Service(error) => ApiError::from(error),
+        // It has just restarted at the current position.
+        FollowError::PositionExpired(_) => ServiceError::Overloaded.into(),
+    })?;
     first += &position_event("position", &reader.position());
     let events = EventStream {
-        service: call.service,
-        caller: call.caller,
+        service: Arc::clone(&call.service),
+        caller: call.caller.clone(),
         topic,
         reader,
         next_heartbeat: Instant::now() + HEARTBEAT_INTERVAL,
@@ -85,9 +77,7 @@ pub(crate) async fn open(call: Call, topic: Topic) -> Result<Response> {
         Some((Bytes::from(chunk), events))
     });
     let first = stream::iter([Bytes::from(first)]);
-    Ok(Response::EventStreamRequest(
-        first.chain(others).boxed_local(),
-    ))
+    Ok(first.chain(others).boxed_local())
 }
 
 fn frame(id: &impl Display, data: &impl Serialize) -> String {

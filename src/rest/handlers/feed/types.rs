@@ -1,30 +1,23 @@
 //! The `types` parameter, which selects the kinds of events.
 
-use actix_web::http::StatusCode;
 use hearth_base::scopes::Scope;
-use hearth_service::ServiceError;
 use hearth_state::changes::Kind;
 
-use crate::request::Call;
-use crate::request::error::{ApiError, Result};
+use crate::handlers::prelude::*;
 
 /// The kinds that a request names in `types`.
 ///
 /// # Errors
 /// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
 /// format does not support it yet.
-pub(crate) fn requested_kinds(call: &Call) -> Result<Vec<Kind>> {
-    let (query, caller) = (&call.query, &call.caller);
-    let types = query.get("types").filter(|types| !types.is_empty());
-    let kinds = types.map_or_else(|| Ok(Vec::new()), kinds)?;
+pub(super) fn requested_kinds(call: &Call, types: &str) -> Result<Vec<Kind>> {
+    if types.is_empty() {
+        return Ok(Vec::new());
+    }
+    let (kinds, caller) = (kinds(types)?, &call.caller);
     let is_missing = |scope: &Scope| !caller.has_scope(*scope);
-    let missing = kinds.iter().map(|kind| kind.scope()).find(is_missing);
-    if let Some(scope) = missing {
-        let message = format!("{} lacks the scope {scope}", caller.name);
-        return Err(ApiError {
-            message: message.into(),
-            ..ApiError::plain(StatusCode::FORBIDDEN, "")
-        });
+    if let Some(scope) = kinds.iter().map(|kind| kind.scope()).find(is_missing) {
+        return Err(Forbidden.with(format!("{} lacks the scope {scope}", caller.name), ""));
     }
     let rules = call.service.local().rules();
     if let Some(kind) = kinds.iter().find(|kind| !kind.is_reported(rules)) {
@@ -46,7 +39,7 @@ pub(crate) fn kinds(types: &str) -> Result<Vec<Kind>> {
     let kind = |name: &str| {
         Kind::from_name(name).ok_or_else(|| {
             let known = Kind::ALL.map(|(_, name, _)| name).join(", ");
-            ApiError::illegal(format!("types must be one or more of: {known}"), name)
+            IllegalArgument.with(format!("types must be one or more of: {known}"), name)
         })
     };
     types.split(',').map(str::trim).map(kind).collect()

@@ -1,11 +1,10 @@
 //! The errors of failed lines, as the job's results show them.
 
-use actix_web::http::StatusCode;
-use hearth_service::ServiceError;
 use hearth_state::Refusal;
 use hearth_state::jobs::LineError;
 
-use crate::request::error::{ApiError, Result};
+use crate::error::ErrorKind::*;
+use crate::error::{ApiError, Result};
 
 /// Errors can quote their input and are stored for days, so their texts are limited to this many
 /// characters.
@@ -16,7 +15,7 @@ const TEXT_MAX: usize = 1000;
 /// # Errors
 /// A server error, which fails the whole upload.
 pub(crate) fn of_line(error: ApiError) -> Result<LineError> {
-    match error.status.is_server_error() {
+    match error.kind.status().is_server_error() {
         true => Err(error),
         false => Ok(stored(&error)),
     }
@@ -24,8 +23,8 @@ pub(crate) fn of_line(error: ApiError) -> Result<LineError> {
 
 fn stored(error: &ApiError) -> LineError {
     LineError {
-        status: error.status.as_u16(),
-        exception: error.exception.into(),
+        status: error.kind.status().as_u16(),
+        exception: error.kind.exception().into(),
         message: abbreviated(&error.message),
         resource: error.resource.as_deref().map(abbreviated),
     }
@@ -41,23 +40,17 @@ fn abbreviated(text: &str) -> String {
 /// The error for a refusal that no handler has mapped: another client changed the state between the
 /// upload and the execution of the line, or the line comes from a CSV file.
 pub(crate) fn of_refusal(refusal: &Refusal) -> LineError {
-    let (missing, exists) = (StatusCode::NOT_FOUND, StatusCode::CONFLICT);
-    let (status, exception, resource): (_, _, &str) = match refusal {
-        Refusal::UserNotFound(name) => (missing, "UserNotFoundException", name),
-        Refusal::UserExists(name) => (exists, "UserAlreadyExistsException", name),
-        Refusal::GroupNotFound(name) => (missing, "GroupNotFoundException", name),
-        Refusal::GroupExists(name) => (exists, "GroupAlreadyExistsException", name),
-        Refusal::ContactNotFound(jid) => (missing, "UserNotFoundException", jid.as_str()),
-        Refusal::PropertyNotFound(key) => (missing, "PropertyNotFoundException", key),
-        Refusal::ServiceNotFound(name) => (missing, "MUCServiceNotFoundException", name),
-        Refusal::RoomNotFound(name) => (missing, "RoomNotFoundException", name),
-        Refusal::KeyNotFound(name) => (missing, "KeyNotFoundException", name),
-        other => return stored(&ServiceError::from(other.clone()).into()),
+    let (kind, resource): (_, &str) = match refusal {
+        Refusal::UserNotFound(name) => (UserNotFound, name),
+        Refusal::UserExists(name) => (UserExists, name),
+        Refusal::GroupNotFound(name) => (GroupNotFound, name),
+        Refusal::GroupExists(name) => (GroupExists, name),
+        Refusal::ContactNotFound(jid) => (UserNotFound, jid.as_str()),
+        Refusal::PropertyNotFound(key) => (PropertyNotFound, key),
+        Refusal::ServiceNotFound(name) => (ServiceNotFound, name),
+        Refusal::RoomNotFound(name) => (RoomNotFound, name),
+        Refusal::KeyNotFound(name) => (KeyNotFound, name),
+        other => return stored(&other.clone().into()),
     };
-    stored(&ApiError::new(
-        status,
-        exception,
-        refusal.to_string(),
-        resource,
-    ))
+    stored(&kind.with(refusal.to_string(), resource))
 }

@@ -13,8 +13,9 @@ use hearth_state::jobs::{ExpectedError, Line, Request};
 
 use super::upload::Upload;
 use super::{errors, upload_error};
+use crate::error::ErrorKind::IllegalArgument;
+use crate::error::{ApiError, Result};
 use crate::request::Call;
-use crate::request::error::{ApiError, Result};
 use crate::server::job_line::JobLine;
 
 /// How many lines are prepared concurrently for each thread that hashes passwords.
@@ -41,7 +42,7 @@ pub(crate) async fn read(call: &Call, upload: Upload, intake: &mut JobUpload<'_>
     match lines.as_mut().peek().await {
         Some((_, Ok(first))) => reject_array(&String::from_utf8_lossy(without_bom(first)))
             .map_err(|reason| {
-                ApiError::illegal(format!("Could not parse the job: {reason}"), &call.path)
+                IllegalArgument.with(format!("Could not parse the job: {reason}"), &call.path)
             })?,
         None if intake.known() == 0 => {
             return Err(ServiceError::from(Invalid::Missing("A line")).into());
@@ -105,9 +106,9 @@ fn without_bom(line: &[u8]) -> &[u8] {
 async fn prepare(call: &Call, line: &[u8]) -> Prepared {
     if std::str::from_utf8(line).is_err() {
         let message = "The line is not valid UTF-8; save the file as UTF-8 or UTF-16";
-        return Prepared::Failed(ApiError::illegal(message, &call.path));
+        return Prepared::Failed(IllegalArgument.with(message, &call.path));
     }
-    let line = match JobLine::parse(line, &call.path) {
+    let line = match JobLine::parse(line, call) {
         Ok(line) if line.is_dry_run() => return Prepared::DryRun(line),
         Ok(line) => line,
         Err(error) => return Prepared::Failed(error),
@@ -131,7 +132,7 @@ async fn simulate(
         return Ok(None);
     };
     let error = line.send(call, before).await.err();
-    let error = error.filter(|error| error.status.is_client_error());
+    let error = error.filter(|error| error.kind.status().is_client_error());
     let error = error.map(errors::of_line).transpose()?;
     Ok(error.map(|error| ExpectedError { refusal, error }))
 }

@@ -9,7 +9,10 @@ use hearth_http::reading::BodyError;
 use tokio::time::timeout;
 
 use super::transcoder::{InvalidUtf16, Transcoder};
-use crate::request::Deadline;
+use crate::error::ApiError;
+use crate::error::ErrorKind::IllegalArgument;
+use crate::request::{Call, Deadline, Extract};
+use crate::routes::{Input, RequestKind};
 
 /// The maximum size of an upload, in bytes.
 const UPLOAD_MAX: usize = 256 << 20;
@@ -47,27 +50,26 @@ pub(crate) struct Upload {
     max_line_bytes: usize,
 }
 
-impl Upload {
-    /// No line may be longer than `max_line_bytes`.
-    pub(crate) fn new(
-        payload: Payload,
-        idle_timeout: Duration,
-        deadline: Deadline,
-        max_line_bytes: usize,
-    ) -> Self {
-        Self {
-            payload,
+impl Extract for Upload {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::Upload)];
+
+    fn extract(call: &Call) -> Result<Self, ApiError> {
+        let (payload, limits) = (call.upload.take(), &call.service.config().limits);
+        Ok(Self {
+            payload: payload.ok_or_else(|| IllegalArgument.about(&call.path))?,
             transcoder: Transcoder::Detecting(Vec::new()),
             buffer: BytesMut::new(),
             scanned: 0,
             read: 0,
             at_eof: false,
-            idle_timeout,
-            deadline,
-            max_line_bytes,
-        }
+            idle_timeout: limits.request_timeout(),
+            deadline: call.deadline.clone(),
+            max_line_bytes: limits.body_bytes,
+        })
     }
+}
 
+impl Upload {
     /// The next line, without its line feed. UTF-16 is converted to UTF-8.
     ///
     /// # Errors

@@ -1,52 +1,57 @@
 //! Bulk room creation, and the endpoints of a room that is itself named `bulk`.
 
+use hearth_service::Invalid;
 use hearth_service::rooms::RoomForm;
-use hearth_service::{Invalid, ServiceError};
-use hearth_state::Refusal;
 
-use super::{CREATE, lookup, wire};
-use crate::entities::{ChatRooms, RoomResult, RoomResults};
-use crate::request::error::{ApiError, Result};
-use crate::request::{Call, Response};
+use super::lookup::{self, Invite, RoomPath, ServiceName};
+use super::{NOT_CREATED, View, wire};
+use crate::entities::{ChatRoom, ChatRooms, Entity, RoomResult, RoomResults};
+use crate::handlers::prelude::*;
 
-/// `POST /chatrooms/bulk`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let rooms = call
-        .read::<ChatRooms>()?
-        .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
-    let rooms = rooms.chat_rooms.unwrap_or_default();
-    let forms: Vec<RoomForm> = rooms.into_iter().map(wire::form).collect();
-    let names: Vec<_> = forms.iter().map(RoomForm::shown_name).collect();
-    let (service, invite) = (lookup::service(&call), call.query.flag("sendInvitations"));
-    let outcomes = call
-        .service
-        .rooms
-        .put_rooms(&call.caller, service, forms, invite)
-        .await?;
-    let mut results = RoomResults::default();
-    for (room_name, outcome) in names.into_iter().zip(outcomes) {
-        match outcome {
-            Ok(()) => results.success.push(result(
-                room_name,
-                "Success",
-                "Room was successfully created".into(),
-            )),
-            Err(error) => results.failure.push(result(
-                room_name,
-                "Failure",
-                format!("Room creation failed due to {}", reason(&error)),
-            )),
-        }
+/// A body with many rooms, to which the larger size limit applies.
+struct Forms(Vec<RoomForm>);
+
+impl Extract for Forms {
+    const INPUTS: &[Input] = &[Input::Body(RequestKind::Bulk(ChatRooms::NAME))];
+
+    fn extract(call: &Call) -> Result<Self> {
+        let Body(body) = Body::<ChatRooms>::extract(call)?;
+        let body = body.ok_or_else(|| IllegalArgument.with(NOT_CREATED, ""))?;
+        let rooms = body.chat_rooms.into_iter().flatten();
+        Ok(Self(rooms.map(wire::form).collect()))
     }
-    Ok(call.entity(&results))
 }
 
-fn result(room_name: Option<String>, kind: &str, message: String) -> RoomResult {
-    RoomResult {
-        room_name,
-        result_type: Some(kind.to_owned()),
-        message: Some(message),
+/// Create or replace many rooms.
+///
+/// Applies `POST /chatrooms` to each room and returns a result for each. A rejected room does not affect the others;
+/// its `message` begins with `Room creation failed due to`. `servicename` and `sendInvitations` apply to all rooms.
+#[endpoint(POST "/plugins/restapi/v1/chatrooms/bulk", ROOMS)]
+async fn create(
+    call: &Call,
+    Query(service): Query<ServiceName>,
+    Query(invite): Query<Invite>,
+    Forms(forms): Forms,
+) -> Result<Encoded<RoomResults>> {
+    let names: Vec<_> = forms.iter().map(RoomForm::shown_name).collect();
+    let (rooms, Flag(invite)) = (&call.service.rooms, invite.send_invitations);
+    let outcomes = rooms.put_rooms(&call.caller, service.as_str(), forms, invite);
+    let mut results = RoomResults::default();
+    for (room_name, outcome) in names.into_iter().zip(outcomes.await?) {
+        let (list, result_type) = match outcome {
+            Ok(()) => (&mut results.success, "Success"),
+            Err(_) => (&mut results.failure, "Failure"),
+        };
+        list.push(RoomResult {
+            room_name,
+            result_type: Some(result_type.to_owned()),
+            message: Some(match outcome {
+                Ok(()) => "Room was successfully created".to_owned(),
+                Err(error) => format!("Room creation failed due to {}", reason(&error)),
+            }),
+        });
     }
+    Ok(call.encode(&results))
 }
 
 /// Why a room could not be created, with Openfire's message where there is one.
@@ -69,24 +74,57 @@ fn reason(error: &ServiceError) -> String {
     }
 }
 
-fn bulk(call: Call) -> Call {
-    Call {
-        params: vec!["bulk".to_owned()],
-        ..call
+/// The room named `bulk`.
+struct BulkRoom(RoomPath);
+
+impl Extract for BulkRoom {
+    const INPUTS: &[Input] = Query::<ServiceName>::INPUTS;
+
+    fn extract(call: &Call) -> Result<Self> {
+        let Query(service) = Query::extract(call)?;
+        Ok(Self(RoomPath::new(call, service, "bulk".to_owned())))
     }
 }
 
-/// `GET /chatrooms/bulk`
-pub(crate) async fn get(call: Call) -> Result<Response> {
-    super::get(bulk(call)).await
+fn item(BulkRoom(room): BulkRoom) -> Option<Item> {
+    lookup::item(room)
 }
 
-/// `PUT /chatrooms/bulk`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    super::update(bulk(call)).await
+/// Read the room named bulk.
+///
+/// For every method except `POST`, `bulk` is an ordinary room name.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(GET "/plugins/restapi/v1/chatrooms/bulk", ROOMS, version(item))]
+async fn get(call: &Call, room: BulkRoom, view: Query<View>) -> Result<Encoded<ChatRoom<'static>>> {
+    super::get(call, room.0, view).await
 }
 
-/// `DELETE /chatrooms/bulk`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    super::delete(bulk(call)).await
+/// Create or replace the room named bulk.
+///
+/// # Errors
+/// - `IllegalArgument`
+/// - `RoomNotAllowed`
+/// - `ServiceNotFound`
+/// - `NotAllowed`: a JID is in two lists, no owner would be left, or there are too many rooms or affiliations.
+#[endpoint(PUT "/plugins/restapi/v1/chatrooms/bulk", ROOMS, version(item))]
+async fn update(
+    call: &Call,
+    room: BulkRoom,
+    invite: Query<Invite>,
+    body: Body<ChatRoom<'static>>,
+) -> Result<Done> {
+    super::update(call, room.0, invite, body).await
+}
+
+/// Destroy the room named bulk.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(DELETE "/plugins/restapi/v1/chatrooms/bulk", ROOMS, version(item))]
+async fn delete(call: &Call, room: BulkRoom) -> Result<Done> {
+    super::delete(call, room.0).await
 }

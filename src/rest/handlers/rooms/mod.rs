@@ -1,201 +1,219 @@
 //! Chat rooms.
 
-mod bulk;
-mod lookup;
+pub mod bulk;
+pub(super) mod lookup;
 mod wire;
 
-use actix_web::http::StatusCode;
-pub(crate) use bulk::{
-    create as create_many, delete as delete_bulk, get as get_bulk, update as update_bulk,
-};
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
+use hearth_service::Invalid;
 use hearth_service::rooms::RoomForm;
-use hearth_service::{Invalid, ServiceError};
-use hearth_state::Refusal;
 use hearth_state::rooms::Room;
 use hearth_state::services::domain_of;
-pub(crate) use lookup::{common_error, named_room, room};
+use lookup::{Invite, RoomPath, ServiceName, item};
 
-pub(crate) use crate::entities::ChatRoom as Entity;
-use crate::entities::ChatRooms;
-use crate::request::error::{ApiError, Result, map};
-use crate::request::{CREATED, Call, DONE, Response, listing};
+use super::prelude::*;
+use crate::entities::{ChatRoom, ChatRooms};
 
-const CREATE: &str = "Could not create the channel";
-const UPDATE: &str = "Could not update the channel";
-const DIFFERENT: &str =
-    "Could not update the channel. The room name is different to the entity room name.";
-const NOT_ALLOWED: &str = "NotAllowedException";
+const NOT_CREATED: &str = "Could not create the channel";
+const NOT_UPDATED: &str = "Could not update the channel";
 
-/// Which rooms are listed.
+#[derive(Parameters)]
 struct Filter {
-    kind: Kind,
-    search: Option<Search>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    All,
-    Public,
-    /// The query has a `type` that Openfire does not know.
-    Unknown,
-}
-
-/// A text that the name or the natural name must contain.
-struct Search {
-    /// `None` if the text is not valid in a room name. It can still match a natural name.
-    name: Option<Localpart>,
-    /// In lower case.
-    natural: String,
+    /// `public` for listed rooms, which is the default, or `all`.
+    r#type: Option<String>,
+    /// Only rooms whose name or natural name contains this.
+    search: String,
 }
 
 impl Filter {
-    fn new(call: &Call) -> Self {
-        let search = call.query.get("search").filter(|search| !search.is_empty());
-        Self {
-            kind: match call.query.get("type") {
-                None | Some("public") => Kind::Public,
-                Some("all") => Kind::All,
-                Some(_) => Kind::Unknown,
-            },
-            search: search.map(|text| Search {
-                name: Localpart::parse(text).ok(),
-                natural: text.to_lowercase(),
-            }),
+    fn into_predicate(self) -> impl Fn(&str, &Room) -> bool {
+        // A text that is not valid in a room name can still match a natural name.
+        let (localpart, text) = (Localpart::parse(&self.search), self.search.to_lowercase());
+        move |name, room| {
+            let is_listed = match self.r#type.as_deref() {
+                None | Some("public") => room.settings.public,
+                Some(other) => other == "all",
+            };
+            let natural_name = room.settings.natural_name.as_deref();
+            is_listed
+                && (text.is_empty()
+                    || localpart.as_deref().is_ok_and(|part| name.contains(part))
+                    || natural_name.is_some_and(|name| name.to_lowercase().contains(&text)))
         }
     }
-
-    fn matches(&self, name: &str, room: &Room) -> bool {
-        let is_listed = match self.kind {
-            Kind::All => true,
-            Kind::Public => room.settings.public,
-            Kind::Unknown => false,
-        };
-        let is_found = |search: &Search| search.matches(name, room);
-        is_listed && self.search.as_ref().is_none_or(is_found)
-    }
 }
 
-impl Search {
-    fn matches(&self, name: &str, room: &Room) -> bool {
-        let in_name = |search: &Localpart| name.contains(search.as_str());
-        let in_natural = |name: &str| name.to_lowercase().contains(&self.natural);
-        let natural = room.settings.natural_name.as_deref();
-        self.name.as_ref().is_some_and(in_name) || natural.is_some_and(in_natural)
-    }
+#[derive(Parameters)]
+struct View {
+    /// Whether the members of affiliated groups are listed among the users.
+    expand_groups: Flag,
 }
 
-/// `GET /chatrooms`
-pub(crate) async fn list(call: Call) -> Result<Response> {
+/// List the rooms of a service.
+///
+/// Sorted by name. `search` is a case-insensitive match on `roomName` and `naturalName`. A `type` other than `public`
+/// or `all` returns an empty list.
+///
+/// # Errors
+/// - `ServiceNotFound`
+#[endpoint(GET "/plugins/restapi/v1/chatrooms", ROOMS, key("roomName"))]
+async fn list(
+    call: &Call,
+    Query(service): Query<ServiceName>,
+    Query(filter): Query<Filter>,
+    Query(view): Query<View>,
+) -> Result<Listing<ChatRooms>> {
     let state = call.state().await?;
-    let service_name = lookup::service(&call);
-    let service = domain_of(service_name, call.service.domain())
-        .filter(|service| state.services.get(service).is_some());
-    let service = service.ok_or_else(|| lookup::no_service(service_name))?;
-    let (filter, expand) = (Filter::new(&call), call.query.flag("expandGroups"));
-    let redact = redactor(&call);
-    Ok(listing::records::<ChatRooms, _>(
-        call.accept,
-        move |after, chunk| {
-            chunk.fill(state.rooms.after(&service, after), |name, room| {
-                let matches = filter.matches(name, room);
-                matches.then(|| redact(wire::entity(&state, name, room, expand)))
-            })
-        },
-    ))
+    let service = domain_of(service.as_str(), call.service.domain())
+        .filter(|domain| state.services.get(domain).is_some())
+        .ok_or_else(|| ServiceNotFound.about(service.as_str()))?;
+    let (matches, redact) = (filter.into_predicate(), redactor(call));
+    Ok(listing::records(call.accept, move |after, chunk| {
+        chunk.fill(state.rooms.after(&service, after), |name, room| {
+            matches(name, room)
+                .then(|| redact(wire::entity(&state, name, room, view.expand_groups.0)))
+        })
+    }))
 }
 
-/// `POST /chatrooms`
-pub(crate) async fn create(call: Call) -> Result<Response> {
-    let room = call
-        .read::<Entity>()?
-        .ok_or_else(|| ApiError::illegal(CREATE, ""))?;
-    let form = wire::form(room);
-    let room_name = form.shown_name().unwrap_or_default();
-    put(&call, form, CREATE, &room_name).await?;
-    Ok(CREATED)
+/// Create or replace a room.
+///
+/// Requires `roomName`. **An existing room is replaced,** also with status 201; its occupants and history are kept.
+///
+/// **Omitted fields are reset** to false, 0 or empty, except that `allowPM` becomes `anyone`, `creationDate` is kept,
+/// and the owner is `admin`. A minimal body therefore creates a hidden room that is destroyed when its last occupant
+/// leaves. A negative `maxUsers` means no limit, and an unknown `allowPM` is read as `anyone`. In `owners`, `admins`,
+/// `members` and `outcasts`, a string with a dot may be a domain. Listing the same JID in two of them is an error; for
+/// a name without a domain, the first list wins.
+///
+/// A missing chat service is created, unless the property `plugin.restapi.muc.create-missing-services.enabled` is
+/// `false`. Anyone can be the first owner of a new room, unless `xmpp.muc.create.anyone` is `true`. In that case the
+/// owner must be listed in `xmpp.muc.create.jid` or `xmpp.muc.sysadmin.jid`, or be any registered user if
+/// `xmpp.muc.create.all-registered` is set.
+///
+/// With `sendInvitations`, everyone who gains an affiliation is invited, except outcasts and the first owner of a new
+/// room. The reason is `You are member of room tea`, with `owner` or `admin` where that applies.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not create the channel: …`: the name is missing or invalid, or a role or the name of the
+///   service is invalid. Alternatively, the message names the field that is too long.
+/// - `IllegalArgument`, `Unable to parse value as jid: …`
+/// - `RoomNotAllowed`, `Could not create the channel`
+/// - `ServiceNotFound`
+/// - `NotAllowed`, `Could not create the channel`: a JID is in two lists, no owner would be left, or there are too many
+///   rooms or affiliations.
+#[endpoint(POST "/plugins/restapi/v1/chatrooms", ROOMS)]
+async fn create(
+    call: &Call,
+    Query(service): Query<ServiceName>,
+    Query(invite): Query<Invite>,
+    Body(body): Body<ChatRoom<'static>>,
+) -> Result<Created> {
+    let form = wire::form(body.ok_or_else(|| IllegalArgument.with(NOT_CREATED, ""))?);
+    let room = RoomPath::new(call, service, form.shown_name().unwrap_or_default());
+    Ok(Created(put(call, &room, form, invite, NOT_CREATED).await?))
 }
 
-/// `GET /chatrooms/{roomName}`
-pub(crate) async fn get(call: Call) -> Result<Response> {
+/// Read a room.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(GET "/plugins/restapi/v1/chatrooms/{roomName}", ROOMS, version(item))]
+async fn get(
+    call: &Call,
+    room: RoomPath,
+    Query(view): Query<View>,
+) -> Result<Encoded<ChatRoom<'static>>> {
     let state = call.state().await?;
-    let (address, room) = room(&call, &state)?;
-    let expand = call.query.flag("expandGroups");
-    let entity = wire::entity(&state, &address.room, room, expand);
-    Ok(call.entity(&redactor(&call)(entity)))
+    let (address, room) = room.find(&state)?;
+    let entity = wire::entity(&state, &address.room, room, view.expand_groups.0);
+    Ok(call.encode(&redactor(call)(entity)))
 }
 
 /// Redacts a room for the caller: an API key that cannot change rooms gets no passwords.
-fn redactor(call: &Call) -> impl Fn(Entity<'_>) -> Entity<'_> + use<> {
+fn redactor(call: &Call) -> impl Fn(ChatRoom<'_>) -> ChatRoom<'_> + use<> {
     let sees_passwords = call.caller.has_scope(Scope {
         area: Area::Rooms,
         writes: true,
     });
-    move |room| Entity {
+    move |room| ChatRoom {
         password: room.password.filter(|_| sees_passwords),
         ..room
     }
 }
 
-/// `PUT /chatrooms/{roomName}`
-pub(crate) async fn update(call: Call) -> Result<Response> {
-    let room = named_room(&call);
-    let body = call.read::<Entity>()?;
-    let form = wire::form(body.ok_or_else(|| ApiError::illegal(UPDATE, room.display_name()))?);
-    if !room.is_valid() || form.shown_name().as_deref() != Some(room.display_name()) {
-        return Err(ApiError::illegal(DIFFERENT, room.display_name()));
-    }
-    put(&call, form, UPDATE, room.display_name()).await?;
-    Ok(DONE)
-}
-
-/// `DELETE /chatrooms/{roomName}`
-pub(crate) async fn delete(call: Call) -> Result<Response> {
-    let room = named_room(&call);
-    let destroyed = call.service.rooms.destroy_room(&call.caller, &room).await;
-    destroyed.map_err(|error| map(error, |error| common_error(&call, error, call.param(0))))?;
-    Ok(DONE)
-}
-
-async fn put(call: &Call, form: RoomForm, message: &'static str, room_name: &str) -> Result<()> {
-    let (service, invite) = (lookup::service(call), call.query.flag("sendInvitations"));
-    let put = call
-        .service
-        .rooms
-        .put_room(&call.caller, service, form, invite)
-        .await;
-    put.map_err(|error| {
-        map(error, |error| {
-            creation_error(call, error, message, room_name)
-        })
-    })
-}
-
-/// Maps the errors of `POST /chatrooms`.
-fn creation_error(
+/// Create or replace a room.
+///
+/// Works like `POST /chatrooms`, with status 200 and the error message `Could not update the channel`, so it also
+/// **creates a missing room**. With `If-None-Match: *` it creates a room but never replaces one. A room cannot be
+/// renamed.
+///
+/// # Errors
+/// - `IllegalArgument`, `Could not update the channel. The room name is different to the entity room name.`
+/// - `IllegalArgument`, `Could not update the channel: …`, or `Unable to parse value as jid: …`
+/// - `RoomNotAllowed`, `Could not update the channel`
+/// - `ServiceNotFound`
+/// - `NotAllowed`, `Could not update the channel`: a JID is in two lists, no owner would be left, or there are too many
+///   rooms or affiliations.
+#[endpoint(PUT "/plugins/restapi/v1/chatrooms/{roomName}", ROOMS, version(item))]
+async fn update(
     call: &Call,
-    error: &ServiceError,
-    message: &'static str,
-    room_name: &str,
-) -> Option<ApiError> {
-    match error {
-        ServiceError::Refused(Refusal::RoomForbidden(_)) => Some(ApiError::new(
-            StatusCode::FORBIDDEN,
-            NOT_ALLOWED,
-            message,
-            room_name,
-        )),
+    room: RoomPath,
+    Query(invite): Query<Invite>,
+    Body(body): Body<ChatRoom<'static>>,
+) -> Result<Done> {
+    let named = room.named();
+    let name = named.display_name();
+    let form = wire::form(body.ok_or_else(|| IllegalArgument.with(NOT_UPDATED, name))?);
+    if !named.is_valid() || form.shown_name().as_deref() != Some(name) {
+        let message = format!("{NOT_UPDATED}. The room name is different to the entity room name.");
+        return Err(IllegalArgument.with(message, name));
+    }
+    put(call, &room, form, invite, NOT_UPDATED).await
+}
+
+/// Destroy a room.
+///
+/// The occupants are notified and the history is deleted. If the property `xmpp.muc.room.retireOnDeletion` is set, the
+/// name cannot be reused.
+///
+/// # Errors
+/// - `ServiceNotFound`
+/// - `RoomNotFound`, `Chat room does not exist or is not accessible.`
+#[endpoint(DELETE "/plugins/restapi/v1/chatrooms/{roomName}", ROOMS, version(item))]
+async fn delete(call: &Call, room: RoomPath) -> Result<Done> {
+    let rooms = &call.service.rooms;
+    let destroyed = rooms.destroy_room(&call.caller, &room.named()).await;
+    destroyed.reword(|error| room.error(error, &room.name))?;
+    Ok(Done)
+}
+
+async fn put(
+    call: &Call,
+    room: &RoomPath,
+    form: RoomForm,
+    invite: Invite,
+    failure: &'static str,
+) -> Result<Done> {
+    let (rooms, service) = (&call.service.rooms, room.service.as_str());
+    let name = form.shown_name().unwrap_or_default();
+    let stored = rooms.put_room(&call.caller, service, form, invite.send_invitations.0);
+    stored.await.reword(|error| match error {
+        ServiceError::Refused(Refusal::RoomForbidden(_)) => {
+            Some(RoomNotAllowed.with(failure, name))
+        }
         ServiceError::Refused(
             Refusal::AffiliatesTwice(_) | Refusal::LastOwner | Refusal::TooMany(_),
-        ) => Some(ApiError::conflict(NOT_ALLOWED, message, room_name)),
-        ServiceError::Invalid(Invalid::ServiceName(service_name)) => Some(ApiError::illegal(
-            format!("{message}: {error}"),
-            service_name,
-        )),
-        ServiceError::Invalid(Invalid::Missing(_) | Invalid::RoomName(_) | Invalid::Role(_)) => {
-            Some(ApiError::illegal(format!("{message}: {error}"), room_name))
+        ) => Some(NotAllowed.with(failure, name)),
+        ServiceError::Invalid(Invalid::ServiceName(service)) => {
+            Some(IllegalArgument.with(format!("{failure}: {error}"), service))
         }
-        error => common_error(call, error, room_name),
-    }
+        ServiceError::Invalid(Invalid::Missing(_) | Invalid::RoomName(_) | Invalid::Role(_)) => {
+            Some(IllegalArgument.with(format!("{failure}: {error}"), name))
+        }
+        error => room.error(error, &name),
+    })?;
+    Ok(Done)
 }

@@ -18,7 +18,7 @@ use hearth_state::State;
 use request::PageRequest;
 pub(crate) use request::is_paginated;
 
-use crate::request::error::Result;
+use crate::error::Result;
 use crate::request::{Call, Response};
 use crate::routes::Endpoint;
 

@@ -5,9 +5,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hearth_service::pagination::{Cursor, FieldPath, Filter, Sort};
 use sha2::{Digest, Sha256};
 
+use crate::error::{ErrorKind, Result};
 use crate::request::Call;
-use crate::request::error::{ApiError, Result};
-use crate::request::path::Query;
+use crate::request::path::QueryString;
 use crate::routes::{Endpoint, PAGE_LIMIT_MAX};
 
 #[derive(Clone, Debug)]
@@ -24,7 +24,7 @@ pub(crate) struct PageRequest {
 
 /// Whether the client requests pagination. `limit` alone does not count on endpoints where Openfire
 /// also has it.
-pub(crate) fn is_paginated(endpoint: &Endpoint, query: &Query) -> bool {
+pub(crate) fn is_paginated(endpoint: &Endpoint, query: &QueryString) -> bool {
     endpoint
         .page_parameters()
         .any(|page| query.get(page.name).is_some())
@@ -42,7 +42,7 @@ impl PageRequest {
         }
         let text = |name| query.get(name).filter(|text| !text.is_empty());
         let bad = |name, message: &'static str| {
-            ApiError::illegal(message, query.get(name).unwrap_or_default())
+            ErrorKind::IllegalArgument.with(message, query.get(name).unwrap_or_default())
         };
         let limit = match text("limit") {
             None => Some(PAGE_LIMIT_MAX),
@@ -50,7 +50,7 @@ impl PageRequest {
         };
         let limit = limit.filter(|limit| (1..=PAGE_LIMIT_MAX).contains(limit));
         let sort = text("sort").map(Sort::parse);
-        let has_own_limit = endpoint.query.iter().any(|own| own.name == "limit");
+        let has_own_limit = endpoint.query().any(|own| own.name == "limit");
         if sort.is_some() && has_own_limit {
             return Err(bad("sort", "This list is always sorted newest first"));
         }
@@ -66,7 +66,8 @@ impl PageRequest {
                 .transpose()?,
             sort,
             filter: filter.map_err(|error| {
-                ApiError::illegal(error.to_string(), query.get("filter").unwrap_or_default())
+                ErrorKind::IllegalArgument
+                    .with(error.to_string(), query.get("filter").unwrap_or_default())
             })?,
             fields: fields.map(|field| FieldPath::parse(field.trim())).collect(),
             digest,
@@ -76,7 +77,7 @@ impl PageRequest {
 
 fn cursor(token: &str, digest: &str) -> Result<Cursor> {
     let cursor = Cursor::read(token).ok_or_else(|| {
-        ApiError::illegal(
+        ErrorKind::IllegalArgument.with(
             "after must come from the Link header of the previous page",
             token,
         )
@@ -85,13 +86,13 @@ fn cursor(token: &str, digest: &str) -> Result<Cursor> {
         true => Ok(cursor),
         false => {
             let message = "The other parameters must match those of the previous page";
-            Err(ApiError::illegal(message, "after"))
+            Err(ErrorKind::IllegalArgument.with(message, "after"))
         }
     }
 }
 
 /// A digest of the parameters that decide which rows the list has, and in which order.
-fn digest(path: &str, query: &Query) -> String {
+fn digest(path: &str, query: &QueryString) -> String {
     let mut digest = Sha256::new();
     digest.update(path);
     let others = query

@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use actix_web::http::StatusCode;
 use hearth_service::pagination::{FieldError, FieldPath, FieldType, Predicate};
 
 use super::ListView;
 use super::request::PageRequest;
 use crate::entities::{Row, RowEncoder};
-use crate::request::error::{ApiError, Result};
+use crate::error::{ErrorKind, Result};
 use crate::request::rows::{PageRange, Rows};
 use crate::request::{Call, Headers, Response};
 
@@ -35,12 +34,12 @@ impl Scanner {
     pub(crate) async fn open(list: &ListView<'_>) -> Result<Self> {
         let endpoint = list.endpoint;
         let Response::List(rows) = (endpoint.handler)(handler_call(list)).await? else {
-            let status = StatusCode::INTERNAL_SERVER_ERROR;
-            return Err(ApiError::plain(status, &list.call.path));
+            return Err(ErrorKind::Internal.about(&list.call.path));
         };
         let filter = check(list.request, rows.as_ref());
         Ok(Self {
-            filter: filter.map_err(|error| ApiError::illegal(error.message, error.field))?,
+            filter: filter
+                .map_err(|error| ErrorKind::IllegalArgument.with(error.message, error.field))?,
             rows,
             key: FieldPath::parse(endpoint.key.unwrap_or_default()),
             occurrences: endpoint.has_duplicate_keys.then(HashMap::new),
@@ -110,10 +109,11 @@ fn handler_call(list: &ListView) -> Call {
         caller: call.caller.clone(),
         path: call.path.clone(),
         params: call.params.clone(),
-        user: call.user.clone(),
+        endpoint: call.endpoint,
+        is_strict: call.is_strict,
         query: call.query.clone(),
         body: call.body.clone(),
-        upload: None,
+        upload: None.into(),
         file: None,
         is_csv: false,
         is_from_cli_0_3: call.is_from_cli_0_3,

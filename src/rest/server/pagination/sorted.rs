@@ -1,6 +1,5 @@
 //! Pages of a list in the order of `sort`, cut from a cached window where there is one.
 
-use actix_web::http::StatusCode;
 use hearth_base::telemetry::trace;
 use hearth_service::pagination::{
     Cursor, CursorVersion, RowOrder, Sort, SortKey, SortedListId, SortedWindow, WindowBuilder,
@@ -8,7 +7,7 @@ use hearth_service::pagination::{
 
 use super::scanner::Scanner;
 use super::{ListView, Page};
-use crate::request::error::{ApiError, Result};
+use crate::error::{ApiError, ErrorKind, Result};
 
 /// The size of a window that serves only one page, because its state is not pinned.
 const UNCACHED_WINDOW_BYTES: usize = 1 << 20;
@@ -115,5 +114,5 @@ async fn build_window(
 }
 
 fn internal_error(list: &ListView) -> ApiError {
-    ApiError::plain(StatusCode::INTERNAL_SERVER_ERROR, &list.call.path)
+    ErrorKind::Internal.about(&list.call.path)
 }

@@ -6,7 +6,7 @@ use hearth_service::pagination::{Cursor, CursorVersion, PageBody};
 
 use super::scanner::Scanner;
 use super::{ListView, Page};
-use crate::request::error::Result;
+use crate::error::Result;
 
 pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result<Page> {
     let mut scanner = Scanner::open(list).await?;
