@@ -13,7 +13,8 @@ use hearth_state::messages::Erased;
 use hearth_state::{Exceeded, IndexKey, Refusal, pubsub};
 use hearth_store::Order;
 
-use super::summary::{Rank, Summariser, Summary};
+use super::summariser::{Rank, Summariser};
+use super::summary::Summary;
 use crate::ServiceError;
 use crate::archive::ArchiveError;
 use crate::archive::viewer::rooms_of;

@@ -1,13 +1,15 @@
 //! A user's conversations, each with its last message and unread count.
 //!
 //! ```text
-//! summary   computes both for one conversation
-//! progress  decides which of its messages are read
-//! inbox     keeps the summaries of all conversations of a user
+//! summary     computes both for one conversation
+//! progress    decides which of its messages are read
+//! summariser  the order, parties and synchronised markers of messages
+//! inbox       keeps the summaries of all conversations of a user
 //! ```
 
 mod inbox;
 mod progress;
+mod summariser;
 mod summary;
 
 use std::io;
@@ -24,7 +26,7 @@ use serde::Serialize;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use self::inbox::Inbox;
-pub(crate) use self::summary::{Summariser, rank, synced_stanza_id};
+pub(crate) use self::summariser::{Summariser, rank, synced_stanza_id};
 use super::viewer::room_of;
 use super::{ArchiveError, ArchiveManager, ChatMessage, Owner, PAGE_READS_MAX, Presenter, Stored};
 use crate::{AuditText, Caller, ServiceError};

@@ -8,7 +8,7 @@ use std::io;
 use hearth_base::jid::Jid;
 use hearth_state::messages::{Purpose, Reference};
 
-use super::summary::{Rank, Summariser};
+use super::summariser::{Rank, Summariser};
 use crate::archive::Stored;
 
 /// Whose messages a marker or an answer covers.
