@@ -87,6 +87,8 @@ class Api:
         method, template = operation.split()
         path = re.sub(r"\{\w+\}", "{}", template).format(*(urllib.parse.quote(str(value), safe="") for value in values))
         headers = {"Authorization": SECRET, "Accept": JSON, **(headers or {})}
+        if self.base == HEARTH:
+            headers["Prefer"] = "handling=strict"
         with requests.request(method, self.node.url + self.base + path, headers=headers, timeout=TIMEOUT, stream=True, **more) as answer:
             content = b""
             for piece in answer.iter_content(None):
@@ -243,6 +245,8 @@ def clients(api, own):
         assert all(api(f"GET /chatrooms/{{roomName}}/{part}", "tea").body.values())
     api("GET /sessions")
     api("GET /sessions/{username}", "ann")
+    own("GET /sessions")
+    own("GET /users/{username}/sessions", "ann")
     api("GET /system/statistics/sessions")
     api("POST /messages/users", json={"body": "Maintenance at ten"})
     api("GET /archive/messages/unread/{jid}", f"bob@{DOMAIN}")
@@ -334,6 +338,7 @@ def keys(api, own):
     own("PUT /keys/{name}", "portal", json=settings, status=[428])
     own("PUT /keys/{name}", "portal", json=settings, headers={"If-Match": own.etag("GET /keys/{name}", "portal")})
     bearer = {"Authorization": "Bearer " + own("POST /keys/{name}/rotate", "portal", json={"overlap": 3600}).body["key"]}
+    own("GET /whoami")
     own("GET /keys/self", headers=bearer)
     assert "www-authenticate" in api("GET /groups", headers=bearer, status=[403]).headers
     eventually(lambda: "ratelimit" in api("GET /users", headers=bearer, status=[200, 429]).headers, "the rate limit")

@@ -1,5 +1,4 @@
-//! The REST API over HTTP, one file for each resource. It covers every error that the reference
-//! names (`src/rest/openapi/reference`).
+//! The REST API over HTTP, one file for each resource.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod affiliations;

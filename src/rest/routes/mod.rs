@@ -18,7 +18,7 @@ pub use parameter::{PAGE_LIMIT_MAX, Parameter, ValueType};
 use sections::Section;
 
 /// In the order of a route's endpoints.
-const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
+const METHODS: [&str; 5] = ["GET", "PUT", "POST", "PATCH", "DELETE"];
 
 /// `#[endpoint]` submits one for each handler.
 pub(crate) struct Registration(pub &'static Endpoint);

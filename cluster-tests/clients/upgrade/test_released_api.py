@@ -1,0 +1,32 @@
+"""The OpenAPI documents keep everything that those of the last release promised."""
+
+import json
+import re
+
+import pytest
+
+from harness.node import OLD, Node
+
+
+def promises(value, path=()):
+    """Every value of a document with its path, except for prose."""
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            if key not in ("description", "summary", "example", "info") or path[-1:] == ("properties",):
+                yield from promises(inner, (*path, key))
+    elif isinstance(value, list):
+        for inner in value:
+            yield from promises(inner, (*path, inner.get("name", "") if isinstance(inner, dict) else ""))
+    else:
+        yield (*path, value)
+
+
+@pytest.mark.upgrade
+def test_every_released_route_parameter_field_and_error_remains(node, cleanup):
+    released = Node(binary=OLD).serving()
+    cleanup.callback(released.kill)
+    for own in (False, True):
+        old, new = (one.api("GET", "/openapi.json", own=own).json() for one in (released, node))
+        assert sorted(map(str, set(promises(old)) - set(promises(new)))) == []
+        old_errors, new_errors = (set(re.findall(r"`(\w+Exception)`", json.dumps(document))) for document in (old, new))
+        assert old_errors <= new_errors
