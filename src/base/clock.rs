@@ -67,15 +67,17 @@ fn millis(span: Duration) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// The number of seconds in the unit of a duration such as `90s`, `10m`, `2h` or `1d`.
-pub fn unit_seconds(unit: &str) -> Option<i64> {
-    match unit {
-        "s" => Some(1),
-        "m" => Some(60),
-        "h" => Some(3600),
-        "d" => Some(DAY_MS / 1000),
-        _ => None,
-    }
+/// Parses a duration such as `90s`, `10m`, `2h` or `1d` into seconds. The result also fits in milliseconds.
+pub fn duration_seconds(text: &str) -> Option<i64> {
+    let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
+    let unit = match unit {
+        "s" => 1,
+        "m" => 60,
+        "h" => 3600,
+        "d" => DAY_MS / 1000,
+        _ => return None,
+    };
+    Some(i64::from(number.parse::<u32>().ok()?) * unit)
 }
 
 /// Records the current cluster time.
@@ -217,9 +219,11 @@ mod tests {
 
     #[test]
     fn durations_have_four_units() {
-        let seconds = ["s", "m", "h", "d"].map(unit_seconds);
-        assert_eq!(seconds, [1, 60, 3600, 86_400].map(Some));
-        assert_eq!(["", "w", "D"].map(unit_seconds), [None; 3]);
+        let seconds = ["0s", "90s", "1m", "2h", "1d"].map(duration_seconds);
+        assert_eq!(seconds, [0, 90, 60, 7200, 86_400].map(Some));
+        for bad in ["", "1", "h", "1w", "1D", "-1h", "1.5h", "1é", "4294967296s"] {
+            assert_eq!(duration_seconds(bad), None, "{bad}");
+        }
     }
 
     #[test]

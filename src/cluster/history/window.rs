@@ -1,6 +1,6 @@
 //! The resolutions at which the history is kept, and the validated time window of a query.
 
-use hearth_base::clock::{DAY_MS, Timestamp, unit_seconds};
+use hearth_base::clock::{DAY_MS, Timestamp, duration_seconds};
 
 const HOUR_MS: i64 = 3_600_000;
 /// The maximum number of points of one series in a response.
@@ -182,10 +182,6 @@ impl Window {
 
 /// Parses a duration such as `90m` into milliseconds.
 fn duration(name: &'static str, text: &str) -> Result<i64, WindowError> {
-    let parse = || {
-        let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-        let number = number.parse::<u32>().ok().filter(|number| *number > 0)?;
-        Some(i64::from(number) * unit_seconds(unit)? * 1000)
-    };
-    parse().ok_or(WindowError::Duration(name))
+    let seconds = duration_seconds(text).filter(|seconds| *seconds > 0);
+    Ok(seconds.ok_or(WindowError::Duration(name))? * 1000)
 }

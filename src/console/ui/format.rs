@@ -2,6 +2,8 @@
 
 use chrono::DateTime;
 use hearth_base::clock::{DAY_MS, Timestamp};
+use hearth_service::properties::units::rounded_duration;
+pub(crate) use hearth_service::properties::units::rounded_size as size;
 use maud::{Markup, html};
 
 const TOOLTIP: &str = "%Y-%m-%d %H:%M:%S UTC";
@@ -23,27 +25,6 @@ pub(crate) fn number(value: u64) -> String {
 pub(crate) fn count(value: usize, one: &str, many: &str) -> String {
     let unit = if value == 1 { one } else { many };
     format!("{} {unit}", number(value as u64))
-}
-
-/// In the unit that gives the shortest number: `212 MB`.
-pub(crate) fn size(bytes: u64) -> String {
-    let units = [
-        (1 << 40, "TB"),
-        (1 << 30, "GB"),
-        (1 << 20, "MB"),
-        (1 << 10, "KB"),
-    ];
-    let fitting = units.into_iter().find(|(unit, _)| bytes >= *unit);
-    fitting.map_or_else(
-        || format!("{bytes} B"),
-        |(unit, name)| {
-            let tenths = bytes.saturating_mul(10) / unit;
-            match tenths {
-                0..100 => format!("{}.{} {name}", tenths / 10, tenths % 10),
-                _ => format!("{} {name}", tenths / 10),
-            }
-        },
-    )
 }
 
 pub(super) fn formatted(at: Timestamp, format: &str) -> String {
@@ -84,13 +65,7 @@ pub(crate) fn ago(at: Timestamp) -> String {
 
 /// The time between two moments, roughly: `40 s`.
 pub(crate) fn span(start: Timestamp, end: Timestamp) -> String {
-    let seconds = (end.0 - start.0).max(0) / 1000;
-    match seconds {
-        0..60 => format!("{seconds} s"),
-        60..3600 => format!("{} min", seconds / 60),
-        3600..172_800 => format!("{} h", seconds / 3600),
-        _ => format!("{} days", seconds / 86_400),
-    }
+    rounded_duration((end.0 - start.0).max(0).unsigned_abs() / 1000)
 }
 
 /// A message that was written for a terminal, with its backticks turned into code.

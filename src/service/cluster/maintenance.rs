@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::clock::{Timestamp, unit_seconds};
+use hearth_base::clock::{Timestamp, duration_seconds};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use hearth_state::audit::Command as Audit;
@@ -52,12 +52,9 @@ impl Deadline {
 
 /// The seconds of a maintenance or a silence. The error calls the value `name`.
 pub(super) fn parse_period(name: &str, text: &str) -> Result<u32, ServiceError> {
-    let parse = || {
-        let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-        let unit = u32::try_from(unit_seconds(unit)?).ok()?;
-        number.parse::<u32>().ok()?.checked_mul(unit)
-    };
-    let seconds = parse().filter(|seconds| (1..=MAX_PERIOD_DAYS * 24 * 3600).contains(seconds));
+    let seconds = duration_seconds(text)
+        .and_then(|seconds| u32::try_from(seconds).ok())
+        .filter(|seconds| (1..=MAX_PERIOD_DAYS * 24 * 3600).contains(seconds));
     seconds.ok_or_else(|| {
         invalid(format!(
             "{name} must be a duration between 1s and {MAX_PERIOD_DAYS}d, such as 45m or 2h"

@@ -9,6 +9,7 @@ pub mod registry;
 pub(crate) mod search_field;
 pub mod topics;
 pub mod types;
+pub mod units;
 pub(crate) mod validation;
 mod values;
 

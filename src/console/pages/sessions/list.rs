@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hearth_base::clock::unit_seconds;
+use hearth_base::clock::duration_seconds;
 use hearth_base::jid::{Jid, Localpart};
 use hearth_service::pagination::FieldType;
 use hearth_service::sessions::software::client_software;
@@ -12,10 +12,10 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, number, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 use crate::ui::names::{shown, shown_session};
@@ -228,12 +228,8 @@ impl SessionFilter {
 
 /// Parses `90s`, `10m`, `2h` or `1d`. The default unit is minutes.
 fn millis(text: &str) -> Option<i64> {
-    let digits = text.trim_end_matches(|c: char| !c.is_ascii_digit());
-    let seconds = match &text[digits.len()..] {
-        "" | "min" => 60,
-        unit => unit_seconds(unit)?,
-    };
-    digits.parse::<i64>().ok()?.checked_mul(seconds * 1000)
+    let minutes = || duration_seconds(&format!("{}m", text.strip_suffix("min").unwrap_or(text)));
+    Some(duration_seconds(text).or_else(minutes)? * 1000)
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {

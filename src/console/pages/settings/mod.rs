@@ -11,7 +11,6 @@
 //! lockout            the check that a change leaves its author access to the console
 //! notation           values as they are shown and typed
 //! retention          the message retention in effect, and the confirmation of a shorter one
-//! units              sizes and durations in readable units
 //! wording            the directory's messages in the words of the form
 //! ```
 
@@ -25,5 +24,4 @@ mod notation;
 pub(crate) mod properties;
 mod retention;
 pub(crate) mod topic;
-mod units;
 mod wording;

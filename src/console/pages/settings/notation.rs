@@ -3,9 +3,9 @@
 use hearth_base::groupjid;
 use hearth_service::properties::property::Control;
 use hearth_service::properties::topics::{self, Setting, Unit};
+use hearth_service::properties::units;
 use hearth_state::properties::JID_LISTS;
 
-use super::units;
 use crate::context::call::Call;
 use crate::context::errors::{PageError, Result};
 use crate::pages::groups::by_name;

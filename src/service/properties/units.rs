@@ -1,6 +1,6 @@
-//! Converts sizes and durations between ordinary units and the unit that a property stores. Nothing is rounded.
+//! Converts sizes and durations between ordinary units and the unit that a property stores.
 
-use hearth_service::properties::topics::Unit;
+use super::topics::Unit;
 
 /// A unit in bytes or milliseconds, with its singular, its plural and its other spellings.
 struct Scale(i128, &'static str, &'static str, &'static [&'static str]);
@@ -35,13 +35,14 @@ fn scales(unit: Unit) -> (Scale, &'static [Scale], &'static str) {
     }
 }
 
-pub(super) fn hint(unit: Unit) -> String {
+/// Tells a user what to type.
+pub fn hint(unit: Unit) -> String {
     let (Scale(_, _, plural, _), _, example) = scales(unit);
     format!("Type a value such as {example}; a plain number means {plural}.")
 }
 
 /// `50 MB` for 52428800 bytes. Zero and negative numbers have special meanings, and get no unit.
-pub(super) fn format(unit: Unit, amount: i128) -> String {
+pub fn format(unit: Unit, amount: i128) -> String {
     let (stored, all, _) = scales(unit);
     let total = amount.checked_mul(stored.0).filter(|total| *total > 0);
     let text = total.and_then(|total| {
@@ -52,11 +53,42 @@ pub(super) fn format(unit: Unit, amount: i128) -> String {
     text.unwrap_or_else(|| amount.to_string())
 }
 
-/// The amount in the stored unit, which is also that of a plain number.
+/// In the unit that gives the shortest number: `212 MB`.
+pub fn rounded_size(bytes: u64) -> String {
+    let units = [
+        (1 << 40, "TB"),
+        (1 << 30, "GB"),
+        (1 << 20, "MB"),
+        (1 << 10, "KB"),
+    ];
+    let fitting = units.into_iter().find(|(unit, _)| bytes >= *unit);
+    fitting.map_or_else(
+        || format!("{bytes} B"),
+        |(unit, name)| {
+            let tenths = bytes.saturating_mul(10) / unit;
+            match tenths {
+                0..100 => format!("{}.{} {name}", tenths / 10, tenths % 10),
+                _ => format!("{} {name}", tenths / 10),
+            }
+        },
+    )
+}
+
+/// A measured time, rounded down: `4 min`.
+pub fn rounded_duration(seconds: u64) -> String {
+    match seconds {
+        0..60 => format!("{seconds} s"),
+        60..3600 => format!("{} min", seconds / 60),
+        3600..172_800 => format!("{} h", seconds / 3600),
+        _ => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// The amount in the stored unit, which is also that of a plain number. Nothing is rounded.
 ///
 /// # Errors
 /// What is wrong with the text, as the rest of a sentence that begins with it.
-pub(super) fn parse(unit: Unit, text: &str) -> Result<i128, String> {
+pub fn parse(unit: Unit, text: &str) -> Result<i128, String> {
     if let Ok(plain) = text.parse() {
         return Ok(plain);
     }
