@@ -1,5 +1,6 @@
 """Runs the `hearth` command line."""
 
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -59,3 +60,18 @@ def run_cli(
 def cli_output(node: Node, *arguments: object) -> str:
     """The output of a command that must succeed. It has no time limit, because imports and exports can take long."""
     return run_cli(node, *arguments, check=True, timeout=None).stdout
+
+
+def terminal_lines(node: Node, *arguments: str) -> list[str]:
+    """What a command that must succeed shows on a terminal, without colours."""
+    screen, terminal = os.openpty()
+    environment, output = {**cli_environment(node), "NO_COLOR": "1"}, b""
+    with subprocess.Popen([os.environ["HEARTH_BIN"], *arguments], env=environment, stdin=subprocess.DEVNULL, stdout=terminal) as command:
+        os.close(terminal)
+        # Linux reports the end of a terminal's output as an error.
+        with contextlib.suppress(OSError):
+            while chunk := os.read(screen, 65536):
+                output += chunk
+    os.close(screen)
+    assert command.returncode == 0, output
+    return output.decode().splitlines()

@@ -1,13 +1,12 @@
 """Crashes, missing backups and lost redundancy are warnings, and the live status follows an outage."""
 
 import os
-import pty
 import subprocess
 
 import pytest
 
 from harness.chat_api import archived, bodies
-from harness.cli import cli_environment, run_cli
+from harness.cli import cli_environment, run_cli, terminal_lines
 from harness.cluster import leader, start_cluster
 from harness.health import expect, finding, node_name, overview
 from harness.libfaketime import on_day
@@ -75,12 +74,7 @@ def test_two_voters_are_one_warning_and_a_dead_leader_is_not_shown_as_up(cleanup
     assert status["leader"] is None
     assert [(one["up"], one["leader"], one["senior"]) for one in status["nodes"] if one["name"] == name] == [(False, False, False)]
 
-    screen, terminal = pty.openpty()
-    for descriptor in (screen, terminal):
-        cleanup.callback(os.close, descriptor)
-    subprocess.run([*command, "nodes"], env=environment, stdout=terminal, check=True, timeout=TIMEOUT)
-    with open(screen, closefd=False) as lines:
-        table = [lines.readline().rstrip() for _ in range(3)]
+    table = terminal_lines(survivor, "cluster", "nodes")
     assert table[2].startswith(name) and table[2].split()[2:4] == ["unreachable", "voter"]
 
     crash(survivor)

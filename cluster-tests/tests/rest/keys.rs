@@ -99,6 +99,7 @@ fn every_endpoint_needs_its_scope() {
         "/openapi.yaml",
         "/openapi.json",
         "/keys/self",
+        "/whoami",
         "/changes",
         "/webhooks",
         "/webhooks/nobody",

@@ -1,18 +1,15 @@
-//! Derives a command's clap arguments from its API endpoint: path parameters, query parameters and
-//! entity fields.
+//! Derives a command's clap arguments from its endpoint: path parameters, query parameters and the
+//! fields of the body.
 
-use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::LazyLock;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, Command, value_parser};
-use hearth_rest::entities;
-use hearth_rest::routes::{Endpoint, Parameter, RequestKind};
+use hearth_rest::routes::{Endpoint, Parameter, RequestKind, ValueType};
 use serde_json::Value;
 
-use super::output::SUBSCRIPTIONS;
-use super::verb::{BodySource, ConfirmPolicy, Verb};
+use super::fields::{Field, request_fields};
+use super::verb::{BodySource, ConfirmPolicy, Override, Verb};
 
 /// Ids of the arguments that do not come from the API.
 pub(crate) const FILE: &str = "-file";
@@ -20,284 +17,200 @@ pub(crate) const YES: &str = "-yes";
 pub(crate) const CONFIRM: &str = "-confirm";
 pub(crate) const DRY_RUN: &str = "-try";
 
-/// The type of value that a field's option takes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FieldKind {
-    Text,
-    Number,
-    Boolean,
-    /// A file that contains a password.
-    Password,
-    /// A repeatable string.
-    List,
-    /// A repeatable `KEY=VALUE`.
-    Properties,
-    /// A roster subscription state, by name.
-    Subscription,
-}
-
-/// A field of an entity.
-#[derive(Clone, Debug)]
-pub(crate) struct Field {
-    pub key: String,
-    pub kind: FieldKind,
-    /// The option's name, which is singular for lists.
-    name: String,
-    about: String,
-}
-
-static SCHEMAS: LazyLock<HashMap<&'static str, Value>> = LazyLock::new(|| {
-    let all = entities::schemas().into_iter();
-    all.chain(entities::own_schemas()).collect()
-});
+pub(crate) const SINCE: Override = ("?startTime", |arg| time(arg.long("since"), "after"));
+pub(crate) const UNTIL: Override = ("?endTime", |arg| time(arg.long("until"), "before"));
 
 impl Verb {
-    /// The entity fields that the user can set.
+    /// The fields of the body that have an argument.
     pub(crate) fn fields(&self) -> Vec<Field> {
-        let entity = match self.target.route().map(|(_, endpoint)| endpoint.takes) {
-            Some(RequestKind::Entity(name) | RequestKind::Bulk(name)) => SCHEMAS.get(name),
-            _ => None,
-        };
-        let fields = entity.and_then(|schema| schema["properties"].as_object());
-        let wanted = |key: &String| {
-            self.only.is_empty() || [self.only, self.named].concat().contains(&key.as_str())
-        };
-        let all = fields.into_iter().flatten();
-        all.filter(|(key, _)| wanted(key))
-            .filter_map(|(key, schema)| field(key, schema))
-            .collect()
+        let mut fields = request_fields(self.endpoint);
+        fields.retain(|field| {
+            let is_in = |ids: &[&str]| ids.iter().any(|id| field.is_within(id));
+            is_in(self.named) || self.only.is_none_or(is_in) && !is_in(self.without)
+        });
+        fields
+    }
+
+    /// Whether the body is an entity, which also has an XML form.
+    pub(crate) fn takes_entity(&self) -> bool {
+        matches!(
+            self.endpoint.takes,
+            RequestKind::Entity(_) | RequestKind::Bulk(_) | RequestKind::Vcard
+        )
     }
 
     /// The ids of the positional arguments, in order.
     pub(crate) fn positional(&self) -> Vec<&'static str> {
-        let in_path = self
-            .target
-            .path
-            .split('/')
-            .filter(|part| part.starts_with('{') && !self.named.contains(part));
+        let parts = self.endpoint.path.split('/');
+        let in_path = parts.filter(|part| part.starts_with('{') && !self.named.contains(part));
         in_path.chain(self.named.iter().copied()).collect()
     }
 
     pub(crate) fn command(&self) -> Command {
-        let fields = self.fields();
-        let (name, takes) = (
-            self.name,
-            self.target.route().map(|(_, endpoint)| endpoint.takes),
-        );
-        let name = name.split(' ').next_back().unwrap_or(name);
-        let mut command = Command::new(name)
+        let name = self.name.rsplit(' ').next().unwrap_or_default();
+        let command = Command::new(name)
             .aliases(self.aliases.iter().copied())
-            .about(self.about);
-        let has_file = match takes {
-            Some(RequestKind::Vcard) => true,
-            Some(RequestKind::Entity(_) | RequestKind::Bulk(_)) => self.only.is_empty(),
-            _ => false,
-        };
-        let positional = self.positional();
-        for (at, id) in positional.iter().enumerate() {
-            let field = fields.iter().find(|field| field.key == *id);
-            let repeats = at + 1 == positional.len() && self.many
-                || field.is_some_and(|field| field.kind == FieldKind::List);
-            let arg = positional_arg(id, field, &positional, self.target.path)
-                .num_args(if repeats { 1..=usize::MAX } else { 1..=1 });
-            command = command.arg(match field.is_some() && has_file {
-                true => arg.required_unless_present(FILE),
-                false => arg.required(true),
-            });
-        }
-        let options = fields
-            .iter()
-            .filter(|field| !positional.contains(&field.key.as_str()));
-        command = command.args(options.map(|field| option(field, self.form)));
-        if let Some((_, endpoint)) = self.target.route() {
-            let options = parameters(endpoint).map(parameter);
-            command =
-                command.args(options.filter(|arg| !positional.contains(&arg.get_id().as_str())));
-        }
-        if self
-            .target
-            .route()
-            .is_some_and(|(_, endpoint)| endpoint.supports_dry_run)
-        {
-            command = command.arg(dry_run());
-        }
-        if has_file {
-            command = command.arg(file(fields.is_empty()));
-        }
-        command = command.args((self.more)());
+            .about(self.about)
+            .args(self.derived_arguments())
+            .args((self.more)())
+            .args(self.endpoint.supports_dry_run.then(dry_run));
         match self.care {
             ConfirmPolicy::None => command,
             ConfirmPolicy::Ask | ConfirmPolicy::AskOnTerminal => command.arg(yes()),
             ConfirmPolicy::Confirm => command.arg(confirm()),
         }
     }
-}
 
-fn field(key: &str, schema: &Value) -> Option<Field> {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let kind = match (schema["type"].as_str()?, schema["format"].as_str()) {
-        // Timestamps are set by the server.
-        _ if key.ends_with("Date") => return None,
-        ("integer", _) if key == "subscriptionType" => FieldKind::Subscription,
-        ("integer", _) => FieldKind::Number,
-        ("boolean", _) => FieldKind::Boolean,
-        ("string", Some("password")) => FieldKind::Password,
-        ("string", _) => FieldKind::Text,
-        ("array", _) if schema["items"]["type"] == "string" => FieldKind::List,
-        ("array", _) if key == "properties" => FieldKind::Properties,
-        _ => return None,
-    };
-    let name = match kind {
-        FieldKind::List => text(&schema["items"]["xml"]["name"]),
-        FieldKind::Properties => "property".to_owned(),
-        _ => key.to_owned(),
-    };
-    // Some API descriptions make sense only next to their entity.
-    let about = match key {
-        "groupnames" => "Group names".to_owned(),
-        "nickname" => "Roster display name".to_owned(),
-        _ => text(&schema["description"]),
-    };
-    Some(Field {
-        key: key.to_owned(),
-        kind,
-        name,
-        about,
-    })
-}
+    fn derived_arguments(&self) -> Vec<Arg> {
+        let (fields, positional) = (self.fields(), self.positional());
+        let has_file = self.takes_entity() && self.only.is_none();
+        let position = |arg: &Arg| positional.iter().position(|id| arg.get_id() == id);
+        let mut derived = Vec::from_iter(self.endpoint.path_parameters().map(path_argument));
+        derived.extend(fields.iter().map(|field| self.field_option(field)));
+        derived.extend(parameters(self.endpoint).map(query_option));
+        derived.retain(|arg| !self.without.contains(&arg.get_id().as_str()));
+        derived.sort_by_key(|arg| position(arg).unwrap_or(usize::MAX));
+        let mut all = Vec::new();
+        for mut arg in derived {
+            let id = arg.get_id().to_string();
+            if let Some(at) = position(&arg) {
+                arg = into_positional(arg, self.many && at + 1 == positional.len());
+                arg = match has_file && id.starts_with('/') {
+                    true => arg.required_unless_present(FILE),
+                    false => arg.required(true),
+                };
+            }
+            for (_, change) in self.overrides.iter().filter(|(own, _)| *own == id) {
+                arg = change(arg);
+            }
+            match self.node == Some(&id) {
+                true => all.extend(node_arguments(arg)),
+                false => all.push(arg),
+            }
+        }
+        all.extend(has_file.then(|| file(fields.is_empty())));
+        all
+    }
 
-fn positional_arg(id: &'static str, field: Option<&Field>, all: &[&str], path: &str) -> Arg {
-    // In a rename, the path has the old name and the body the new one.
-    let is_new = field.is_some() && all.contains(&format!("{{{id}}}").as_str());
-    let is_device = id == "{id}" && path.ends_with("/devices/{id}");
-    let name = if is_new {
-        "NEW-NAME".to_owned()
-    } else if is_device {
-        "DEVICE".to_owned()
-    } else {
-        placeholder(id)
-    };
-    let about = match field {
-        Some(field) => Some(sentence(&field.about)),
-        None if is_device => Some("Device id, as shown by `hearth user devices`".to_owned()),
-        None => path_parameter_help(id).map(str::to_owned),
-    };
-    let arg = Arg::new(id).value_name(name).allow_negative_numbers(true);
-    let arg = match about {
-        Some(about) => arg.help(about),
-        None => arg,
-    };
-    match id {
-        "{affiliation}" => arg.value_parser(["owners", "admins", "members", "outcasts"]),
-        _ => arg,
+    fn field_option(&self, field: &Field) -> Arg {
+        let (schema, long) = (&field.schema, kebab(field.singular_name()));
+        let about = help_text(schema["description"].as_str().unwrap_or_default());
+        let arg = Arg::new(&field.id).long(&long).help(&about);
+        if let Some(values) = schema["enum"].as_array() {
+            let names = values.iter().filter_map(Value::as_str).map(str::to_owned);
+            return arg
+                .value_name(long.to_uppercase())
+                .value_parser(PossibleValuesParser::new(names));
+        }
+        match field.json_type() {
+            "boolean" => boolean(arg),
+            "integer" => integer(arg, schema["minimum"].as_i64()),
+            "object" => arg
+                .value_name("JSON")
+                .value_parser(|text: &str| serde_json::from_str::<Value>(text)),
+            "array" => {
+                let effect = match (self.form, self.takes_entity()) {
+                    (BodySource::Changed(_), true) => {
+                        "; replaces the whole list, and an empty value clears it"
+                    }
+                    (BodySource::Changed(_), false) => "; replaces the whole list",
+                    _ => "",
+                };
+                arg.value_name("NAME")
+                    .action(ArgAction::Append)
+                    .help(format!("{about} (can be repeated{effect})"))
+            }
+            _ if schema["format"] == "password" => secret_file(arg),
+            _ => arg.value_name("TEXT"),
+        }
     }
 }
 
-/// The route table does not describe path parameters.
-fn path_parameter_help(id: &str) -> Option<&'static str> {
-    Some(match id {
-        "{username}" => "Username",
-        "{groupName}" | "{groupname}" => "Group name",
-        "{roomName}" => "Room name",
-        "{room}" => "JID of the room, or its name if it is in the default chat service",
-        "{rule}" => "Rule id, as shown by `hearth rule list`",
-        "?from" => "Username or JID of the sender",
-        "?to" => "Username or JID of the recipient",
-        "{affiliation}" => "Affiliation list",
-        "{rosterJid}" => "JID of the contact",
-        "{propertyKey}" => "Property name",
-        "{id}" | "{nodeId}" => "Node name or id, as shown by `hearth cluster nodes`",
-        "{file}" => "File id, as shown by `hearth file list`",
-        "{silence}" => "Silence id, as shown by `hearth cluster silences`",
-        "{job}" => "Job id, as shown by `hearth job list`",
-        "{webhook}" => "Webhook id, as shown by `hearth webhook list`",
-        "{component}" => "Component name or domain, as shown by `hearth component list`",
-        "{domain}" | "domain" => "Domain of the other server",
-        "{registration}" => "Registration id, as shown by `hearth user push list`",
-        "{name}" => "API key name",
-        "{quota}" => "Quota name, as shown by `hearth quota list`",
-        "{owner}" => "Owner of the PubSub nodes",
-        "{node}" => "PubSub node name",
-        "{item}" => "Item id",
-        "{message}" => {
-            "Message id, as shown by `hearth message list` or `hearth room message list`"
-        }
-        "{with}" => "The contact or room, as shown by `hearth message conversations`",
-        "{nick}" => "Nickname of the occupant",
-        "{login}" => "Token id, as shown by `hearth login-token list`",
-        "body" => "Text of the message",
-        "role" => "moderator, participant or visitor",
-        "receiver" => "URL to deliver events to",
-        _ => return None,
-    })
+fn path_argument(parameter: &Parameter) -> Arg {
+    Arg::new(format!("{{{}}}", parameter.name))
+        .long(kebab(parameter.name))
+        .help(help_text(parameter.about))
 }
 
-/// An argument's value name in the help.
-fn placeholder(id: &'static str) -> String {
-    let name = match id.trim_matches(['{', '}', '?']) {
-        "username" => "user",
-        "groupName" | "groupname" | "groupnames" => "group",
-        "roomName" => "room",
-        "affiliation" => "list",
-        "rosterJid" | "jidsToInvite" => "jid",
-        "propertyKey" => "key",
-        "serviceName" => "service",
-        "nodeId" | "id" => "node",
-        "body" => "text",
-        "login" => "token",
-        "receiver" => "url",
-        other => other,
-    };
-    name.to_uppercase()
-}
-
-fn option(field: &Field, form: BodySource) -> Arg {
-    let long = kebab(&field.name);
-    let about = sentence(&field.about);
-    let arg = Arg::new(field.key.clone()).long(long);
-    match field.kind {
-        FieldKind::Text => arg.value_name("TEXT").help(about),
-        FieldKind::Number => arg
-            .value_name("N")
-            .value_parser(value_parser!(i64))
-            .allow_negative_numbers(true)
-            .help(about),
-        FieldKind::Boolean => boolean(arg).help(about),
-        FieldKind::Password => arg
-            .long("password-file")
-            .value_name("FILE")
-            .value_parser(value_parser!(PathBuf))
-            .help("File with the password; - for standard input"),
-        FieldKind::List => {
-            let more = match form {
-                BodySource::New | BodySource::Filled(_) => "can be repeated",
-                BodySource::Changed(_) => {
-                    "can be repeated; replaces the whole list, and an empty value clears it"
-                }
-            };
-            arg.value_name("NAME")
-                .action(ArgAction::Append)
-                .help(format!("{about} ({more})"))
-        }
-        FieldKind::Properties => {
-            let more = match form {
-                BodySource::New | BodySource::Filled(_) => "can be repeated",
-                BodySource::Changed(_) => "can be repeated; a key alone removes it",
-            };
-            arg.value_name("KEY=VALUE")
-                .action(ArgAction::Append)
-                .help(format!("{about} ({more})"))
-        }
-        FieldKind::Subscription => arg
-            .long("subscription")
-            .value_name("STATE")
-            .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS))
-            .help("Presence subscription state"),
+fn query_option(parameter: &Parameter) -> Arg {
+    let long = noun(&kebab(parameter.name)).to_owned();
+    let arg = Arg::new(query_id(parameter.name))
+        .long(long)
+        .help(help_text(parameter.about));
+    match parameter.value_type {
+        ValueType::Boolean => arg.action(ArgAction::SetTrue),
+        ValueType::Integer => integer(arg, None),
+        _ => arg
+            .value_name("TEXT")
+            .allow_hyphen_values(parameter.name == "sort"),
     }
+}
+
+fn into_positional(option: Arg, repeats: bool) -> Arg {
+    let name = noun(option.get_long().unwrap_or_default()).to_uppercase();
+    let repeats = repeats || matches!(option.get_action(), ArgAction::Append);
+    option
+        .long(None)
+        .value_name(name)
+        .allow_negative_numbers(true)
+        .num_args(if repeats { 1..=usize::MAX } else { 1..=1 })
+}
+
+/// Both `NODE` and `--node`, of which `arg` is one.
+fn node_arguments(arg: Arg) -> [Arg; 2] {
+    let id = alternative_id(arg.get_id().as_str());
+    let other = Arg::new(&id).conflicts_with(arg.get_id());
+    let help = arg.get_help().cloned().unwrap_or_default();
+    let (positional, option) = match arg.is_positional() {
+        true => (arg.required(false).required_unless_present(id), other),
+        false => (other.help(help), arg),
+    };
+    [positional, option.long("node").help("The same as NODE")].map(|arg| arg.value_name("NODE"))
+}
+
+/// The id of the argument that can be given instead of `id`.
+pub(crate) fn alternative_id(id: &str) -> String {
+    format!("-or{id}")
+}
+
+/// Makes an option read its value from a file, because other users can see a command line.
+pub(crate) fn secret_file(arg: Arg) -> Arg {
+    let name = arg.get_long().unwrap_or_default().to_owned();
+    arg.long(format!("{name}-file"))
+        .value_name("FILE")
+        .value_parser(value_parser!(PathBuf))
+        .help(format!("File with the {name}; - for standard input"))
+}
+
+/// Lets a list option also take several values at once.
+pub(crate) fn comma_separated(arg: Arg, value_name: &str) -> Arg {
+    arg.value_name(format!("{value_name},…"))
+        .value_delimiter(',')
+}
+
+fn integer(arg: Arg, min: Option<i64>) -> Arg {
+    let parser = value_parser!(i64).range(min.unwrap_or(i64::MIN)..);
+    arg.value_name("N")
+        .value_parser(parser)
+        .allow_negative_numbers(true)
+}
+
+/// Lets an option for a number of seconds also take a unit.
+pub(crate) fn duration(arg: Arg) -> Arg {
+    arg.value_name("DURATION")
+        .value_parser(super::time::duration)
+}
+
+fn time(arg: Arg, side: &str) -> Arg {
+    let help =
+        format!("Only {side} this time: 2026-12-17, 2026-12-17T09:30:00Z, or 90m, 12h, 7d ago");
+    arg.value_name("TIME")
+        .value_parser(super::time::seconds)
+        .help(help)
 }
 
 /// Makes an option take `=true` or `=false`. Without a value it is true.
-pub(crate) fn boolean(arg: Arg) -> Arg {
+fn boolean(arg: Arg) -> Arg {
     arg.value_name("true|false")
         .num_args(0..=1)
         .require_equals(true)
@@ -310,58 +223,12 @@ pub(crate) fn boolean(arg: Arg) -> Arg {
 pub(crate) fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
     let has_option = |page: &&Parameter| ["limit", "sort", "filter"].contains(&page.name);
     let pages = endpoint.page_parameters().filter(has_option);
-    endpoint.query.iter().chain(pages)
+    endpoint.query().chain(pages)
 }
 
 /// The argument id of a query parameter, distinct from that of a field with the same name.
 pub(crate) fn query_id(name: &str) -> String {
     format!("?{name}")
-}
-
-fn parameter(parameter: &Parameter) -> Arg {
-    let long = match parameter.name {
-        "servicename" => "service".to_owned(),
-        "username" => "user".to_owned(),
-        "startTime" => "since".to_owned(),
-        "endTime" => "until".to_owned(),
-        "most" => "max-removals".to_owned(),
-        name => kebab(name),
-    };
-    let mut arg = Arg::new(query_id(parameter.name)).long(long);
-    if parameter.name == "most" {
-        arg = arg.alias("most");
-    }
-    let about = match parameter.name {
-        "propertyValue" => "Only users whose property has this value",
-        "checksum" => "Compare state checksums",
-        "most" => {
-            "The maximum number of users to lock or delete [default: a tenth of all users, but at least 5]"
-        }
-        _ => parameter.about,
-    };
-    match (parameter.kind, parameter.name) {
-        (_, "startTime" | "endTime") => {
-            let about = match parameter.name {
-                "startTime" => "Only after this time",
-                _ => "Only before this time",
-            };
-            arg.value_name("TIME")
-                .value_parser(super::time::seconds)
-                .help(format!(
-                    "{about}: 2026-12-17, 2026-12-17T09:30:00Z, or 90m, 12h, 7d ago"
-                ))
-        }
-        ("boolean", _) => arg.action(ArgAction::SetTrue).help(about),
-        ("integer", _) => arg
-            .value_name("N")
-            .value_parser(value_parser!(i64))
-            .allow_negative_numbers(true)
-            .help(about),
-        _ => arg
-            .value_name("TEXT")
-            .allow_hyphen_values(parameter.name == "sort")
-            .help(about),
-    }
 }
 
 fn file(is_required: bool) -> Arg {
@@ -374,7 +241,7 @@ fn file(is_required: bool) -> Arg {
         .help("Send this XML or JSON file as the request body; - for standard input")
 }
 
-pub(crate) fn dry_run() -> Arg {
+fn dry_run() -> Arg {
     Arg::new(DRY_RUN)
         .long("dry-run")
         .action(ArgAction::SetTrue)
@@ -411,9 +278,15 @@ fn kebab(name: &str) -> String {
     out
 }
 
-/// Help texts end without a full stop.
-fn sentence(text: &str) -> String {
-    text.trim_end_matches('.').to_owned()
+/// `user` for `username`, and `room` for `room-name`.
+fn noun(name: &str) -> &str {
+    let noun = name.strip_suffix("name").filter(|noun| !noun.is_empty());
+    noun.unwrap_or(name).trim_end_matches('-')
+}
+
+/// A description of the API on one line, without the full stop.
+fn help_text(description: &str) -> String {
+    description.trim_end_matches('.').replace('\n', " ")
 }
 
 #[cfg(test)]

@@ -1,12 +1,17 @@
 //! Confirmation of irreversible changes: a prompt on a terminal, or an option in a script.
 
 use clap::ArgMatches;
+use hearth_rest::handlers::{groups, rooms, users};
+use hearth_rest::routes::Endpoint;
 
 use super::arguments::{CONFIRM, YES};
 use super::failure::quoted;
 use super::shell::CommandContext;
 use super::verb::{ConfirmPolicy, Verb};
 use super::{Failure, Status, prompt, refusal};
+
+/// The deletions that `hearth backup undelete` reverses.
+static REVERSIBLE: [&Endpoint; 3] = [&users::DELETE, &groups::DELETE, &rooms::DELETE];
 
 /// Asks for confirmation, as the verb requires.
 ///
@@ -40,7 +45,14 @@ pub(crate) fn confirm(
         }
     };
     if !prompt::is_interactive() {
-        let text = format!("this cannot be undone; to do it in a script, add {required_options}");
+        let undo = match REVERSIBLE
+            .iter()
+            .any(|one| std::ptr::eq(*one, verb.endpoint))
+        {
+            true => "can only be undone from a backup, with `hearth backup undelete`",
+            false => "cannot be undone",
+        };
+        let text = format!("this {undo}; to do it in a script, add {required_options}");
         return Err(refusal(Status::Usage, text));
     }
     let about = verb.about;

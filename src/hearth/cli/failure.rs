@@ -49,6 +49,11 @@ pub(crate) fn refusal(status: Status, text: impl Into<String>) -> Failure {
     Refusal { status, text }.into()
 }
 
+pub(crate) fn is_not_found(failure: &Failure) -> bool {
+    let refusal = failure.downcast_ref::<Refusal>();
+    refusal.is_some_and(|refusal| refusal.status == Status::NotFound)
+}
+
 /// An argument as the user must type it in a shell, for the advice in an error.
 pub(crate) fn quoted(argument: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_.@:/".contains(c);

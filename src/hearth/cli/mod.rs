@@ -7,11 +7,14 @@ mod confirmation;
 mod connect_options;
 mod context;
 mod failure;
+mod fields;
+mod help;
 mod output;
 mod pagination;
 mod process;
 mod progress;
 mod prompt;
+mod property_units;
 mod request;
 mod resources;
 mod shell;
@@ -55,6 +58,8 @@ enum Command {
     Api(commands::api::Api),
     /// Manage contexts: named clusters with their addresses and credentials.
     Context(commands::contexts::Command),
+    /// Show the name and the permissions of the credentials in use.
+    Whoami(commands::whoami::Whoami),
     /// Inspect the data directory of a stopped node: log index, state checksum, audit chain.
     State(commands::state::State),
     /// List the Raft log entries of a stopped node, with the command and the author of each.
@@ -183,7 +188,8 @@ fn from_environment<T, E: ToString>(
 /// The complete clap command tree.
 fn command() -> clap::Command {
     let of_resource = |resource: &&Resource| resource.command();
-    Cli::command().subcommands(RESOURCES.iter().map(of_resource))
+    let command = Cli::command().subcommands(RESOURCES.iter().map(of_resource));
+    help::arrange(verb::with_synonyms(command))
 }
 
 /// Runs the command line of this process.
@@ -216,6 +222,7 @@ fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {
         Command::Config(command) => command.run(),
         Command::Api(api) => api.run(),
         Command::Context(context) => context.run(),
+        Command::Whoami(whoami) => whoami.run(),
         Command::State(state) => state.run(),
         Command::Log(log) => log.run(),
         Command::Backup(backup) => backup.run(),

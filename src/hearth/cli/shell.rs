@@ -5,6 +5,7 @@ use std::io::IsTerminal;
 use super::client::Client;
 use super::output::Output;
 
+#[derive(Clone)]
 pub(crate) struct CommandContext {
     pub client: Client,
     pub output: Output,

@@ -2,11 +2,12 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::fs;
+use std::iter::successors;
 use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
 
-use super::command;
+use super::{RESOURCES, Resource, command};
 
 /// The commands in a document's code blocks and inline code.
 fn documented(text: &str) -> Vec<&str> {
@@ -50,13 +51,13 @@ fn the_documentation_names_commands_that_exist() {
     let mut files = vec![root.join("README.md"), root.join("SECURITY.md")];
     files.extend(files_below(&root.join("docs")));
     files.retain(|file| file.extension().is_some_and(|kind| kind == "md"));
-    let mut count = 0;
+    let (mut hearth, mut count) = (command(), 0);
     for file in files {
         for typed in documented(&fs::read_to_string(&file).unwrap()) {
             count += 1;
             // Inline code may quote only the start of a command, so missing arguments are
             // tolerated.
-            if let Err(error) = command().try_get_matches_from(words(typed))
+            if let Err(error) = hearth.try_get_matches_from_mut(words(typed))
                 && let ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand = error.kind()
             {
                 panic!("{}: {typed}\n{error}", file.display());
@@ -67,6 +68,43 @@ fn the_documentation_names_commands_that_exist() {
 }
 
 #[test]
+fn the_help_has_every_command_in_one_group() {
+    let help = command().render_help().to_string();
+    for name in command().get_subcommands().map(clap::Command::get_name) {
+        assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}");
+    }
+}
+
+#[test]
+fn every_resource_has_examples() {
+    let root = command();
+    for Resource { name, .. } in RESOURCES {
+        let help = root.find_subcommand(name).unwrap().clone().render_help();
+        assert!(
+            help.to_string().contains(&format!("$ hearth {name} ")),
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn the_examples_are_complete_commands_with_current_names() {
+    let mut root = command();
+    let help = root.render_help().to_string();
+    let first = help.lines().filter_map(|line| line.strip_prefix("  $ "));
+    for typed in first.chain(include_str!("examples.txt").lines()) {
+        match root.try_get_matches_from_mut(words(typed)) {
+            Ok(matches) => {
+                let path = successors(matches.subcommand(), |(_, inner)| inner.subcommand());
+                let names: Vec<&str> = path.map(|(name, _)| name).collect();
+                assert_eq!(words(typed)[1..=names.len()], names);
+            }
+            Err(error) => assert_eq!(error.kind(), ErrorKind::DisplayHelp, "{typed}\n{error}"),
+        }
+    }
+}
+
+#[test]
 fn former_names_are_aliases_of_the_current_ones() {
     let parse = |typed: &str| {
         let matches = command().try_get_matches_from(words(&format!("hearth {typed}")));
@@ -74,6 +112,11 @@ fn former_names_are_aliases_of_the_current_ones() {
     };
     for (former, current) in [
         ("contact list ann", "roster list ann"),
+        ("room destroy tea", "room delete tea"),
+        ("room rm tea", "room delete tea"),
+        ("rule update 1", "rule edit 1"),
+        ("federation domain ls", "federation domain list"),
+        ("context view a", "context show a"),
         ("directory renew", "directory sync"),
         (
             "user appoint ann --administrator",
@@ -94,6 +137,42 @@ fn former_names_are_aliases_of_the_current_ones() {
         ),
     ] {
         assert_eq!(parse(former), parse(current), "{former}");
+    }
+}
+
+#[test]
+fn an_ambiguous_synonym_is_no_command() {
+    let error = command()
+        .try_get_matches_from(words("hearth group rm staff ann"))
+        .unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::InvalidSubcommand);
+}
+
+/// Each line is a command with its options. `=` marks those that need a value.
+#[test]
+fn the_released_commands_and_options_remain() {
+    let mut root = command();
+    root.build();
+    for line in include_str!("released_commands.txt").lines() {
+        let (options, names): (Vec<_>, Vec<_>) =
+            line.split(' ').partition(|word| word.starts_with('-'));
+        let found = names
+            .iter()
+            .try_fold(&root, |outer, name| outer.find_subcommand(name));
+        let mut spellings = Vec::new();
+        for arg in found.unwrap_or_else(|| panic!("{line}")).get_arguments() {
+            let value = "=".repeat(arg.get_num_args().unwrap().min_values());
+            let longs = arg
+                .get_all_aliases()
+                .into_iter()
+                .flatten()
+                .chain(arg.get_long());
+            spellings.extend(longs.map(|long| format!("--{long}{value}")));
+            spellings.extend(arg.get_short().map(|short| format!("-{short}")));
+        }
+        for option in options {
+            assert!(spellings.contains(&option.into()), "{names:?} {option}");
+        }
     }
 }
 

@@ -1,7 +1,7 @@
-//! Parses time arguments.
+//! Parses times and durations in arguments.
 
 use chrono::{DateTime, NaiveDate, NaiveTime};
-use hearth_base::clock::{Timestamp, unit_seconds};
+use hearth_base::clock::{Timestamp, duration_seconds};
 
 /// Parses a date, an RFC 3339 timestamp, or a relative time such as `12h` into Unix seconds.
 ///
@@ -13,22 +13,56 @@ pub(crate) fn seconds(text: &str) -> Result<i64, String> {
     })
 }
 
+/// Parses a duration such as `10m`, or a plain number, into seconds.
+///
+/// # Errors
+/// The text is neither, or the number is out of range.
+pub(crate) fn duration(text: &str) -> Result<u64, String> {
+    let with_unit = || u64::try_from(duration_seconds(text)?).ok();
+    let seconds = text.parse().ok().or_else(with_unit);
+    seconds
+        .ok_or_else(|| "expected a duration (90s, 10m, 12h, 7d) or a number of seconds".to_owned())
+}
+
+/// Turns a date, or a duration from now, into an RFC 3339 timestamp. The node judges any other text.
+pub(crate) fn expiry(text: &str) -> String {
+    let from_now = duration_seconds(text).map(|seconds| Timestamp::now().seconds() + seconds);
+    let seconds = from_now.or_else(|| midnight(text));
+    let at = seconds.and_then(|seconds| DateTime::from_timestamp(seconds, 0));
+    at.map_or_else(|| text.to_owned(), |at| at.to_rfc3339())
+}
+
 fn seconds_at(now: i64, text: &str) -> Option<i64> {
     if let Ok(at) = DateTime::parse_from_rfc3339(text) {
         return Some(at.timestamp());
     }
-    if let Ok(day) = text.parse::<NaiveDate>() {
-        return Some(day.and_time(NaiveTime::MIN).and_utc().timestamp());
-    }
-    let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-    let unit = unit_seconds(unit)?;
-    let ago = number.parse::<u32>().ok()?;
-    now.checked_sub(i64::from(ago).checked_mul(unit)?)
+    midnight(text).or_else(|| now.checked_sub(duration_seconds(text)?))
+}
+
+fn midnight(date: &str) -> Option<i64> {
+    let day = date.parse::<NaiveDate>().ok()?;
+    Some(day.and_time(NaiveTime::MIN).and_utc().timestamp())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_duration_has_a_unit_or_is_in_seconds() {
+        assert_eq!(["600", "10m"].map(duration), [Ok(600), Ok(600)]);
+        for bad in ["", "-1", "10x", "1.5h"] {
+            assert!(duration(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn an_expiry_can_be_a_date() {
+        assert_eq!(expiry("2030-03-01"), "2030-03-01T00:00:00+00:00");
+        for kept in ["2030-03-01T09:00:00.5+01:00", "90", "4000000000d"] {
+            assert_eq!(expiry(kept), kept);
+        }
+    }
 
     #[test]
     fn dates_times_and_times_ago_are_read() {

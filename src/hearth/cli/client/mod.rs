@@ -3,11 +3,13 @@
 //! Every write has an `Idempotency-Key`, so it is executed once however many nodes it is sent to.
 
 mod address;
+mod node;
 mod response;
 #[cfg(test)]
 mod tests;
 mod unix;
 
+use std::collections::VecDeque;
 use std::path::Path;
 use std::time::Duration;
 
@@ -15,6 +17,7 @@ pub(crate) use address::Address;
 use hearth_base::ids;
 use hearth_base::secrets::Secret;
 use hearth_rest::entities::format_of;
+use node::Node;
 pub(crate) use response::ApiResponse;
 use ureq::http::{HeaderName, Method, Request, Response, header};
 use ureq::{Agent, AsSendBody};
@@ -30,8 +33,11 @@ const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
 const DRY_RUN: &str = "dryRun=true";
 
 /// A client for a list of nodes, which are tried in order.
+#[derive(Clone)]
 pub(crate) struct Client {
-    nodes: Vec<(Address, Agent)>,
+    nodes: Vec<Node>,
+    /// Whether nodes that do not answer a probe are tried last.
+    probes: bool,
     /// The value of the `Authorization` header.
     authorization: Option<Secret>,
     /// Whether writes are sent as dry runs.
@@ -121,9 +127,10 @@ impl Client {
         ca: Option<&Path>,
         authorization: Option<Secret>,
     ) -> Result<Self, Failure> {
-        let agent = |address: Address| Ok((address.clone(), address.agent(timeout, ca)?));
-        let nodes = addresses.into_iter().map(agent);
+        let node = |address: Address| Ok(Node::new(address.agent(timeout, ca)?, address));
+        let nodes = addresses.into_iter().map(node);
         Ok(Self {
+            probes: nodes.len() > 1,
             nodes: nodes.collect::<Result<_, Failure>>()?,
             authorization,
             dry_run: false,
@@ -136,8 +143,17 @@ impl Client {
         Self { dry_run, ..self }
     }
 
+    /// Waits for a busy node instead of passing it over, for a request that acts on the node that gets it.
+    #[must_use]
+    pub(crate) fn in_strict_order(self) -> Self {
+        Self {
+            probes: false,
+            ..self
+        }
+    }
+
     pub(crate) fn addresses(&self) -> impl Iterator<Item = &Address> {
-        self.nodes.iter().map(|(address, _)| address)
+        self.nodes.iter().map(|node| &node.address)
     }
 
     pub(crate) fn is_dry_run(&self) -> bool {
@@ -157,7 +173,7 @@ impl Client {
     /// No node can be reached, or the response is an error.
     pub(crate) fn execute(&self, api_request: &ApiRequest) -> Result<ApiResponse, Failure> {
         let response = self.send(api_request)?;
-        let is_local = matches!(self.nodes.first(), Some((Address::Socket(_), _)));
+        let is_local = matches!(self.addresses().next(), Some(Address::Socket(_)));
         if response.status() != 503 || !is_local || !api_request.is_read() {
             return response.success();
         }
@@ -185,7 +201,7 @@ impl Client {
             false => Some(ids::random_uuid()?.to_string()),
         };
         let (mut busy, mut unreached, mut status) = (None, Vec::new(), Status::Unavailable);
-        for (address, agent) in &self.nodes {
+        for Node { address, agent, .. } in self.candidates() {
             match self.send_to(address, agent, api_request, key.as_deref()) {
                 Ok(response) if response.status() == 503 => busy = Some(response),
                 Ok(response) => return Ok(response),
@@ -199,6 +215,20 @@ impl Client {
             }
         }
         busy.ok_or_else(|| refusal(status, unreached.join("; ")))
+    }
+
+    /// The nodes in the order in which to try them. Unresponsive ones come last, as they may only be busy.
+    fn candidates(&self) -> impl Iterator<Item = &Node> {
+        let (mut nodes, mut deferred) = (self.nodes.iter(), VecDeque::new());
+        std::iter::from_fn(move || {
+            for node in nodes.by_ref() {
+                if !self.probes || node.is_responsive() {
+                    return Some(node);
+                }
+                deferred.push_back(node);
+            }
+            deferred.pop_front()
+        })
     }
 
     fn send_to(

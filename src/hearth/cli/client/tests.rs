@@ -27,11 +27,18 @@ fn serve(stream: impl std::io::Read + Write, response: &str) -> Vec<String> {
     head
 }
 
-/// Serves one request. Returns the server's URL, and a handle that yields the request head.
+/// Serves any probes and one request. Returns the server's URL, and a handle that yields the request head.
 fn server(response: &'static str) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
-    let serving = thread::spawn(move || serve(listener.accept().unwrap().0, response));
+    let serving = thread::spawn(move || {
+        loop {
+            let head = serve(listener.accept().unwrap().0, response);
+            if !head[0].contains(node::PROBE_PATH) {
+                return head;
+            }
+        }
+    });
     (url, serving)
 }
 
@@ -105,6 +112,34 @@ fn failover_reuses_the_idempotency_key() {
         value(&head, "idempotency-key").unwrap().to_owned()
     });
     assert_eq!(keys[0], keys[1]);
+}
+
+#[test]
+fn a_frozen_node_gets_one_probe_and_no_write() {
+    let frozen = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", frozen.local_addr().unwrap());
+    let ((second, served), (third, _)) = (server(HI), server(HI));
+    let client = client(&[&url, &second, &third]);
+    let write = ApiRequest::new(Method::POST, "/x");
+    client.execute(&write).unwrap();
+    assert_eq!(served.join().unwrap()[0], "post /x http/1.1");
+    client.execute(&write).unwrap();
+    let probe = serve(frozen.accept().unwrap().0, "");
+    assert!(probe[0].contains(node::PROBE_PATH), "{probe:?}");
+    frozen.set_nonblocking(true).unwrap();
+    assert!(frozen.accept().is_err());
+}
+
+#[test]
+fn a_node_that_misses_its_probe_is_still_tried() {
+    let busy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", busy.local_addr().unwrap());
+    thread::spawn(move || {
+        let _unanswered = busy.accept().unwrap();
+        serve(busy.accept().unwrap().0, HI)
+    });
+    let response = client(&[&url, &server(BUSY).0]).get("/x").unwrap();
+    assert_eq!(response.text().unwrap(), "hi");
 }
 
 #[test]

@@ -15,3 +15,4 @@ pub(crate) mod secret;
 pub(crate) mod serve;
 pub(crate) mod state;
 pub(crate) mod watch;
+pub(crate) mod whoami;

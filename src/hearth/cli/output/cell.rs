@@ -2,7 +2,10 @@
 
 use chrono::{DateTime, SecondsFormat};
 use hearth_base::single_line::escaped;
+use hearth_service::properties::units::{rounded_duration, rounded_size};
 use serde_json::Value;
+
+use crate::cli::property_units;
 
 /// The names of the `subscriptionType` values, indexed by number.
 pub(crate) const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
@@ -29,6 +32,22 @@ pub(crate) fn text(key: &str, value: &Value) -> String {
     }
 }
 
+/// A field of `item` in an ordinary unit, if it is a size or a duration.
+pub(super) fn with_unit(item: &Value, key: &str) -> Option<String> {
+    let counts_bytes = || {
+        item["unit"]
+            .as_str()
+            .is_some_and(|unit| unit.starts_with("bytes"))
+    };
+    match key {
+        "value" => property_units::explained(item["key"].as_str()?, item[key].as_str()?),
+        "size" | "bytes" => item[key].as_u64().map(rounded_size),
+        "used" | "limit" if counts_bytes() => item[key].as_u64().map(rounded_size),
+        _ if key.ends_with("Seconds") => item[key].as_u64().map(rounded_duration),
+        _ => None,
+    }
+}
+
 /// Formats a number that is a timestamp (in UTC) or an enum value.
 fn symbolic(key: &str, number: i64) -> Option<String> {
     let at = match key {
@@ -46,7 +65,7 @@ fn symbolic(key: &str, number: i64) -> Option<String> {
 }
 
 /// Escapes control and bidirectional formatting characters, because names are chosen by users.
-fn sanitize(text: &str) -> String {
+pub(crate) fn sanitize(text: &str) -> String {
     escaped(text.to_owned(), |c| {
         c.is_control()
             || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
@@ -58,6 +77,27 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn only_sizes_and_durations_get_a_unit() {
+        for (item, key, shown) in [
+            (json!({"size": 1536}), "size", Some("1.5 KB")),
+            (
+                json!({"behindSeconds": 250}),
+                "behindSeconds",
+                Some("4 min"),
+            ),
+            (
+                json!({"used": 2048, "unit": "bytes"}),
+                "used",
+                Some("2.0 KB"),
+            ),
+            (json!({"used": 2048, "unit": "rooms"}), "used", None),
+            (json!({"limit": -1, "unit": "bytes"}), "limit", None),
+        ] {
+            assert_eq!(with_unit(&item, key).as_deref(), shown, "{item}");
+        }
+    }
 
     #[test]
     fn control_characters_are_escaped() {

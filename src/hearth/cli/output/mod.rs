@@ -7,9 +7,10 @@ mod items;
 mod pretty;
 mod table;
 
+use std::collections::HashMap;
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
 
-pub(crate) use cell::{SUBSCRIPTIONS, text};
+pub(crate) use cell::{SUBSCRIPTIONS, sanitize, text};
 use clap::Args;
 use items::{each_item, fields_of};
 use pretty::Pretty;
@@ -41,6 +42,9 @@ pub(crate) struct Output {
         help_heading = "Output"
     )]
     quiet: bool,
+    /// What a terminal shows instead of the UUID in a field `node`.
+    #[arg(skip)]
+    pub node_names: HashMap<String, String>,
 }
 
 impl Output {
@@ -70,6 +74,19 @@ impl Output {
     /// Whether the output is human-readable, that is, neither `--json` nor `--quiet` is set.
     pub(crate) const fn is_human_readable(&self) -> bool {
         self.json.is_none() && !self.quiet
+    }
+
+    /// Whether a person reads the output. Only then may its form differ between releases.
+    pub(crate) fn is_for_terminal(&self) -> bool {
+        self.is_human_readable() && io::stdout().is_terminal()
+    }
+
+    /// A field of `item` as a terminal shows it, if that differs from what scripts get.
+    fn terminal_cell(&self, item: &Value, key: &str) -> Option<String> {
+        match key {
+            "node" => self.node_names.get(item[key].as_str()?).cloned(),
+            _ => cell::with_unit(item, key),
+        }
     }
 
     /// Prints a JSON object like [`Self::record`], or only its field `key` with `--quiet`.
@@ -106,10 +123,21 @@ impl Output {
             })?;
             return Ok(out.flush()?);
         }
-        let head = columns.iter().map(|(head, _)| *head);
+        let is_terminal = self.is_for_terminal();
+        // On a terminal, the unit is in the cells.
+        let head = columns.iter().map(|(head, _)| match is_terminal {
+            true => head.trim_end_matches(" SECONDS"),
+            false => head,
+        });
+        let shown = |item: &Value, key| match is_terminal {
+            true => self
+                .terminal_cell(item, key)
+                .unwrap_or_else(|| cell(item, key)),
+            false => cell(item, key),
+        };
         let mut table = Table::new(out, destination(), head);
         each_item(document, &mut |item| {
-            let cells = columns.iter().map(|(_, key)| cell(item, key)).collect();
+            let cells = columns.iter().map(|(_, key)| shown(item, key)).collect();
             Ok(table.row(cells)?)
         })?;
         Ok(table.finish()?)
@@ -166,8 +194,12 @@ impl Output {
                 .map(|(key, _)| key.len())
                 .max()
                 .unwrap_or(0);
+            let item = self
+                .is_for_terminal()
+                .then(|| Value::from_iter(record_fields.clone()));
             for (key, value) in &record_fields {
-                let value = text(key, value);
+                let shown = item.as_ref().and_then(|item| self.terminal_cell(item, key));
+                let value = shown.unwrap_or_else(|| text(key, value));
                 let key = labels
                     .iter()
                     .find(|(_, field)| field == key)

@@ -2,57 +2,57 @@
 
 use std::time::{Duration, Instant};
 
-use clap::{Arg, ArgMatches, value_parser};
+use clap::{Arg, ArgMatches};
 use hearth_base::clock::Timestamp;
 use hearth_cluster::restart::TURNS_UNSUPPORTED;
+use hearth_rest::bodies::cluster::{ClusterStatus, NodeDrain};
+use hearth_rest::handlers as api;
 use hearth_state::FormatRules;
-use serde_json::Value;
 
-use super::cluster::{OVERVIEW, node_name};
-use crate::cli::arguments::query_id;
+use super::cluster::node_name;
+use crate::cli::arguments::duration;
 use crate::cli::client::{Address, ApiRequest, ApiResponse};
 use crate::cli::failure::Refusal;
-use crate::cli::request::{self, build_request, path};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Verb, delete, post, verb};
-use crate::cli::{Failure, Status, refusal};
+use crate::cli::verb::{Verb, verb};
+use crate::cli::{Failure, Status, refusal, request};
 use crate::node::host_name;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT: &str = "wait";
-const IF_SAFE: &str = "ifSafe";
+const IF_SAFE: &str = "?ifSafe";
 
-pub(super) const DRAIN: Verb = verb(
+pub(super) static DRAIN: Verb = verb(
     "drain",
     "Prepare a node for shutdown: load balancers stop using it, and it gives up leadership",
-    post("/cluster/drain").own(),
+    &api::cluster::DRAIN,
 )
+.node("?node")
 .more(arguments)
 .run(drain);
 
-pub(super) const UNDRAIN: Verb = verb(
+pub(super) static UNDRAIN: Verb = verb(
     "undrain",
     "Return a drained node to service without a restart",
-    delete("/cluster/drain").own(),
+    &api::cluster::UNDRAIN,
 )
+.node("?node")
 .run(undrain);
 
 fn arguments() -> Vec<Arg> {
-    let wait = Arg::new(WAIT)
+    let wait = duration(Arg::new(WAIT))
         .long("wait")
-        .value_name("SECONDS")
         .num_args(0..=1)
         .require_equals(true)
-        .default_missing_value("3600")
-        .value_parser(value_parser!(u64))
-        .help("Wait for the node's turn and until it is safe to stop, for at most SECONDS [default: 3600]");
+        .default_missing_value("1h")
+        .help("Wait for the node's turn and until it is safe to stop, for at most DURATION [default: 1h]");
     vec![wait]
 }
 
 fn drain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let once = matches.get_flag(&query_id(IF_SAFE)).then_some(0);
+    let once = matches.get_flag(IF_SAFE).then_some(0);
     let Some(seconds) = matches.get_one::<u64>(WAIT).copied().or(once) else {
-        return show(shell, request::fetch(shell, verb, matches)?, "drained");
+        return show(shell, send(shell, verb, matches)?, "drained");
     };
     let (since, limit) = (Instant::now(), Duration::from_secs(seconds));
     let has_time = || since.elapsed() < limit;
@@ -62,7 +62,16 @@ fn drain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
 }
 
 fn undrain(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    show(shell, request::fetch(shell, verb, matches)?, "undrained")
+    show(shell, send(shell, verb, matches)?, "undrained")
+}
+
+/// Without a name, the request acts on the node that gets it, so a busy one must not be passed over.
+fn send(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<ApiResponse, Failure> {
+    let mut shell = shell.clone();
+    if request::text(matches, "?node").is_none() {
+        shell.client = shell.client.in_strict_order();
+    }
+    request::fetch(&shell, verb, matches)
 }
 
 /// The request always names its node, because each attempt may reach another one.
@@ -71,15 +80,17 @@ fn turn_request(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<ApiRequest, Failure> {
-    let overview: Value = shell.client.get(&path(OVERVIEW, |_| None)?)?.json()?;
+    let overview: ClusterStatus = shell
+        .client
+        .execute(&request::to(&api::cluster::OVERVIEW))?
+        .json()?;
     // An older release would ignore the condition, and drain the node at once.
-    let format = serde_json::from_value(overview["format"].clone())?;
+    let format = serde_json::from_value(overview.format.into())?;
     if !FormatRules::of(format).records_maintenance() {
         return Err(TURNS_UNSUPPORTED.into());
     }
-    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
-    request.path += &request::query_without(verb.target, matches, &[IF_SAFE])?;
-    if request::text(matches, &query_id("node")).is_none() {
+    let mut request = request::from_args(verb.endpoint, matches, &[IF_SAFE])?;
+    if request::text(matches, "?node").is_none() {
         let is_local = |address: &Address| matches!(address, Address::Socket(_));
         if !shell.client.addresses().all(is_local) && !runs_on(&overview, &host_name()) {
             return Err(
@@ -87,15 +98,15 @@ fn turn_request(
                     .into(),
             );
         }
-        request = request.with(&format!("node={}", overview["nodeId"]));
+        request = request.with(&format!("node={}", overview.node_id));
     }
-    Ok(request.with(&format!("{IF_SAFE}=true")))
+    Ok(request.with("ifSafe=true"))
 }
 
 /// Whether the node that has answered is on this host. A load balancer may have chosen any.
-fn runs_on(overview: &Value, host: &str) -> bool {
-    let mut nodes = overview["nodes"].as_array().into_iter().flatten();
-    nodes.any(|node| node["id"] == overview["nodeId"] && node["host"] == host)
+fn runs_on(overview: &ClusterStatus, host: &str) -> bool {
+    let node = overview.node(overview.node_id);
+    node.is_some_and(|node| node.host.as_deref() == Some(host))
 }
 
 /// Repeats an attempt while it is another node's turn or no node answers, and prints each new reason.
@@ -132,16 +143,15 @@ fn show(shell: &CommandContext, response: ApiResponse, state: &str) -> Result<()
         eprintln!("hearth: {state} through an older release, which records no maintenance");
         return Ok(());
     }
-    let outcome: Value = serde_json::from_str(&body)?;
-    let warnings = outcome["warnings"].as_array().into_iter().flatten();
-    for warning in warnings.filter_map(Value::as_str) {
+    let outcome: NodeDrain = serde_json::from_str(&body)?;
+    for warning in &outcome.warnings {
         eprintln!("hearth: warning: {warning}");
     }
     if !shell.output.is_human_readable() {
         return shell.output.record_or_field(body.as_bytes(), "name");
     }
-    let mut line = format!("{} is {state}", node_name(&outcome, "node"));
-    if let Some(deadline) = outcome["deadlineTime"].as_i64() {
+    let mut line = format!("{} is {state}", node_name(&outcome.name, outcome.node));
+    if let Some(deadline) = outcome.deadline_time {
         line += &format!("; it is due back by {}", Timestamp(deadline).to_stamp());
     }
     shell.output.copy(line.as_bytes())
@@ -155,6 +165,7 @@ mod tests {
     fn only_the_host_of_the_answering_node_counts() {
         let nodes = serde_json::json!([{"id": 1, "host": "chat-1"}, {"id": 2, "host": "chat-2"}]);
         let overview = serde_json::json!({"nodeId": 2, "nodes": nodes});
+        let overview = serde_json::from_value(overview).unwrap_or_default();
         assert!(runs_on(&overview, "chat-2") && !runs_on(&overview, "chat-1"));
     }
 }

@@ -4,13 +4,15 @@
 
 use std::time::{Duration, Instant};
 
-use clap::{Arg, ArgAction, ArgMatches, value_parser};
+use clap::{Arg, ArgAction, ArgMatches};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
+use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus};
 use serde_json::Value;
 
 use super::cluster::node_name;
+use crate::cli::arguments::duration;
 use crate::cli::output::Column;
-use crate::cli::request::{build_request, path};
+use crate::cli::request::{self, parse};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal, time};
@@ -28,14 +30,12 @@ pub(crate) const COLUMNS: &[Column] = &[
 ];
 
 pub(crate) fn arguments() -> Vec<Arg> {
-    let wait = Arg::new(WAIT)
+    let wait = duration(Arg::new(WAIT))
         .long("wait")
-        .value_name("SECONDS")
         .num_args(0..=1)
         .require_equals(true)
-        .default_missing_value("600")
-        .value_parser(value_parser!(u64))
-        .help("Wait until a node can be restarted, for at most SECONDS [default: 600]");
+        .default_missing_value("10m")
+        .help("Wait until a node can be restarted, for at most DURATION [default: 10m]");
     let before = Arg::new(BEFORE)
         .long("started-before")
         .value_name("TIME")
@@ -54,23 +54,24 @@ pub(crate) fn run(
     let before = matches
         .get_one::<i64>(BEFORE)
         .map(|at| at.saturating_mul(1000));
-    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    let request = request::to(verb.endpoint);
     let since = Instant::now();
     loop {
         let overview = shell
             .client
             .execute(&request)
-            .and_then(|response| response.json::<Value>());
-        let reason = match overview.map(|overview| choose(&overview, before)) {
-            Ok(Choice::Node(node)) => {
-                let node = Value::Array(vec![node]).to_string();
+            .and_then(parse::<ClusterStatus>);
+        let reason = match overview.map(|(status, json)| (choose(&status, before), json)) {
+            Ok((Choice::Node(at), json)) => {
+                let received: Value = serde_json::from_str(&json)?;
+                let node = format!("[{}]", received["nodes"][at]);
                 return shell.output.list(node.as_bytes(), verb.columns);
             }
-            Ok(Choice::AllDone) => {
+            Ok((Choice::AllDone, _)) => {
                 let text = "all nodes have been restarted since that time";
                 return Err(refusal(Status::NotFound, text));
             }
-            Ok(Choice::NotNow(reason)) => refusal(Status::Unavailable, reason),
+            Ok((Choice::NotNow(reason), _)) => refusal(Status::Unavailable, reason),
             // The node being queried may be the one that is restarting.
             Err(error) => error,
         };
@@ -83,45 +84,42 @@ pub(crate) fn run(
 
 #[derive(Debug, PartialEq)]
 enum Choice {
-    Node(Value),
+    /// Its index among the nodes.
+    Node(usize),
     AllDone,
     NotNow(String),
 }
 
 /// Chooses the next node to restart, unless all have started since `before`.
-fn choose(overview: &Value, before: Option<i64>) -> Choice {
-    let nodes = overview["nodes"]
-        .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default();
-    let is_due = |node: &Value| {
-        let joined = node["joinedTime"].as_i64();
+fn choose(overview: &ClusterStatus, before: Option<i64>) -> Choice {
+    let nodes = &overview.nodes.0;
+    let is_due = |node: &ClusterMember| {
+        let joined = node.joined_time;
         before.is_none_or(|before| joined.is_none_or(|joined| joined < before))
     };
     if !nodes.iter().any(is_due) {
         return Choice::AllDone;
     }
-    let findings = overview["health"]["findings"].as_array();
-    let is_impaired = |node: &Value| {
-        findings.into_iter().flatten().any(|finding| {
-            let text = |name: &str| finding[name].as_str().unwrap_or_default();
-            finding["node"] == node["id"] && restart::is_impairment(text("check"), text("severity"))
+    let is_impaired = |node: &ClusterMember| {
+        overview.health.findings.iter().any(|finding| {
+            finding.node == Some(node.id)
+                && restart::is_impairment(&finding.check, &finding.severity)
         })
     };
-    let candidate = |node: &Value| Candidate {
-        seniority: node["place"].as_u64().filter(|_| node["up"] == true),
-        voter: node["voter"] == true,
-        reachable: node["reachable"] == true,
-        draining: node["draining"] == true,
-        in_maintenance: node["maintenance"].is_object(),
-        lag: node["lag"].as_u64().unwrap_or(0),
+    let candidate = |node: &ClusterMember| Candidate {
+        seniority: node.place.map(|place| place as u64).filter(|_| node.up),
+        voter: node.voter,
+        reachable: node.reachable,
+        draining: node.draining == Some(true),
+        in_maintenance: node.maintenance.is_some(),
+        lag: node.lag.unwrap_or(0),
         is_impaired: is_impaired(node),
     };
     let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
-    match restart::next(&candidates, !overview["leader"].is_null()) {
-        Ok(at) => Choice::Node(nodes[at].clone()),
+    match restart::next(&candidates, overview.leader.is_some()) {
+        Ok(at) => Choice::Node(at),
         Err(blocker) => {
-            let reason = blocker.describe(|at| node_name(&nodes[at], "id"));
+            let reason = blocker.describe(|at| node_name(&nodes[at].name, nodes[at].id));
             Choice::NotNow(match blocker {
                 RestartBlocker::Node(..) => format!("no node can be restarted now: {reason}"),
                 _ => reason,
@@ -131,11 +129,16 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use hearth_cluster::restart::MAX_LAG;
     use serde_json::json;
 
     use super::*;
+
+    fn choose(overview: &Value, before: Option<i64>) -> Choice {
+        super::choose(&serde_json::from_value(overview.clone()).unwrap(), before)
+    }
 
     fn cluster() -> Value {
         let node = |id: u64, seniority: u64| {
@@ -150,7 +153,7 @@ mod tests {
     #[test]
     fn the_node_that_has_run_longest_is_next() {
         let id = |before| match choose(&cluster(), before) {
-            Choice::Node(node) => node["id"].as_u64(),
+            Choice::Node(at) => cluster()["nodes"][at]["id"].as_u64(),
             _ => None,
         };
         assert_eq!(id(None), Some(2));
@@ -162,7 +165,7 @@ mod tests {
     fn files_that_are_being_replicated_hold_back_a_restart_but_lost_ones_do_not() {
         for (severity, waits) in [("degraded", true), ("critical", false)] {
             let mut cluster = cluster();
-            let finding = json!({ "check": "file_replication", "severity": severity, "node": 3 });
+            let finding = json!({ "check": "file_replication", "severity": severity, "node": 3, "message": "" });
             cluster["health"] = json!({ "findings": [finding] });
             assert_eq!(matches!(choose(&cluster, None), Choice::NotNow(_)), waits);
         }
@@ -174,7 +177,10 @@ mod tests {
             ("up", json!(false)),
             ("reachable", json!(false)),
             ("draining", json!(true)),
-            ("maintenance", json!({ "overdue": true })),
+            (
+                "maintenance",
+                json!({ "startTime": 0, "deadlineTime": 1, "overdue": true }),
+            ),
             ("lag", json!(MAX_LAG + 1)),
             ("voter", json!(false)),
         ] {

@@ -2,13 +2,11 @@
 //!
 //! A terminal gets a compact one. A pipe gets all columns, in the order that scripts rely on.
 
-use std::io::{self, IsTerminal};
-
 use clap::ArgMatches;
-use serde_json::Value;
+use hearth_rest::bodies::cluster::{ClusterMember, ClusterMembers};
 
 use super::cluster::node_name;
-use crate::cli::output::{aligned_lines, text};
+use crate::cli::output::{aligned_lines, sanitize};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, request};
@@ -31,7 +29,7 @@ pub(super) fn run(
 
 /// Prints a JSON array of nodes.
 pub(super) fn print(shell: &CommandContext, verb: &Verb, nodes: &str) -> Result<(), Failure> {
-    if !shell.output.is_human_readable() || !io::stdout().is_terminal() {
+    if !shell.output.is_for_terminal() {
         return shell.output.list(nodes.as_bytes(), verb.columns);
     }
     let table = lines(&serde_json::from_str(nodes)?, MAX_WIDTH).join("\n");
@@ -39,9 +37,9 @@ pub(super) fn print(shell: &CommandContext, verb: &Verb, nodes: &str) -> Result<
 }
 
 /// The compact table.
-pub(super) fn lines(nodes: &Value, width: usize) -> Vec<String> {
+pub(super) fn lines(nodes: &ClusterMembers, width: usize) -> Vec<String> {
     let mut rows = vec![HEAD.map(str::to_owned)];
-    rows.extend(nodes.as_array().into_iter().flatten().map(row));
+    rows.extend(nodes.0.iter().map(row));
     let has_values = |at: &usize| rows.iter().skip(1).any(|row| !row[*at].is_empty());
     let mut columns: Vec<usize> = (0..HEAD.len()).filter(has_values).collect();
     loop {
@@ -56,29 +54,28 @@ pub(super) fn lines(nodes: &Value, width: usize) -> Vec<String> {
     }
 }
 
-fn row(node: &Value) -> [String; HEAD.len()] {
-    let is = |name: &str| node[name] == true;
-    let field = |name: &str| text("", &node[name]);
-    let state = match is("reachable") {
-        false if node["maintenance"].is_object() => "maintenance",
+fn row(node: &ClusterMember) -> [String; HEAD.len()] {
+    let cell = |text: &Option<String>| sanitize(text.as_deref().unwrap_or_default());
+    let state = match node.reachable {
+        false if node.maintenance.is_some() => "maintenance",
         false => "unreachable",
-        true if is("draining") => "drained",
-        true if is("up") => "up",
+        true if node.draining == Some(true) => "drained",
+        true if node.up => "up",
         true => "joining",
     };
-    let role = match (is("leader") && is("reachable"), is("voter")) {
+    let role = match (node.leader && node.reachable, node.voter) {
         (true, _) => "leader",
         (false, true) => "voter",
         (false, false) => "learner",
     };
     [
-        text("", &node_name(node, "id").into()),
-        field("id"),
+        node_name(&node.name, node.id),
+        node.id.to_string(),
         state.to_owned(),
         role.to_owned(),
-        field("lag"),
-        field("version"),
-        field("zone"),
-        field("address"),
+        node.lag.map(|lag| lag.to_string()).unwrap_or_default(),
+        cell(&node.version),
+        cell(&node.zone),
+        cell(&node.address),
     ]
 }

@@ -3,17 +3,14 @@
 use std::path::Path;
 
 use clap::ArgMatches;
-use serde_json::{Value, json};
+use hearth_rest::handlers as api;
+use serde_json::json;
 
 use super::Resource;
-use crate::cli::Failure;
-use crate::cli::prompt;
-use crate::cli::request::{build_request, path, text};
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, post, put, verb};
-
-const PROPERTIES: &str = "/system/properties";
-const PROPERTY: &str = "/system/properties/{propertyKey}";
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
+use crate::cli::{Failure, prompt, property_units};
 
 pub(crate) static SYSTEM_PROPERTIES: Resource = Resource {
     name: "property",
@@ -23,46 +20,44 @@ pub(crate) static SYSTEM_PROPERTIES: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List system properties", get(PROPERTIES))
+    verb("list", "List system properties", &api::properties::LIST)
         .columns(&[("KEY", "key"), ("VALUE", "value")]),
-    verb("get", "Print the value of a property", get(PROPERTY)).run(value),
+    verb(
+        "show",
+        "Print the value of a property",
+        &api::properties::GET,
+    )
+    .overrides(&[("{propertyKey}", |arg| arg.value_name("KEY"))])
+    .prints("value"),
     verb(
         "set",
         "Set a property; use - as the value to read a secret from standard input",
-        post(PROPERTIES),
+        &api::properties::CREATE,
     )
-    .named(&["key", "value"])
-    .only(&["key", "value"])
-    .also(&[put(PROPERTY)])
+    .named(&["/key", "/value"])
+    .only(&[])
+    .overrides(&[("/value", |arg| {
+        arg.help("The value; a known size or duration can have a unit, such as 50MB or 10m")
+    })])
+    .also(&[&api::properties::UPDATE])
     .run(set),
     verb(
         "delete",
         "Delete properties, including their children (KEY.*)",
-        delete(PROPERTY),
+        &api::properties::DELETE,
     )
+    .overrides(&[("{propertyKey}", |arg| arg.value_name("KEY"))])
     .for_each()
     .care(ConfirmPolicy::Ask),
 ];
 
-/// Prints the value alone, for scripts.
-fn value(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let path = path(verb.target, |id| text(matches, id))?;
-    let response = shell.client.execute(&build_request(verb.target, &path)?)?;
-    if !shell.output.is_human_readable() {
-        return shell.output.record(response.reader());
-    }
-    let property: Value = response.json()?;
-    let value = property["value"].as_str().unwrap_or_default();
-    shell.output.copy(value.as_bytes())
-}
-
 fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let key = text(matches, "key").unwrap_or_default();
-    let value = match text(matches, "value").unwrap_or_default() {
+    let key = text(matches, "/key").unwrap_or_default();
+    let value = match text(matches, "/value").unwrap_or_default() {
         value if value == "-" => prompt::password_from_file(Path::new("-"))?,
-        value => value,
+        value => property_units::stored(&key, value)?,
     };
-    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    let request = request::to(verb.endpoint);
     let response = shell
         .client
         .execute(&request.json(&json!({ "key": key, "value": value })))?;

@@ -1,14 +1,13 @@
 //! `hearth session`: lists and closes client sessions.
 
 use clap::ArgMatches;
+use hearth_rest::handlers as api;
 
 use super::Resource;
-use crate::cli::Failure;
-use crate::cli::request::{self, path};
+use crate::cli::failure::is_not_found;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Target, Verb, delete, get, verb};
-
-const OF_USER: &str = "/sessions/{username}";
+use crate::cli::verb::{Verb, verb};
+use crate::cli::{Failure, request};
 
 pub(crate) static SESSIONS: Resource = Resource {
     name: "session",
@@ -18,25 +17,30 @@ pub(crate) static SESSIONS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List the sessions on all nodes", get("/sessions")).columns(COLUMNS),
+    verb(
+        "list",
+        "List the sessions on all nodes",
+        &api::sessions::LIST,
+    )
+    .also(&[&api::sessions::LIST_NAMED])
+    .columns(COLUMNS)
+    .run(list),
     verb(
         "show",
         "List the available sessions of a user",
-        get(OF_USER),
+        &api::sessions::OF_USER,
     )
-    .columns(COLUMNS),
-    verb(
-        "count",
-        "Count the sessions",
-        get("/system/statistics/sessions"),
-    ),
+    .also(&[&api::sessions::OF_USER_NAMED])
+    .columns(COLUMNS)
+    .run(list),
+    verb("count", "Count the sessions", &api::sessions::COUNT),
     verb(
         "close",
         "Close all sessions of users, or one by its full JID",
-        delete(OF_USER),
+        &api::sessions::KICK,
     )
-    .aliases(&["end"])
-    .also(&[ONE])
+    .aliases(&["end", "delete"])
+    .also(&[&api::sessions::CLOSE])
     .for_each()
     .run(close),
 ];
@@ -49,16 +53,31 @@ const COLUMNS: &[(&str, &str)] = &[
     ("CONNECTED", "creationDate"),
 ];
 
-const ONE: Target = delete("/sessions/{jid}").own();
+/// A terminal gets the list from the verb's other endpoint, which has the names of the nodes.
+fn list(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    // A command must select the same sessions on a terminal as in a pipe.
+    let uses_node = |id| request::text(matches, id).is_some_and(|text| text.contains("node"));
+    if let [endpoint] = verb.also
+        && shell.output.is_for_terminal()
+        && !["?filter", "?sort"].into_iter().any(uses_node)
+    {
+        match request::run(shell, &Verb { endpoint, ..*verb }, matches) {
+            // The node is older than 0.5.
+            Err(failure) if is_not_found(&failure) => {}
+            result => return result,
+        }
+    }
+    request::run(shell, verb, matches)
+}
 
 fn close(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let names = request::texts(matches, "{username}");
     request::for_each(shell, verb, &names, |name| {
-        let target = match name.contains('/') {
-            true => ONE,
-            false => verb.target,
+        let endpoint = match name.contains('/') {
+            true => &api::sessions::CLOSE,
+            false => verb.endpoint,
         };
-        let question = request::build_request(target, &path(target, |_| Some(name.to_owned()))?)?;
-        shell.client.execute(&question).map(drop)
+        let request = request::to_item(endpoint, |_| Some(name.to_owned()))?;
+        shell.client.execute(&request).map(drop)
     })
 }

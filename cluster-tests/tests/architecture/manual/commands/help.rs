@@ -21,6 +21,7 @@ pub(super) struct Help {
     pub about: String,
     pub usage: String,
     pub entries: Vec<Entry>,
+    pub examples: String,
 }
 
 impl Help {
@@ -36,6 +37,7 @@ impl Help {
     fn parse(text: &str) -> Self {
         let (about, rest) = text.split_once("Usage: ").unwrap();
         let (usage, lists) = rest.split_once("\n\n").unwrap();
+        let (lists, examples) = lists.split_once("\nExamples:\n").unwrap_or((lists, ""));
         // The first word is the file name of the binary, which HEARTH_BIN can change.
         let usage = usage.lines().map(|line| {
             let (_, arguments) = line.trim().split_once(' ').unwrap();
@@ -45,6 +47,7 @@ impl Help {
             about: about.trim().to_owned(),
             usage: usage.collect(),
             entries: entries(lists),
+            examples: examples.replace("  $ ", "$ "),
         }
     }
 
@@ -71,6 +74,9 @@ fn entries(lists: &str) -> Vec<Entry> {
             });
         } else {
             group = text.strip_suffix(':').expect("a heading");
+            if group.ends_with(" commands") {
+                group = super::SUBCOMMANDS;
+            }
         }
     }
     entries.retain(|entry| !["help", "-h, --help"].contains(&entry.name.as_str()));

@@ -86,6 +86,9 @@ fn sections(parent: &str, parent_help: &Help, typical: &Help) -> String {
         if !is_group {
             text += &format!("```text\n{}```\n\n", help.usage);
             text += &arguments(&help, typical);
+            if !help.examples.is_empty() {
+                text += &format!("```text\n{}```\n\n", help.examples);
+            }
         }
         text += &subcommand_table(&command, &help);
         text += &sections(&command, &help, typical);
