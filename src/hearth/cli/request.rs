@@ -1,25 +1,27 @@
 //! Executes a [`Verb`]: builds the request from the arguments and prints the response.
 
+use std::io::Read;
 use std::path::PathBuf;
 
 use clap::ArgMatches;
-use clap::parser::ValueSource;
+use serde::Serialize;
+
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
-use hearth_rest::routes::{Endpoint, Parameter, RequestKind, ResponseKind};
+use hearth_rest::routes::{Endpoint, RequestKind, ResponseKind};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use serde_json::{Map, Value};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 use ureq::http::{Method, header};
 
-use super::arguments::{FILE, Field, FieldKind, parameters, query_id};
+use super::arguments::{FILE, alternative_id, parameters, query_id};
 use super::client::{ApiRequest, ApiResponse, Body};
 use super::confirmation::confirm;
 use super::failure::{Refusal, quoted};
-use super::output::SUBSCRIPTIONS;
 use super::pagination::Pages;
 use super::prompt;
 use super::shell::CommandContext;
-use super::verb::{BodySource, CurrentEntity, Target, Verb};
+use super::verb::{BodySource, CurrentEntity, JsonObject, Verb};
 use super::{Failure, Status, refusal};
 
 /// The characters to percent-encode in a path segment or query value.
@@ -93,56 +95,91 @@ pub(crate) fn fetch(
     send(shell, verb, matches, &|id| text(matches, id))
 }
 
-/// Sends the request of a verb without arguments, with this query.
-pub(crate) fn fetch_with_query(
-    shell: &CommandContext,
-    verb: &Verb,
-    query: &str,
-) -> Result<ApiResponse, Failure> {
-    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
-    request.path += query;
-    shell.client.execute(&request)
-}
-
-/// Sends the verb's request with a JSON body.
-pub(crate) fn send_json(
+/// Sends the verb's request, and prints the response as `describe` words it, or for a script.
+pub(crate) fn report<T: DeserializeOwned>(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
-    body: Map<String, Value>,
-) -> Result<ApiResponse, Failure> {
-    let mut request = build_request(verb.target, &path(verb.target, |id| text(matches, id))?)?;
-    request.path += &query(verb.target, matches)?;
-    request.body = Some(Body::of(Value::Object(body).to_string().into_bytes()));
-    shell.client.execute(&request)
+    describe: impl FnOnce(&T) -> String,
+) -> Result<T, Failure> {
+    let (body, json) = parse(fetch(shell, verb, matches)?)?;
+    print(shell, verb, &json, &describe(&body))?;
+    Ok(body)
 }
 
-/// Those of these arguments that are present, as fields of a JSON body.
-pub(crate) fn string_fields(matches: &ArgMatches, ids: &[&str]) -> Map<String, Value> {
-    let field = |id: &&str| Some(((*id).to_owned(), text(matches, id)?.into()));
-    ids.iter().filter_map(field).collect()
+/// The body of a response, and its JSON as received.
+pub(crate) fn parse<T: DeserializeOwned>(response: ApiResponse) -> Result<(T, String), Failure> {
+    let json = response.text()?;
+    Ok((serde_json::from_str(&json)?, json))
 }
 
-fn send(
+/// Prints `text`, or the response `json` with `--json` and `--quiet`.
+pub(crate) fn print(
+    shell: &CommandContext,
+    verb: &Verb,
+    json: &str,
+    text: &str,
+) -> Result<(), Failure> {
+    match shell.output.is_human_readable() {
+        true => shell.output.copy(text.as_bytes()),
+        false => print_record(shell, verb, json.as_bytes()),
+    }
+}
+
+/// Like [`print`], with a table of `rows` instead of a text.
+pub(crate) fn print_rows(
+    shell: &CommandContext,
+    verb: &Verb,
+    json: &str,
+    rows: &[impl Serialize],
+) -> Result<(), Failure> {
+    match shell.output.is_human_readable() {
+        true => shell
+            .output
+            .list(serde_json::to_vec(rows)?.as_slice(), verb.columns),
+        false => print_record(shell, verb, json.as_bytes()),
+    }
+}
+
+fn print_record(shell: &CommandContext, verb: &Verb, json: impl Read) -> Result<(), Failure> {
+    match verb.quiet {
+        Some(field) => shell.output.record_or_field(json, field),
+        None => shell.output.record(json),
+    }
+}
+
+pub(crate) fn send(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
     names: ArgLookup,
 ) -> Result<ApiResponse, Failure> {
-    let (_, endpoint) = route(verb.target)?;
-    let mut request = build_request(verb.target, &path(verb.target, names)?)?;
-    request.path += &query_from_args(endpoint, matches);
+    let mut request = to_item(verb.endpoint, names)?.with_extra_time(verb.extra_time);
+    request.path += &query(verb.endpoint, matches, &[])?;
     let explain = |failure| suggest_escape(failure, names);
-    if !matches!(endpoint.takes, RequestKind::Nothing) {
-        let (body, tag) = body(shell, verb, matches).map_err(explain)?;
-        (request.body, request.if_match) = (Some(body), tag);
+    if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(FILE) {
+        request.body = Some(Body::of(prompt::read(file)?));
+    } else {
+        let CurrentEntity { value, tag } = body(shell, verb, matches).map_err(explain)?;
+        request = match verb.endpoint.takes {
+            RequestKind::Nothing => request,
+            // `{}` would lack the required fields of an optional body.
+            RequestKind::Json {
+                is_required: false,
+                body,
+            } if value.is_empty() && body.schema().get("required").is_some() => {
+                request.json(&Value::Null)
+            }
+            _ => request.json(&value.into()),
+        };
+        request.if_match = tag;
     }
     shell.client.execute(&request).map_err(explain)
 }
 
 /// Adds the escaped spelling to an error about a username with `@`, which was taken for a JID.
 fn suggest_escape(mut failure: Failure, names: ArgLookup) -> Failure {
-    let mut usernames = ["{username}", "username"].into_iter().filter_map(names);
+    let mut usernames = ["{username}", "/username"].into_iter().filter_map(names);
     if let Some(name) = usernames.find(|name| name.contains('@'))
         && let Some(Refusal { status, text }) = failure.downcast_mut()
         && matches!(status, Status::NotFound | Status::Failed)
@@ -159,77 +196,72 @@ fn run_once(
     matches: &ArgMatches,
     names: ArgLookup,
 ) -> Result<(), Failure> {
-    let (_, endpoint) = route(verb.target)?;
-    let is_paginated = endpoint
-        .page_parameters()
-        .any(|page| is_specified(matches, &query_id(page.name)));
-    if is_paginated && !verb.columns.is_empty() {
-        return list_pages(shell, verb, matches, names);
+    let mut pages = verb.endpoint.page_parameters();
+    if pages.any(|page| text(matches, &query_id(page.name)).is_some()) && !verb.columns.is_empty() {
+        return list_pages(shell, verb, matches);
     }
     let response = send(shell, verb, matches, names)?;
-    match endpoint.gives {
+    let done = || {
+        let ids = verb.positional();
+        let id = ids.iter().rfind(|id| id.starts_with('{')).or(ids.first());
+        shell.done(verb.name, &id.and_then(|id| names(id)).unwrap_or_default());
+        Ok(())
+    };
+    if let Some(field) = verb.prints.filter(|_| shell.output.is_human_readable()) {
+        return match response.json::<Value>()?[field]
+            .as_str()
+            .unwrap_or_default()
+        {
+            "" if !verb.endpoint.is_read() => done(),
+            text => shell.output.copy(text.as_bytes()),
+        };
+    }
+    match verb.endpoint.gives {
         ResponseKind::Nothing if verb.many => Ok(()),
-        ResponseKind::Nothing => {
-            let first = verb.positional().first().and_then(|id| names(id));
-            shell.done(verb.name, &first.unwrap_or_default());
-            Ok(())
-        }
+        ResponseKind::Nothing => done(),
         ResponseKind::Vcard if response.status() == 204 => {
             Err(refusal(Status::NotFound, "there is no vCard"))
         }
         ResponseKind::Vcard => shell.output.copy(response.reader()),
-        ResponseKind::Entity(_)
-        | ResponseKind::Json(_)
-        | ResponseKind::Feed { .. }
-        | ResponseKind::Download
-            if verb.columns.is_empty() =>
-        {
-            shell.output.record(response.reader())
-        }
-        ResponseKind::Entity(_)
-        | ResponseKind::Json(_)
-        | ResponseKind::Feed { .. }
-        | ResponseKind::Download => shell.output.list(response.reader(), verb.columns),
+        _ if verb.columns.is_empty() => print_record(shell, verb, response.reader()),
+        _ => shell.output.list(response.reader(), verb.columns),
     }
 }
 
 /// Prints a paginated list to its end, or up to `--limit`.
-fn list_pages(
-    shell: &CommandContext,
-    verb: &Verb,
-    matches: &ArgMatches,
-    names: ArgLookup,
-) -> Result<(), Failure> {
-    let (_, endpoint) = route(verb.target)?;
-    let others = parameters(endpoint).filter(|parameter| parameter.name != "limit");
-    let mut request = build_request(verb.target, &path(verb.target, names)?)?;
-    request.path += &query_of(others, matches);
-    let limit = matches.get_one::<i64>(&query_id("limit"));
+fn list_pages(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let request = from_args(verb.endpoint, matches, &["?limit"])?;
+    let limit = matches.get_one::<i64>("?limit");
     let limit = limit.map_or(usize::MAX, |limit| usize::try_from(*limit).unwrap_or(0));
     let mut pages = Pages::open(&shell.client, request, limit)?;
     let printed = shell.output.list(&mut pages, verb.columns);
     pages.finish().and(printed)
 }
 
-fn route(target: Target) -> Result<(&'static str, &'static Endpoint), Failure> {
-    let found = target
-        .route()
-        .map(|(route, endpoint)| (route.path, endpoint));
-    found.ok_or_else(|| format!("there is no {} {}", target.method, target.path).into())
+/// A request to an endpoint without path parameters.
+pub(crate) fn to(endpoint: &Endpoint) -> ApiRequest {
+    // The server and the client use different versions of `http`, which know the same methods.
+    let method: Method = endpoint.method.as_str().parse().unwrap_or_default();
+    ApiRequest::new(method, [endpoint.base.path(), endpoint.path].concat())
 }
 
-/// Builds a request to the endpoint.
-pub(crate) fn build_request(target: Target, path: &str) -> Result<ApiRequest, Failure> {
-    let method = Method::from_bytes(target.method.as_bytes())?;
-    Ok(ApiRequest::new(method, path))
+/// A request with the path and the query that the user gave, except for some query parameters.
+pub(crate) fn from_args(
+    endpoint: &Endpoint,
+    matches: &ArgMatches,
+    except: &[&str],
+) -> Result<ApiRequest, Failure> {
+    let mut request = to_item(endpoint, |id| text(matches, id))?;
+    request.path += &query(endpoint, matches, except)?;
+    Ok(request)
 }
 
-/// The endpoint's path with its parameters filled in from `names`.
-pub(crate) fn path(
-    target: Target,
+/// A request with its path parameters filled in from `names`.
+pub(crate) fn to_item(
+    endpoint: &Endpoint,
     names: impl Fn(&str) -> Option<String>,
-) -> Result<String, Failure> {
-    let parts = target.path.split('/').skip(1).map(|part| {
+) -> Result<ApiRequest, Failure> {
+    let parts = endpoint.path.split('/').skip(1).map(|part| {
         if !part.starts_with('{') {
             return Ok(part.to_owned());
         }
@@ -242,7 +274,11 @@ pub(crate) fn path(
         Ok::<_, Failure>(encoded(&name))
     });
     let parts = parts.collect::<Result<Vec<_>, _>>()?;
-    Ok(format!("{}/{}", target.base.path(), parts.join("/")))
+    let path = format!("{}/{}", endpoint.base.path(), parts.join("/"));
+    Ok(ApiRequest {
+        path,
+        ..to(endpoint)
+    })
 }
 
 /// Escapes a username, or the localpart of a bare JID, that is valid only when escaped (XEP-0106):
@@ -269,139 +305,116 @@ pub(crate) fn encoded(text: &str) -> String {
 }
 
 /// The query string of the options that were given, including the question mark.
-///
-/// # Errors
-/// There is no such endpoint.
-pub(crate) fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
-    Ok(query_from_args(route(target)?.1, matches))
-}
-
-/// Like [`query`], without some parameters.
-pub(crate) fn query_without(
-    target: Target,
+pub(crate) fn query(
+    endpoint: &Endpoint,
     matches: &ArgMatches,
     except: &[&str],
 ) -> Result<String, Failure> {
-    let wanted = parameters(route(target)?.1).filter(|one| !except.contains(&one.name));
-    Ok(query_of(wanted, matches))
-}
-
-fn query_from_args(endpoint: &Endpoint, matches: &ArgMatches) -> String {
-    query_of(parameters(endpoint), matches)
-}
-
-fn query_of(parameters: impl Iterator<Item = &'static Parameter>, matches: &ArgMatches) -> String {
     let mut query = String::new();
-    for parameter in parameters {
+    for parameter in parameters(endpoint) {
         let id = query_id(parameter.name);
-        if !is_specified(matches, &id) {
-            continue;
-        }
-        let value = match (parameter.kind, parameter.name) {
-            ("integer", _) => matches.get_one::<i64>(&id).map(i64::to_string),
-            ("boolean", _) => Some("true".to_owned()),
-            _ => matches.get_one::<String>(&id).cloned(),
+        let value = match values(matches, &id)?
+            .pop()
+            .filter(|_| !except.contains(&id.as_str()))
+        {
+            None | Some(Value::Bool(false)) => continue,
+            Some(Value::String(text)) => encoded(&text),
+            Some(other) => other.to_string(),
         };
         query.push(if query.is_empty() { '?' } else { '&' });
-        query += &format!("{}={}", parameter.name, encoded(&value.unwrap_or_default()));
+        query += &format!("{}={value}", parameter.name);
     }
-    query
+    Ok(query)
 }
 
-fn is_specified(matches: &ArgMatches, id: &str) -> bool {
-    matches!(matches.try_contains_id(id), Ok(true))
-        && matches.value_source(id) == Some(ValueSource::CommandLine)
-}
-
-/// The last value of an argument.
+/// The last value of an argument, as it was typed.
 pub(crate) fn text(matches: &ArgMatches, id: &str) -> Option<String> {
     texts(matches, id).pop()
 }
 
-/// All values of an argument.
+/// All values of an argument, as they were typed.
 pub(crate) fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
-    let values = matches.try_get_many::<String>(id).ok().flatten();
-    values.into_iter().flatten().cloned().collect()
+    let get = |id: &str| matches.try_get_raw(id).ok().flatten();
+    let all = get(id)
+        .or_else(|| get(&alternative_id(id)))
+        .into_iter()
+        .flatten();
+    all.map(|text| text.to_string_lossy().into_owned())
+        .collect()
 }
 
-/// The request body, and the entity tag for `If-Match`.
-fn body(
+/// All values of an argument in JSON. A file stands for the secret in it.
+fn values(matches: &ArgMatches, id: &str) -> Result<Vec<Value>, Failure> {
+    fn of<T: Clone + Into<Value> + Send + Sync + 'static>(
+        matches: &ArgMatches,
+        id: &str,
+    ) -> Option<Vec<Value>> {
+        let all = matches.try_get_many::<T>(id).ok()??;
+        Some(all.cloned().map(Into::into).collect())
+    }
+    if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(id) {
+        return Ok(vec![prompt::password_from_file(file)?.into()]);
+    }
+    let types = [of::<String>, of::<bool>, of::<i64>, of::<u64>, of::<Value>];
+    let parsed = types.iter().find_map(|of| of(matches, id));
+    Ok(parsed.unwrap_or_else(|| texts(matches, id).into_iter().map(Value::from).collect()))
+}
+
+/// The request body. It gets only the fields that the user has set, because an older node refuses
+/// those that it does not know.
+pub(crate) fn body(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
-) -> Result<(Body, Option<String>), Failure> {
-    if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(FILE) {
-        return Ok((Body::of(prompt::read(file)?), None));
-    }
-    let CurrentEntity { value, tag } = match verb.form {
-        BodySource::New => CurrentEntity::default(),
-        BodySource::Filled(text) => CurrentEntity {
-            value: serde_json::from_str(text)?,
-            tag: None,
-        },
-        BodySource::Changed(current) => current(shell, verb, matches)?,
-    };
-    let mut entity = match value {
-        Value::Object(fields) => fields,
-        _ => Map::new(),
-    };
-    for field in verb.fields() {
-        if let Some(value) = field_value(verb, &field, matches, entity.get(&field.key))? {
-            entity.insert(field.key, value);
+) -> Result<CurrentEntity, Failure> {
+    let (fields, mut body) = (verb.fields(), CurrentEntity::default());
+    match verb.form {
+        BodySource::New => {}
+        BodySource::Filled(json) => body.value = serde_json::from_str(json)?,
+        BodySource::Changed(current) => {
+            body = current(shell, matches)?;
+            // Unlike an entity, a JSON response has fields that the request lacks.
+            let is_field = |name: &str| fields.iter().any(|one| one.is_within(&format!("/{name}")));
+            body.value
+                .retain(|name, _| verb.takes_entity() || is_field(name));
         }
     }
-    let entity = Value::Object(entity).to_string();
-    Ok((Body::of(entity.into_bytes()), tag))
+    if let Some(prepare) = verb.prepare {
+        prepare(&mut body.value, matches)?;
+    }
+    for field in &fields {
+        let mut values = values(matches, &field.id)?;
+        let Some(last) = values.last().cloned() else {
+            continue;
+        };
+        let slot = slot(&mut body.value, &field.id);
+        *slot = match field.is_list() {
+            false => last,
+            true if field.id == "/properties" => properties(slot, &texts(matches, &field.id)),
+            true => {
+                values.retain(|item| item != "" || !verb.takes_entity());
+                values.into()
+            }
+        };
+    }
+    Ok(body)
 }
 
-/// The value that the user set for a field, if any.
-fn field_value(
-    verb: &Verb,
-    field: &Field,
-    matches: &ArgMatches,
-    existing: Option<&Value>,
-) -> Result<Option<Value>, Failure> {
-    let id = field.key.as_str();
-    if field.kind == FieldKind::Password {
-        let file = matches.get_one::<PathBuf>(id);
-        let password = match (file, verb.prompts) {
-            (Some(file), _) => Some(prompt::password_from_file(file)?),
-            (None, true) => Some(prompt::new_password()?),
-            (None, false) => None,
-        };
-        return Ok(password.map(Value::from));
-    }
-    if !is_specified(matches, id) {
-        return Ok(None);
-    }
-    Ok(match field.kind {
-        FieldKind::Text if id == "username" => {
-            text(matches, id).map(stored_username).map(Value::from)
+/// The value at a JSON pointer, which is created if necessary.
+fn slot<'b>(body: &'b mut JsonObject, pointer: &str) -> &'b mut Value {
+    let mut names = pointer.split('/').skip(1);
+    let first = body.entry(names.next().unwrap_or_default());
+    names.fold(first.or_insert(Value::Null), |outer, name| {
+        if !outer.is_object() {
+            *outer = JsonObject::new().into();
         }
-        FieldKind::Text | FieldKind::Password => text(matches, id).map(Value::from),
-        FieldKind::Number => matches.get_one::<i64>(id).copied().map(Value::from),
-        FieldKind::Boolean => matches.get_one::<bool>(id).copied().map(Value::from),
-        FieldKind::Subscription => {
-            let word = text(matches, id);
-            let number = SUBSCRIPTIONS
-                .iter()
-                .position(|known| word.as_deref() == Some(known));
-            number.map(Value::from)
-        }
-        FieldKind::List => {
-            let items = texts(matches, id).into_iter();
-            Some(items.filter(|item| !item.is_empty()).collect())
-        }
-        FieldKind::Properties => Some(properties(existing, &texts(matches, id))),
+        &mut outer[name]
     })
 }
 
 /// Applies `KEY=VALUE` changes to the current properties. A bare key removes its property.
-fn properties(existing: Option<&Value>, changes: &[String]) -> Value {
-    let mut all: Vec<Value> = existing
-        .and_then(Value::as_array)
-        .cloned()
-        .unwrap_or_default();
+fn properties(existing: &Value, changes: &[String]) -> Value {
+    let mut all: Vec<Value> = existing.as_array().cloned().unwrap_or_default();
     for change in changes {
         let (key, value) = match change.split_once('=') {
             Some((key, value)) => (key, Some(value)),
@@ -419,44 +432,36 @@ fn properties(existing: Option<&Value>, changes: &[String]) -> Value {
 /// The object does not exist, or no node is available.
 pub(crate) fn current(
     shell: &CommandContext,
-    verb: &Verb,
     matches: &ArgMatches,
+    read: &Endpoint,
 ) -> Result<CurrentEntity, Failure> {
-    let target = Target {
-        method: "GET",
-        ..verb.target
-    };
-    let mut request = build_request(target, &path(target, |id| text(matches, id))?)?;
-    request.path += &query(target, matches)?;
-    let response = shell.client.execute(&request)?;
+    let response = shell.client.execute(&from_args(read, matches, &[])?)?;
     let tag = response.header(header::ETAG);
-    let mut value: Value = response.json()?;
-    if let Some(fields) = value.as_object_mut() {
-        fields.remove("modificationDate"); // the server sets it
-    }
+    let mut value: JsonObject = response.json()?;
+    value.remove("modificationDate"); // the server sets it
     Ok(CurrentEntity { value, tag })
 }
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_rest::handlers::users;
     use serde_json::json;
 
     use super::*;
-    use crate::cli::verb::{delete, get};
 
     #[test]
     fn any_name_is_encoded_as_one_path_segment() {
         let named = |name: &str| {
-            let target = delete("/users/{username}");
-            path(target, |_| Some(name.to_owned())).ok()
+            let request = to_item(&users::DELETE, |_| Some(name.to_owned()));
+            request.ok().map(|request| request.path)
         };
         let users = "/plugins/restapi/v1/users/";
         assert_eq!(named("ann@x.org"), Some(format!("{users}ann@x.org")));
         assert_eq!(named("a/b?c%"), Some(format!("{users}a%2Fb%3Fc%25")));
         assert_eq!(named(".."), Some(format!("{users}%2E%2E")));
         assert_eq!(named(""), None);
-        assert!(path(get("/users"), |_| None).is_ok());
+        assert!(to_item(&users::LIST, |_| None).is_ok());
     }
 
     #[test]
@@ -478,7 +483,7 @@ mod tests {
     fn properties_are_changed_one_by_one() {
         let existing = json!([{"key": "a", "value": "1"}, {"key": "b", "value": "2"}]);
         let changes = ["a=x=y".to_owned(), "b".to_owned(), "c=".to_owned()];
-        let changed = properties(Some(&existing), &changes);
+        let changed = properties(&existing, &changes);
         assert_eq!(
             changed,
             json!([{"key": "a", "value": "x=y"}, {"key": "c", "value": ""}])

@@ -6,6 +6,7 @@ use std::iter::successors;
 use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
+use hearth_rest::handlers::cluster;
 
 use super::{RESOURCES, Resource, command};
 
@@ -137,6 +138,28 @@ fn former_names_are_aliases_of_the_current_ones() {
         ),
     ] {
         assert_eq!(parse(former), parse(current), "{former}");
+    }
+}
+
+#[test]
+fn a_node_is_named_by_an_argument_or_by_an_option() {
+    let mut root = command();
+    for (verb, endpoint, end) in [
+        ("drain", &cluster::DRAIN, "?node=a"),
+        ("transfer", &cluster::TRANSFER, "?to=a"),
+        ("remove", &cluster::REMOVE, "/a"),
+    ] {
+        let mut parse =
+            |node| root.try_get_matches_from_mut(words(&format!("hearth cluster {verb} {node}")));
+        for node in ["a", "--node a"] {
+            let matches = parse(node).unwrap();
+            let (_, matches) = matches.subcommand().unwrap().1.subcommand().unwrap();
+            let path = super::request::from_args(endpoint, matches, &[])
+                .unwrap()
+                .path;
+            assert!(path.ends_with(end), "{path}");
+        }
+        assert!(parse("a --node b").is_err());
     }
 }
 

@@ -1,43 +1,33 @@
 //! Declarative resource commands, such as `user list`: the endpoint that each calls, what it
 //! prints, and which confirmation it needs.
 //!
-//! Arguments are derived from the route table and the entity schemas, so a command takes only a few
-//! lines and picks up new API parameters automatically.
+//! Arguments are derived from the endpoint, so a command picks up new parameters and fields by itself.
+//! An argument's id says where its value goes: `{path}`, `?query` or `/field`.
 
-use clap::{Arg, ArgMatches};
-pub(crate) use hearth_rest::routes::Base;
-use hearth_rest::routes::{Endpoint, Route};
-use serde_json::Value;
+use std::time::Duration;
+
+use clap::{Arg, ArgMatches, Command};
+use hearth_rest::routes::Endpoint;
+use serde_json::{Map, Value};
 
 use super::Failure;
 use super::output::Column;
 use super::shell::CommandContext;
 
-/// An endpoint as the route table names it, such as `GET /users/{username}`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Target {
-    pub base: Base,
-    pub method: &'static str,
-    pub path: &'static str,
-}
+/// The standard verbs, each followed by its other spellings.
+const SYNONYMS: [&[&str]; 5] = [
+    &["list", "ls"],
+    &["show", "get", "view"],
+    &["create", "add"],
+    &["edit", "update"],
+    &["delete", "rm", "remove"],
+];
 
-impl Target {
-    /// The same path in Hearth's own API instead of Openfire's.
-    pub(crate) const fn own(mut self) -> Self {
-        self.base = Base::Hearth;
-        self
-    }
+pub(crate) type JsonObject = Map<String, Value>;
 
-    pub(crate) fn route(self) -> Option<(&'static Route, &'static Endpoint)> {
-        self.base.routes().find_map(|route| {
-            let mut endpoints = route.endpoints.iter();
-            let found = endpoints.find(|endpoint| endpoint.method.as_str() == self.method);
-            found
-                .filter(|_| route.path == self.path)
-                .map(|endpoint| (route, endpoint))
-        })
-    }
-}
+/// The id of a derived argument, and a change to it. The type that its value parser returns decides
+/// the type in the request.
+pub(crate) type Override = (&'static str, fn(Arg) -> Arg);
 
 /// The confirmation that a command requires before an irreversible change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,17 +49,18 @@ pub(crate) enum BodySource {
     /// The user's fields on top of this JSON, where the API's defaults are unsuitable.
     Filled(&'static str),
     /// The current object with the user's changes, since the API replaces the whole object.
-    Changed(fn(&CommandContext, &Verb, &ArgMatches) -> Result<CurrentEntity, Failure>),
+    Changed(fn(&CommandContext, &ArgMatches) -> Result<CurrentEntity, Failure>),
 }
 
 /// An object's state before a change.
 #[derive(Debug, Default)]
 pub(crate) struct CurrentEntity {
-    pub value: Value,
+    pub value: JsonObject,
     /// Its entity tag, if the node sends one.
     pub tag: Option<String>,
 }
 
+type Prepare = fn(&mut JsonObject, &ArgMatches) -> Result<(), Failure>;
 type Run = fn(&CommandContext, &Verb, &ArgMatches) -> Result<(), Failure>;
 
 #[derive(Clone, Copy, Debug)]
@@ -79,16 +70,26 @@ pub(crate) struct Verb {
     /// Former names of the last word, which still work but are not in the help.
     pub aliases: &'static [&'static str],
     pub about: &'static str,
-    pub target: Target,
+    pub endpoint: &'static Endpoint,
     /// Other endpoints that this command covers.
-    pub also: &'static [Target],
-    /// Body fields, `{path}` and `?query` parameters that are positional arguments, in order. Path
-    /// parameters come first unless they are listed here.
+    pub also: &'static [&'static Endpoint],
+    /// The positional arguments, in order. Path parameters come first unless they are listed here.
     pub named: &'static [&'static str],
-    /// The only fields of the body that are options; empty for all.
-    pub only: &'static [&'static str],
-    /// Whether to prompt for a password if no password file is given.
-    pub prompts: bool,
+    /// The only fields of the body that are options; by default all are.
+    pub only: Option<&'static [&'static str]>,
+    /// The fields and query parameters that get no argument.
+    pub without: &'static [&'static str],
+    pub overrides: &'static [Override],
+    /// The argument that names a node, which can be given both as `NODE` and as `--node`.
+    pub node: Option<&'static str>,
+    /// Changes the body before the options are applied to it.
+    pub prepare: Option<Prepare>,
+    /// Time for the response beyond the usual timeout.
+    pub extra_time: Duration,
+    /// The only field of the response that human-readable output shows.
+    pub prints: Option<&'static str>,
+    /// The field of the response that `--quiet` shows; by default the first.
+    pub quiet: Option<&'static str>,
     /// The last argument can be repeated, with one request for each.
     pub many: bool,
     /// The table columns; empty unless the response is a list.
@@ -101,56 +102,33 @@ pub(crate) struct Verb {
     pub run: Option<Run>,
 }
 
-macro_rules! with {
-    ($($field:ident: $type:ty),+ $(,)?) => {
+macro_rules! setters {
+    ($($field:ident: $type:ty $(=> $wrap:ident)?),+ $(,)?) => {
         $(pub(crate) const fn $field(mut self, $field: $type) -> Self {
-            self.$field = $field;
+            self.$field = $($wrap)?($field);
             self
         })+
     };
 }
 
 impl Verb {
-    const fn new(name: &'static str, about: &'static str, target: Target) -> Self {
-        Self {
-            name,
-            aliases: &[],
-            about,
-            target,
-            also: &[],
-            named: &[],
-            only: &[],
-            prompts: false,
-            many: false,
-            columns: &[],
-            care: ConfirmPolicy::None,
-            form: BodySource::New,
-            more: Vec::new,
-            run: None,
-        }
-    }
-
-    with! {
+    setters! {
         aliases: &'static [&'static str],
-        also: &'static [Target],
+        also: &'static [&'static Endpoint],
         named: &'static [&'static str],
-        only: &'static [&'static str],
+        only: &'static [&'static str] => Some,
+        without: &'static [&'static str],
+        overrides: &'static [Override],
+        node: &'static str => Some,
+        prepare: Prepare => Some,
+        extra_time: Duration,
+        prints: &'static str => Some,
+        quiet: &'static str => Some,
         columns: &'static [Column],
         care: ConfirmPolicy,
         form: BodySource,
         more: fn() -> Vec<Arg>,
-    }
-
-    /// Sets a custom handler.
-    pub(crate) const fn run(mut self, run: Run) -> Self {
-        self.run = Some(run);
-        self
-    }
-
-    /// See [`Verb::prompts`].
-    pub(crate) const fn prompting(mut self) -> Self {
-        self.prompts = true;
-        self
+        run: Run => Some,
     }
 
     /// See [`Verb::many`].
@@ -160,19 +138,50 @@ impl Verb {
     }
 }
 
-macro_rules! methods {
-    ($($name:ident $method:literal),+) => {
-        $(
-            /// An endpoint of Openfire's API.
-            pub(crate) const fn $name(path: &'static str) -> Target {
-                Target { base: Base::Openfire, method: $method, path }
-            }
-        )+
-    };
+pub(crate) const fn verb(
+    name: &'static str,
+    about: &'static str,
+    endpoint: &'static Endpoint,
+) -> Verb {
+    Verb {
+        name,
+        aliases: &[],
+        about,
+        endpoint,
+        also: &[],
+        named: &[],
+        only: None,
+        without: &[],
+        overrides: &[],
+        node: None,
+        prepare: None,
+        extra_time: Duration::ZERO,
+        prints: None,
+        quiet: None,
+        many: false,
+        columns: &[],
+        care: ConfirmPolicy::None,
+        form: BodySource::New,
+        more: Vec::new,
+        run: None,
+    }
 }
 
-methods!(get "GET", post "POST", put "PUT", patch "PATCH", delete "DELETE");
-
-pub(crate) const fn verb(name: &'static str, about: &'static str, target: Target) -> Verb {
-    Verb::new(name, about, target)
+/// Gives each verb below `command` its synonyms as aliases, unless two verbs are synonyms of each
+/// other, as `group delete` and `group remove` are.
+pub(crate) fn with_synonyms(mut command: Command) -> Command {
+    let has_name = |verb: &Command, name: &str| {
+        verb.get_name() == name || verb.get_all_aliases().any(|alias| alias == name)
+    };
+    for names in SYNONYMS {
+        let is_synonym = |verb: &Command| names.iter().any(|name| has_name(verb, name));
+        let mut verbs = command
+            .get_subcommands_mut()
+            .filter(|verb| is_synonym(verb));
+        if let (Some(verb), None) = (verbs.next(), verbs.next()) {
+            let missing = Vec::from_iter(names.iter().filter(|name| !has_name(verb, name)));
+            *verb = std::mem::take(verb).aliases(missing);
+        }
+    }
+    command.mut_subcommands(with_synonyms)
 }

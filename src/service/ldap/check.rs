@@ -10,7 +10,7 @@ use hearth_base::secrets::Secret;
 use hearth_ldap::{CertificateProblem, Connection, LdapError, Security, Server};
 use hearth_state::State;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::LdapManager;
 use super::bind::{Verdict, bind};
@@ -26,18 +26,18 @@ const MAX_EXAMPLES: usize = 3;
 const VIA: &str = "directory check";
 
 /// The result of testing the directory settings.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Check {
     /// The steps in order, up to the first that failed.
     pub steps: Vec<Step>,
 }
 
 /// One step of the directory check.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "DirectoryCheckStep")]
 pub struct Step {
     /// What was tested.
-    pub step: &'static str,
+    pub step: String,
     /// Whether the step succeeded.
     pub good: bool,
     /// What was found, or what is wrong and what to change.
@@ -62,7 +62,7 @@ impl Check {
     /// Adds a step that succeeded, possibly with warnings.
     fn warn(&mut self, step: &'static str, says: String, finding: String, warnings: Vec<String>) {
         self.steps.push(Step {
-            step,
+            step: step.to_owned(),
             good: true,
             says,
             finding,
@@ -72,7 +72,7 @@ impl Check {
 
     pub(super) fn bad(&mut self, step: &'static str, says: String) {
         self.steps.push(Step {
-            step,
+            step: step.to_owned(),
             good: false,
             finding: says.clone(),
             says,

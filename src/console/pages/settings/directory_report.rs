@@ -26,12 +26,12 @@ pub(super) fn check(check: &Check) -> Markup {
                     td.keep {
                         @if step.good { span.good role="img" aria-label="Passed" { "● " } }
                         @else { span.bad role="img" aria-label="Failed" { "■ " } }
-                        (step_title(step.step))
+                        (step_title(&step.step))
                     }
                     td.rest data-failed[!step.good] data-step=(step.step) { (for_form(&step.finding)) }
                 }
                 @for warning in &step.warnings { tr {
-                    td.keep { span.warn role="img" aria-label="Warning" { "▲ " } (step_title(step.step)) }
+                    td.keep { span.warn role="img" aria-label="Warning" { "▲ " } (step_title(&step.step)) }
                     td.rest { (for_form(warning)) }
                 } }
             } }

@@ -22,20 +22,20 @@ pub(crate) struct Command {
 enum Verb {
     /// List the contexts.
     List,
-    /// Add or replace a context. Prompts for the API secret, or for the password of --user.
-    Add(Add),
+    /// Create or replace a context. Prompts for the API secret, or for the password of --user.
+    Create(Create),
     /// Make a context the default.
     Use { name: String },
     /// Show a context without its secrets.
     Show { name: String },
     /// Check that each address of a context responds.
     Test { name: String },
-    /// Remove a context.
-    Remove { name: String },
+    /// Delete a context.
+    Delete { name: String },
 }
 
 #[derive(Debug, Args)]
-struct Add {
+struct Create {
     name: String,
     /// URLs of the nodes or of a load balancer. They are tried in order.
     #[arg(required = true, value_name = "URL")]
@@ -56,7 +56,7 @@ impl Command {
         let contexts = Contexts::of_user()?;
         match self.verb {
             Verb::List => list(&contexts, &self.output),
-            Verb::Add(add) => add.run(&contexts),
+            Verb::Create(create) => create.run(&contexts),
             Verb::Use { name } => contexts.select(&name),
             Verb::Show { name } => {
                 let context = contexts.read(&name)?;
@@ -69,12 +69,12 @@ impl Command {
                 self.output.record(shown.to_string().as_bytes())
             }
             Verb::Test { name } => test(&contexts.read(&name)?, &self.output),
-            Verb::Remove { name } => contexts.remove(&name),
+            Verb::Delete { name } => contexts.remove(&name),
         }
     }
 }
 
-impl Add {
+impl Create {
     fn run(self, contexts: &Contexts) -> Result<(), Failure> {
         self.urls
             .iter()

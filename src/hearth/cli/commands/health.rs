@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use hearth_rest::routes::Base;
+use hearth_rest::handlers as api;
+use hearth_rest::routes::Endpoint;
 use serde_json::json;
-use ureq::http::Method;
 
-use crate::cli::client::{Address, ApiRequest, ApiResponse, Client};
-use crate::cli::{Failure, connect_options, print_stdout};
+use crate::cli::client::{Address, ApiResponse, Client};
+use crate::cli::{Failure, connect_options, print_stdout, request};
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -46,29 +46,29 @@ pub(crate) enum Part {
 }
 
 impl Part {
-    pub(crate) const fn path(self) -> &'static str {
+    pub(crate) fn endpoint(self) -> &'static Endpoint {
         match self {
-            Self::Deadlock => "/system/liveness/deadlock",
-            Self::Properties => "/system/liveness/properties",
-            Self::Server => "/system/readiness/server",
-            Self::Cluster => "/system/readiness/cluster",
-            Self::Plugins => "/system/readiness/plugins",
-            Self::Connections => "/system/readiness/connections",
+            Self::Deadlock => &api::health::DEADLOCK,
+            Self::Properties => &api::health::RESTART,
+            Self::Server => &api::health::SERVER,
+            Self::Cluster => &api::health::CLUSTER,
+            Self::Plugins => &api::health::PLUGINS,
+            Self::Connections => &api::health::CONNECTIONS,
         }
     }
 }
 
-pub(crate) const LIVE: &str = "/system/liveness";
-pub(crate) const READY: &str = "/system/readiness";
-
 impl Health {
     pub(crate) fn run(self) -> Result<(), Failure> {
-        let whole = if self.ready { READY } else { LIVE };
-        let path = self.part.map_or(whole, Part::path);
-        let path = format!("{}{path}", Base::Openfire.path());
+        let whole = if self.ready {
+            &api::health::READINESS
+        } else {
+            &api::health::LIVENESS
+        };
+        let request = request::to(self.part.map_or(whole, Part::endpoint));
         let probe = |address| {
             let client = Client::new(vec![address], PROBE_TIMEOUT, None, None)?;
-            client.send(&ApiRequest::new(Method::GET, &path))
+            client.send(&request)
         };
         let response = match &self.url {
             Some(url) => probe(Address::parse(url)?),

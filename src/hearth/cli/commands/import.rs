@@ -8,18 +8,16 @@ use clap::Args;
 use data_encoding::HEXLOWER;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_migrate::{Batch, Dump, DumpError, Options, Part, Parts, Report, SecurityFile};
+use hearth_rest::entities::{Limits, Property, Readable};
+use hearth_rest::handlers as api;
 use hearth_service::import::ImportResult;
 
 use crate::cli::client::{Body, Client};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::progress::{Progress, Ticker};
-use crate::cli::request::{build_request, path};
-use crate::cli::verb::{Target, get, post};
-use crate::cli::{Failure, print_stdout, prompt};
+use crate::cli::{Failure, print_stdout, prompt, request};
 
-pub(crate) const IMPORT_TARGET: Target = post("/import").own();
-const PROPERTY: Target = get("/system/properties/{propertyKey}");
 /// The media type of newline-delimited JSON.
 const NDJSON: &str = "application/x-ndjson";
 
@@ -198,10 +196,10 @@ fn warn_about_retention(oldest: Timestamp, days: u32) {
 
 /// A property of the cluster, masked if it is a secret. `None` if it is unset or cannot be read.
 fn property(client: &Client, key: &str) -> Option<String> {
-    let path = path(PROPERTY, |_| Some(key.to_owned())).ok()?;
-    let response = client.execute(&build_request(PROPERTY, &path).ok()?).ok()?;
-    let property: serde_json::Value = response.json().ok()?;
-    property.get("value")?.as_str().map(str::to_owned)
+    let request = request::to_item(&api::properties::GET, |_| Some(key.to_owned())).ok()?;
+    let json = client.execute(&request).ok()?.text().ok()?;
+    let property = Property::from_json(json.as_bytes(), &Limits::default()).ok()??;
+    property.value.map(String::from)
 }
 
 fn send(client: &Client, query: &str, batch: &Batch) -> Result<ImportResult, Failure> {
@@ -211,14 +209,11 @@ fn send(client: &Client, query: &str, batch: &Batch) -> Result<ImportResult, Fai
         bytes.push(b'\n');
     }
     let (id, before) = (HEXLOWER.encode(&batch.import), batch.before);
-    let path = format!(
-        "{}?id={id}&{query}&before={before}",
-        path(IMPORT_TARGET, |_| None)?
-    );
-    let mut question = build_request(IMPORT_TARGET, &path)?;
-    question.body = Some(Body {
+    let mut request =
+        request::to(&api::import::SUBMIT).with(&format!("id={id}&{query}&before={before}"));
+    request.body = Some(Body {
         content_type: NDJSON,
         bytes,
     });
-    client.execute(&question)?.json()
+    client.execute(&request)?.json()
 }

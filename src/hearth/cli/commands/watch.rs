@@ -3,17 +3,14 @@
 use std::time::Duration;
 
 use clap::Args;
+use hearth_rest::handlers as api;
 use serde_json::Value;
-use ureq::http::Method;
 
 use crate::cli::Failure;
 use crate::cli::client::{ApiRequest, Client};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::{Column, Output};
-use crate::cli::request::encoded;
-use crate::cli::verb::{Target, get};
-
-pub(crate) const CHANGES_TARGET: Target = get("/changes").own();
+use crate::cli::request::{self, encoded};
 
 /// The long-poll timeout, in seconds.
 const LONG_POLL_SECONDS: u64 = 20;
@@ -49,22 +46,21 @@ impl Watch {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let client = self.connection.client()?;
         let types = encoded(self.types.as_deref().unwrap_or_default());
-        let base = CHANGES_TARGET.base.path();
-        let path = format!("{base}{}?types={types}", CHANGES_TARGET.path);
+        let request = request::to(&api::feed::READ).with(&format!("types={types}"));
         let print = |event: &Value| self.output.line(event, COLUMNS);
         follow(
             &client,
-            &path,
+            &request,
             self.after.clone().unwrap_or_default(),
             print,
         )
     }
 }
 
-/// Long-polls the feed at `path` from the position `after` on, and retries while no node responds.
+/// Long-polls a feed from the position `after` on, and retries while no node responds.
 pub(crate) fn follow(
     client: &Client,
-    path: &str,
+    request: &ApiRequest,
     mut after: String,
     print: impl Fn(&Value) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
@@ -73,7 +69,6 @@ pub(crate) fn follow(
         // The first request does not wait, so it returns a position immediately and no event is
         // missed.
         let wait = if has_begun { LONG_POLL_SECONDS } else { 0 };
-        let request = ApiRequest::new(Method::GET, path.to_owned());
         let request = request.with(&format!("after={}&wait={wait}", encoded(&after)));
         let response =
             match client.send(&request.with_extra_time(Duration::from_secs(LONG_POLL_SECONDS))) {

@@ -1,55 +1,60 @@
 //! `hearth room affiliation`: a room's owners, admins, members and outcasts.
 
 use clap::ArgMatches;
+use hearth_rest::handlers as api;
 use serde_json::json;
 
 use crate::cli::Failure;
-use crate::cli::request::{build_request, path, text, texts};
+use crate::cli::request::{self, text, texts};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Verb, delete, get, post, put, verb};
+use crate::cli::verb::{Override, Verb, verb};
 
-const ALL: &str = "/chatrooms/{roomName}/{affiliation}";
-const ONE: &str = "/chatrooms/{roomName}/{affiliation}/{jid}";
-const GROUP: &str = "/chatrooms/{roomName}/{affiliation}/group/{groupname}";
+const AFFILIATION: Override = ("{affiliation}", |arg| {
+    arg.value_name("LIST")
+        .value_parser(["owners", "admins", "members", "outcasts"])
+});
 
-pub(crate) const LIST: Verb = verb(
+pub(crate) static LIST: Verb = verb(
     "affiliation list",
     "List the JIDs with an affiliation",
-    get(ALL),
+    &api::affiliations::LIST,
 )
+.overrides(&[AFFILIATION])
 .columns(&[("JID", "")]);
 
-pub(crate) const SET: Verb = verb(
+pub(crate) static SET: Verb = verb(
     "affiliation set",
     "Replace the list of JIDs with an affiliation",
-    put(ALL),
+    &api::affiliations::REPLACE,
 )
-.named(&["members"])
-.only(&["members"])
+.overrides(&[AFFILIATION])
+.named(&["/members"])
+.only(&[])
 .run(set);
 
-pub(crate) const ADD: Verb = verb(
+pub(crate) static ADD: Verb = verb(
     "affiliation add",
     "Grant an affiliation to users or groups",
-    post(ONE),
+    &api::affiliations::ADD_ONE,
 )
-.also(&[post(ALL), post(GROUP)])
+.overrides(&[AFFILIATION])
+.also(&[&api::affiliations::ADD, &api::affiliations::ADD_GROUP])
 .for_each();
 
-pub(crate) const REMOVE: Verb = verb(
+pub(crate) static REMOVE: Verb = verb(
     "affiliation remove",
     "Revoke an affiliation from users or groups",
-    delete(ONE),
+    &api::affiliations::REMOVE_ONE,
 )
-.also(&[delete(GROUP)])
+.overrides(&[AFFILIATION])
+.also(&[&api::affiliations::REMOVE_GROUP])
 .for_each();
 
 /// The list in the body must have the same name as the affiliation in the path.
 fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let list = text(matches, "{affiliation}").unwrap_or_default();
-    let path = path(verb.target, |id| text(matches, id))?;
-    let jids = texts(matches, "members");
-    let request = build_request(verb.target, &path)?.json(&json!({ list.as_str(): jids }));
+    let body = json!({ list.as_str(): texts(matches, "/members") });
+    let request = request::from_args(verb.endpoint, matches, &[])?.json(&body);
     shell.client.execute(&request)?;
     shell.done(verb.name, &list);
     Ok(())

@@ -5,25 +5,33 @@
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
-use clap::{Arg, ArgAction, ArgMatches};
-use hearth_service::archive::compliance::{ReportWriter, STEP_MAX, SearchCriteria, SearchStep};
-use serde_json::json;
+use clap::{Arg, ArgMatches};
+use hearth_rest::handlers as api;
+use hearth_service::archive::compliance::{ReportWriter, STEP_MAX, SearchStep};
+use serde_json::{Value, json};
 
 use crate::cli::commands::backup::target::OutputFile;
 use crate::cli::progress::Ticker;
-use crate::cli::request::{build_request, path, text, texts};
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Target, Verb, post, verb};
+use crate::cli::verb::{Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
-const STEP: Target = post("/archive/search").own();
-
-pub(crate) const SEARCH: Verb = verb(
+pub(crate) static SEARCH: Verb = verb(
     "search",
     "Search the messages of all users and rooms, for compliance",
-    STEP,
+    &api::archive_search::SEARCH,
 )
-.also(&[post("/archive/export").own()])
+.also(&[&api::archive_search::EXPORT])
+.only(&["/criteria"])
+.overrides(&[
+    ("/criteria/start", |arg| arg.value_name("TIME")),
+    ("/criteria/end", |arg| arg.value_name("TIME")),
+    ("/criteria/text", |arg| arg.value_name("WORDS")),
+    ("/criteria/with", |arg| {
+        arg.requires("/criteria/participants")
+    }),
+])
 .more(arguments)
 .run(search);
 
@@ -31,31 +39,7 @@ fn arguments() -> Vec<Arg> {
     let one = |name: &'static str, value: &'static str, help: &'static str| {
         Arg::new(name).long(name).value_name(value).help(help)
     };
-    let many = |name, value, help| one(name, value, help).action(ArgAction::Append);
     vec![
-        one(
-            "start",
-            "TIME",
-            "The first day in UTC (2026-03-01), or an RFC 3339 time",
-        ),
-        one("end", "TIME", "The last day, or an RFC 3339 time"),
-        many(
-            "participant",
-            "USER|JID",
-            "Only messages from or to this user; repeat for any of several",
-        ),
-        many(
-            "with",
-            "USER|JID",
-            "Only messages between a participant and this user; repeatable",
-        )
-        .requires("participant"),
-        many("room", "ROOM", "Only messages in this room; repeatable"),
-        one(
-            "text",
-            "WORDS",
-            "Only messages with all of these words; understands quoted phrases, OR and a trailing *",
-        ),
         one(
             "format",
             "FORMAT",
@@ -70,15 +54,11 @@ fn arguments() -> Vec<Arg> {
     ]
 }
 
-fn search(shell: &CommandContext, _: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let criteria = SearchCriteria {
-        start: text(matches, "start"),
-        end: text(matches, "end"),
-        participants: texts(matches, "participant"),
-        with: texts(matches, "with"),
-        rooms: texts(matches, "room"),
-        text: text(matches, "text"),
-    };
+fn search(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let criteria = request::body(shell, verb, matches)?
+        .value
+        .remove("criteria");
+    let criteria = criteria.unwrap_or_else(|| json!({}));
     let (format, file) = (
         text(matches, "format"),
         text(matches, "file").filter(|file| file != "-"),
@@ -120,11 +100,11 @@ fn search(shell: &CommandContext, _: &Verb, matches: &ArgMatches) -> Result<(), 
 /// `is_terminal` says whether `write` shares the terminal with the progress line.
 fn for_each_step(
     shell: &CommandContext,
-    criteria: &SearchCriteria,
+    criteria: &Value,
     is_terminal: bool,
     mut write: impl FnMut(&SearchStep) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let request = build_request(STEP, &path(STEP, |_| None)?)?;
+    let request = request::to(&api::archive_search::SEARCH);
     let (mut after, mut found, mut ticker) = (None::<String>, 0, Ticker::new());
     loop {
         let body = json!({ "criteria": criteria, "after": after, "limit": STEP_MAX });

@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use clap::ArgMatches;
+use hearth_rest::bodies::audit::AuditVerification;
+use hearth_rest::handlers as api;
 use serde_json::Value;
 
 use super::Resource;
 use crate::cli::Failure;
-use crate::cli::request::{self, build_request, path};
+use crate::cli::arguments::{SINCE, UNTIL};
+use crate::cli::request::{self, fetch, parse};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Verb, get, verb};
+use crate::cli::verb::{Verb, verb};
 
-const LOG: &str = "/logs/security";
 /// How often `follow` polls for new entries.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of entries fetched per request.
@@ -34,39 +36,41 @@ const COLUMNS: &[(&str, &str)] = &[
 ];
 
 static VERBS: &[Verb] = &[
-    verb("list", "List entries, newest first", get(LOG)).columns(COLUMNS),
-    verb("follow", "Print new entries as they are written", get(LOG))
-        .columns(COLUMNS)
-        .run(follow),
+    verb("list", "List entries, newest first", &api::audit::LIST)
+        .overrides(&[SINCE, UNTIL])
+        .columns(COLUMNS),
+    verb(
+        "follow",
+        "Print new entries as they are written",
+        &api::audit::LIST,
+    )
+    .overrides(&[SINCE, UNTIL])
+    .columns(COLUMNS)
+    .run(follow),
     verb(
         "verify",
         "Verify the log's hash chain; the exit status is 1 if it was tampered with",
-        get("/audit/verification").own(),
+        &api::audit::VERIFICATION,
     )
+    .quiet("entries")
     .run(verify),
 ];
 
 fn verify(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let checked: Value = request::fetch(shell, verb, matches)?.json()?;
-    if checked["intact"] != true {
-        let reason = checked["error"].as_str().unwrap_or_default();
-        return Err(reason.to_owned().into());
+    let (checked, json): (AuditVerification, _) = parse(fetch(shell, verb, matches)?)?;
+    if !checked.intact {
+        return Err(checked.error.unwrap_or_default().into());
     }
-    if !shell.output.is_human_readable() {
-        return shell.output.record(checked.to_string().as_bytes());
-    }
-    let message = format!("the hash chain of {} entries is intact", checked["entries"]);
-    shell.output.copy(message.as_bytes())
+    let entries = checked.entries.unwrap_or_default();
+    let message = format!("the hash chain of {entries} entries is intact");
+    request::print(shell, verb, &json, &message)
 }
 
 /// Polls for new entries, and prints each once, in order.
 fn follow(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let fetch = |offset: usize, limit: usize| -> Result<Vec<Value>, Failure> {
-        let path = path(verb.target, |_| None)? + &format!("?offset={offset}&limit={limit}");
-        let page: Value = shell
-            .client
-            .execute(&build_request(verb.target, &path)?)?
-            .json()?;
+        let request = request::to(verb.endpoint).with(&format!("offset={offset}&limit={limit}"));
+        let page: Value = shell.client.execute(&request)?.json()?;
         Ok(page["logs"].as_array().cloned().unwrap_or_default())
     };
     let mut last = fetch(0, 1)?.first().map_or(0, id);

@@ -4,15 +4,17 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
-use serde_json::{Value, json};
+use hearth_rest::bodies::certificate::{CertificateNode, CertificateStatus, ClusterCertificate};
+use hearth_rest::handlers as api;
+use hearth_service::DateTime;
 use ureq::http::Uri;
 
 use super::Resource;
-use crate::cli::client::Address;
+use crate::cli::client::{Address, ApiResponse};
 use crate::cli::failure::Refusal;
-use crate::cli::request::{self, build_request, fetch, path, query};
+use crate::cli::request::{self, fetch, parse};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 use crate::cli::{Failure, Status, prompt, refusal};
 
 pub(crate) static CERTIFICATE: Resource = Resource {
@@ -26,20 +28,21 @@ static VERBS: &[Verb] = &[
     verb(
         "show",
         "Show the cluster certificate, and the nodes that do not use it",
-        get("/certificate").own(),
+        &api::certificate::GET,
     )
     .run(show),
     verb(
         "set",
         "Install a certificate; as a certbot or lego hook it needs no arguments",
-        put("/certificate").own(),
+        &api::certificate::SET,
     )
+    .without(&["/chain", "/key"])
     .more(arguments)
     .run(set),
     verb(
         "delete",
         "Delete the cluster certificate",
-        delete("/certificate").own(),
+        &api::certificate::DELETE,
     )
     .care(ConfirmPolicy::Ask)
     .run(remove),
@@ -69,7 +72,7 @@ fn arguments() -> Vec<Arg> {
 
 fn show(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let response = fetch(shell, verb, matches).map_err(explain_missing_route)?;
-    print(shell, &response.json()?)
+    print(shell, response)
 }
 
 fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
@@ -87,11 +90,17 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
         );
         return Err(refusal(Status::Usage, text));
     }
-    let body = json!({ "chain": read(&cert)?, "key": read(&key)? });
-    let path = path(verb.target, |_| None)? + &query(verb.target, matches)?;
-    let request = build_request(verb.target, &path)?.json(&body);
-    let response = shell.client.execute(&request);
-    print(shell, &response.map_err(explain_missing_route)?.json()?)?;
+    let mut body = request::body(shell, verb, matches)?.value;
+    body.insert("chain".to_owned(), read(&cert)?.into());
+    body.insert("key".to_owned(), read(&key)?.into());
+    let request = request::from_args(verb.endpoint, matches, &[])?.json(&body.into());
+    print(
+        shell,
+        shell
+            .client
+            .execute(&request)
+            .map_err(explain_missing_route)?,
+    )?;
     if shell.client.is_dry_run() {
         eprintln!("hearth: dry run: the certificate would be installed; nothing was changed");
     } else {
@@ -158,58 +167,57 @@ fn read(file: &Path) -> Result<String, Failure> {
     text.map_err(|_| format!("{} is not in PEM format", file.display()).into())
 }
 
-fn print(shell: &CommandContext, status: &Value) -> Result<(), Failure> {
-    let certificate = &status["certificate"];
-    if !certificate.is_null() {
-        for warning in warnings(status) {
-            eprintln!("hearth: warning: {warning}");
-        }
+fn print(shell: &CommandContext, response: ApiResponse) -> Result<(), Failure> {
+    let (CertificateStatus { certificate, nodes }, json) = parse(response)?;
+    for warning in certificate.iter().flat_map(|one| warnings(one, &nodes)) {
+        eprintln!("hearth: warning: {warning}");
     }
     if shell.output.is_quiet() {
-        let names = joined(&certificate["names"], "\n");
+        let names = certificate
+            .map(|one| one.names.join("\n"))
+            .unwrap_or_default();
         return match names.is_empty() {
             true => Ok(()),
             false => shell.output.copy(names.as_bytes()),
         };
     }
     if !shell.output.is_human_readable() {
-        return shell.output.record(status.to_string().as_bytes());
+        return shell.output.record(json.as_bytes());
     }
-    if certificate.is_null() {
+    let Some(certificate) = certificate else {
         let text = "No cluster certificate is installed.";
         return shell.output.copy(text.as_bytes());
-    }
+    };
+    let stamp = |time: Option<DateTime>| time.map(|time| time.0.to_stamp()).unwrap_or_default();
     let installed = match shell.client.is_dry_run() {
         true => "no (dry run)".to_owned(),
-        false => string(&certificate["installed"]),
+        false => certificate.installed.0.to_stamp(),
     };
-    let chain = match certificate["chainLength"].as_u64().unwrap_or_default() {
+    let chain = match certificate.chain_length {
         1 => "1 certificate".to_owned(),
         length => format!("{length} certificates"),
     };
     let rows = [
-        ("names", joined(&certificate["names"], ", ")),
-        ("issuer", string(&certificate["issuer"])),
+        ("names", certificate.names.join(", ")),
+        ("issuer", certificate.issuer.unwrap_or_default()),
         ("chain", chain),
-        ("valid from", string(&certificate["notBefore"])),
-        ("expires", string(&certificate["notAfter"])),
+        ("valid from", stamp(certificate.not_before)),
+        ("expires", stamp(certificate.not_after)),
         ("installed", installed),
-        ("SHA-256", string(&certificate["fingerprint"])),
+        ("SHA-256", certificate.fingerprint),
     ];
     let lines = rows.map(|(label, value)| format!("{label:<12}{value}"));
     shell.output.copy(lines.join("\n").as_bytes())
 }
 
 /// The certificate's own problems, and the nodes that may present another certificate.
-fn warnings(status: &Value) -> Vec<String> {
-    let problem = status["certificate"]["problem"].as_str();
-    let mut warnings: Vec<String> = problem.map(str::to_owned).into_iter().collect();
-    let defects = status["certificate"]["warnings"].as_array();
-    warnings.extend(defects.into_iter().flatten().map(string));
-    for node in status["nodes"].as_array().into_iter().flatten() {
-        let name = format!("node {} ({})", node["id"], string(&node["name"]));
-        let keys = joined(&node["overriddenBy"], " and ");
-        if node["reachable"] != true {
+fn warnings(certificate: &ClusterCertificate, nodes: &[CertificateNode]) -> Vec<String> {
+    let mut warnings = Vec::from_iter(certificate.problem.clone());
+    warnings.extend_from_slice(&certificate.warnings);
+    for node in nodes {
+        let name = format!("node {} ({})", node.id, node.name);
+        let keys = node.overridden_by.join(" and ");
+        if !node.reachable {
             warnings.push(format!(
                 "{name} does not respond, so it is unknown whether it uses this certificate"
             ));
@@ -224,15 +232,6 @@ fn warnings(status: &Value) -> Vec<String> {
         }
     }
     warnings
-}
-
-fn string(value: &Value) -> String {
-    value.as_str().unwrap_or_default().to_owned()
-}
-
-fn joined(list: &Value, separator: &str) -> String {
-    let items: Vec<String> = list.as_array().into_iter().flatten().map(string).collect();
-    items.join(separator)
 }
 
 #[cfg(test)]

@@ -1,13 +1,15 @@
 //! `hearth cluster`: cluster status and node operations.
 
 use clap::ArgMatches;
-use serde_json::Value;
+use hearth_rest::bodies::cluster::{Compaction, LeadershipTransfer, NotificationTest};
+use hearth_rest::handlers as api;
 
 use super::{Resource, drain, integrity, next, node_table, report, status};
-use crate::cli::output::{Column, text};
-use crate::cli::request;
+use crate::cli::arguments::{SINCE, UNTIL};
+use crate::cli::output::{Column, sanitize};
+use crate::cli::request::{self, fetch, parse, print_rows};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static CLUSTER: Resource = Resource {
@@ -17,31 +19,32 @@ pub(crate) static CLUSTER: Resource = Resource {
     verbs: VERBS,
 };
 
-pub(crate) const OVERVIEW: Target = get("/cluster").own();
-
 static VERBS: &[Verb] = &[
     verb(
         "status",
         "Run the health checks and show each node; the exit status is 7 for anything worse than a warning",
-        OVERVIEW,
+        &api::cluster::OVERVIEW,
     )
-    .also(&[get("/clustering/status")])
+    .overrides(&[CHECKSUM])
+    .also(&[&api::nodes::STATUS])
     .columns(NODES)
     .more(status::arguments)
     .run(status::run),
     verb(
         "workers",
         "List the background tasks of all nodes, with their last run and last error",
-        OVERVIEW,
+        &api::cluster::OVERVIEW,
     )
+    .overrides(&[CHECKSUM])
     .columns(status::WORKER_COLUMNS)
     .run(status::workers),
     super::history::VERB,
     verb(
         "incidents",
         "List current and past incidents, oldest first",
-        get("/cluster/incidents").own(),
+        &api::incidents::LIST,
     )
+    .overrides(&[SINCE, UNTIL])
     .columns(&[
         ("ID", "id"),
         ("SEVERITY", "severity"),
@@ -52,27 +55,29 @@ static VERBS: &[Verb] = &[
     verb(
         "nodes",
         "Show the members in order of seniority",
-        get("/cluster/nodes").own(),
+        &api::cluster::NODES,
     )
-    .also(&[get("/clustering/nodes"), get("/clustering/nodes/{nodeId}")])
+    .overrides(&[CHECKSUM])
+    .also(&[&api::nodes::LIST, &api::nodes::GET])
     .columns(NODES)
     .run(node_table::run),
     verb(
         "next",
         "Show which node can be restarted next without downtime",
-        OVERVIEW,
+        &api::cluster::OVERVIEW,
     )
+    .overrides(&[CHECKSUM])
     .columns(next::COLUMNS)
     .more(next::arguments)
     .run(next::run),
     verb(
         "report",
         "Collect status, configuration, metrics and warnings from all nodes into an archive for a bug report; secrets are masked",
-        report::DIAGNOSTICS,
+        &api::diagnostics::READ,
     )
     .more(report::arguments)
     .run(report::run),
-    verb("test-notification", "Send a test notification to the recipients that the node has in its configuration", post("/cluster/notifications/test").own())
+    verb("test-notification", "Send a test notification to the recipients that the node has in its configuration", &api::cluster::TEST_NOTIFICATIONS)
     .columns(&[("RECIPIENT", "recipient"), ("ERROR", "error")])
     .run(test_notification),
     super::silences::ADD,
@@ -81,39 +86,44 @@ static VERBS: &[Verb] = &[
     verb(
         "transfer",
         "Transfer leadership to another voter, which keeps it until it fails, restarts or is drained",
-        post("/cluster/transfer").own(),
+        &api::cluster::TRANSFER,
     )
+    .node("?to")
+    .overrides(&[("?to", |arg| arg.alias("to"))])
     .run(transfer),
     drain::DRAIN,
     drain::UNDRAIN,
-    verb("compact", "Remove expired, deleted and erased data from the disks of all nodes now", post("/cluster/compact").own()).run(compact),
+    verb("compact", "Remove expired, deleted and erased data from the disks of all nodes now", &api::cluster::COMPACT).run(compact),
     integrity::SCRUB,
     integrity::LOSSES,
     integrity::ACCEPT_LOSS,
     verb(
         "retention",
         "Show the limits of the message archive, and any that await confirmation",
-        get("/cluster/retention").own(),
+        &api::cluster::RETENTION,
     ),
     verb(
         "discard-unarchived",
         "Delete the unarchived messages that releases before 0.5 have kept",
-        post("/cluster/retention/discard").own(),
+        &api::cluster::DISCARD_UNARCHIVED,
     )
     .care(ConfirmPolicy::Ask),
     verb(
         "confirm-retention",
         "Apply shorter archive limits after a restore or a recovery, and delete the messages beyond them",
-        post("/cluster/retention/confirmation").own(),
+        &api::cluster::CONFIRM_RETENTION,
     )
     .care(ConfirmPolicy::Ask),
     verb(
         "remove",
         "Remove a node from the cluster permanently; move its data directory away afterwards",
-        delete("/cluster/nodes/{id}").own(),
+        &api::cluster::REMOVE,
     )
+    .node("{id}")
     .care(ConfirmPolicy::AskOnTerminal),
 ];
+
+const CHECKSUM: Override = ("?checksum", |arg| arg.help("Compare state checksums"));
 
 const NODES: &[Column] = &[
     ("ID", "id"),
@@ -131,11 +141,12 @@ const NODES: &[Column] = &[
     ("NAME", "name"),
 ];
 
-/// The name in an object about a node. An older release sends only the id, in the field `id`.
-pub(super) fn node_name(node: &Value, id: &str) -> String {
-    node["name"]
-        .as_str()
-        .map_or_else(|| format!("node {}", node[id]), str::to_owned)
+/// An older release sends no name.
+pub(super) fn node_name(name: &str, id: u64) -> String {
+    match name {
+        "" => format!("node {id}"),
+        name => sanitize(name),
+    }
 }
 
 fn test_notification(
@@ -143,14 +154,9 @@ fn test_notification(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(), Failure> {
-    let response: Value = request::fetch(shell, verb, matches)?.json()?;
-    match shell.output.is_human_readable() {
-        true => shell
-            .output
-            .list(response["recipients"].to_string().as_bytes(), verb.columns)?,
-        false => shell.output.record(response.to_string().as_bytes())?,
-    }
-    match response["delivered"] == true {
+    let (test, json): (NotificationTest, _) = parse(fetch(shell, verb, matches)?)?;
+    print_rows(shell, verb, &json, &test.recipients)?;
+    match test.delivered {
         true => Ok(()),
         false => Err(refusal(
             Status::Unhealthy,
@@ -160,30 +166,23 @@ fn test_notification(
 }
 
 fn transfer(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let response = request::fetch(shell, verb, matches)?;
-    if !shell.output.is_human_readable() {
-        return shell.output.record(response.reader());
-    }
-    let response: Value = response.json()?;
-    let message = format!("{} is the leader", node_name(&response, "leader"));
-    shell.output.copy(message.as_bytes())
+    let describe =
+        |new: &LeadershipTransfer| format!("{} is the leader", node_name(&new.name, new.leader));
+    request::report(shell, verb, matches, describe).map(drop)
 }
 
 fn compact(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut response: Value = request::fetch(shell, verb, matches)?.json()?;
-    while response["finished"] == false {
-        let query = format!("?index={}", response["index"]);
-        response = request::fetch_with_query(shell, verb, &query)?.json()?;
-    }
-    if !shell.output.is_human_readable() {
-        return shell.output.record(response.to_string().as_bytes());
+    let (mut progress, mut json): (Compaction, _) = parse(fetch(shell, verb, matches)?)?;
+    while !progress.finished {
+        let request = request::to(verb.endpoint).with(&format!("index={}", progress.index));
+        (progress, json) = parse(shell.client.execute(&request)?)?;
     }
     let mut lines = vec!["all nodes are compacted".to_owned()];
-    for one in response["setAside"].as_array().into_iter().flatten() {
-        let (node, path) = (node_name(one, "node"), text("", &one["path"]));
+    for one in progress.set_aside {
+        let (node, path) = (node_name(&one.name, one.node), sanitize(&one.path));
         lines.push(format!(
             "{node} has set aside {path}, which may still hold deleted data"
         ));
     }
-    shell.output.copy(lines.join("\n").as_bytes())
+    request::print(shell, verb, &json, &lines.join("\n"))
 }

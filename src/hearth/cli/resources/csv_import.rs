@@ -9,28 +9,33 @@ use clap::{Arg, ArgMatches, value_parser};
 use encoding_rs::Encoding;
 use hearth_base::clock::Timestamp;
 use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
+use hearth_rest::handlers as api;
 use hearth_service::csv_import::CsvImportSummary;
 
-use crate::cli::Failure;
-use crate::cli::arguments::query_id;
 use crate::cli::client::{ApiRequest, Body};
 use crate::cli::confirmation::confirm;
-use crate::cli::prompt;
-use crate::cli::request::{build_request, path, query, text};
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Override, Verb, verb};
+use crate::cli::{Failure, prompt};
 
 const FILE: &str = "list";
 const PASSWORDS: &str = "passwords";
 
-pub(crate) const IMPORT: Verb = verb(
+pub(crate) static IMPORT: Verb = verb(
     "import",
     "Create and update users from a CSV file, after a preview",
-    post("/users").own(),
+    &api::csv_import::IMPORT,
 )
+.overrides(&[MAX_REMOVALS])
 .care(ConfirmPolicy::Ask)
 .more(arguments)
 .run(import);
+
+pub(super) const MAX_REMOVALS: Override = ("?most", |arg| {
+    let help = "The maximum number of users to lock or delete [default: a tenth of all users, but at least 5]";
+    arg.long("max-removals").alias("most").help(help)
+});
 
 fn arguments() -> Vec<Arg> {
     let file = |id| {
@@ -52,8 +57,7 @@ fn import(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     let file = matches.get_one::<PathBuf>(FILE).ok_or("FILE is required")?;
     let mut users = read(shell, matches, file, &prompt::read(file)?)?.users;
     let generated = GeneratedPasswords::fill(&mut users)?;
-    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
-    request.path += &query(verb.target, matches)?;
+    let mut request = request::from_args(verb.endpoint, matches, &[])?;
     request.body = Some(Body {
         content_type: "text/csv",
         bytes: CsvUserList::write(&users),
@@ -98,7 +102,7 @@ fn show(shell: &CommandContext, report: &CsvImportSummary) -> Result<(), Failure
 
 /// The value of `--encoding`.
 pub(crate) fn encoding(matches: &ArgMatches) -> Result<Option<&'static Encoding>, Failure> {
-    let label = text(matches, &query_id("encoding"));
+    let label = text(matches, "?encoding");
     Ok(label.as_deref().map(encoding_for_label).transpose()?)
 }
 

@@ -1,16 +1,16 @@
 //! `hearth directory`: checks and syncs the LDAP directory.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Arg, ArgMatches, value_parser};
-use serde_json::{Value, json};
+use clap::ArgMatches;
+use hearth_rest::bodies::directory::DirectoryCheck;
+use hearth_rest::handlers as api;
 
 use super::Resource;
 use crate::cli::output::Column;
-use crate::cli::request::{build_request, path, query, text};
+use crate::cli::request::{self, fetch, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Verb, post, verb};
+use crate::cli::verb::{JsonObject, Verb, verb};
 use crate::cli::{Failure, Status, prompt, refusal};
 
 pub(crate) static DIRECTORY: Resource = Resource {
@@ -24,16 +24,28 @@ static VERBS: &[Verb] = &[
     verb(
         "check",
         "Test the LDAP settings step by step and report problems",
-        post("/directory/check").own(),
+        &api::directory::CHECK,
     )
-    .more(arguments)
+    .overrides(&[
+        (LOGIN, |arg| {
+            arg.long("login")
+                .value_name("USER")
+                .help("Also test a login as this user")
+        }),
+        (PASSWORD, |arg| {
+            arg.long("login-password-file").requires(LOGIN)
+        }),
+    ])
+    .prepare(prompt_for_password)
+    .extra_time(SYNC_TIMEOUT)
     .run(check),
     verb(
         "sync",
         "Sync users and groups now instead of waiting for the next periodic sync",
-        post("/directory/renewal").own(),
+        &api::directory::SYNC,
     )
     .aliases(&["renew"])
+    .extra_time(SYNC_TIMEOUT)
     .run(sync),
 ];
 
@@ -47,70 +59,46 @@ const LABELS: &[Column] = &[
     ("skipped", "leftOut"),
 ];
 
-const LOGIN: &str = "login";
-const PASSWORD_FILE: &str = "login-password-file";
+const LOGIN: &str = "/username";
+const PASSWORD: &str = "/password";
 /// Extra time for the response, enough to sync 100,000 users.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(600);
 
-fn arguments() -> Vec<Arg> {
-    vec![
-        Arg::new(LOGIN)
-            .long(LOGIN)
-            .value_name("USER")
-            .help("Also test a login as this user"),
-        Arg::new(PASSWORD_FILE)
-            .long(PASSWORD_FILE)
-            .value_name("FILE")
-            .requires(LOGIN)
-            .value_parser(value_parser!(PathBuf))
-            .help("File with that user's password; - for standard input [default: prompt]"),
-    ]
+fn prompt_for_password(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    if let Some(username) = text(matches, LOGIN)
+        && !matches.contains_id(PASSWORD)
+    {
+        let password = prompt::password(&format!("Password for {username}:"))?;
+        body.insert("password".to_owned(), password.into());
+    }
+    Ok(())
 }
 
 fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let request =
-        build_request(verb.target, &path(verb.target, |_| None)?)?.with_extra_time(SYNC_TIMEOUT);
-    let mut login = Value::Null;
-    if let Some(username) = text(matches, LOGIN) {
-        let password = match matches.get_one::<PathBuf>(PASSWORD_FILE) {
-            Some(file) => prompt::password_from_file(file)?,
-            None => prompt::password(&format!("Password for {username}:"))?,
-        };
-        login = json!({ "username": username, "password": password });
-    }
-    let request = request.json(&login);
-    print_check(shell, &shell.client.execute(&request)?.json()?)
+    let report = request::report(shell, verb, matches, |report: &DirectoryCheck| {
+        let steps = report.check.steps.iter();
+        steps
+            .map(|one| step_line(one.good, &one.step, &one.says))
+            .collect()
+    })?;
+    check_status(report.good)
 }
 
-/// Prints the steps of a check, and fails unless all have succeeded.
-pub(super) fn print_check(shell: &CommandContext, report: &Value) -> Result<(), Failure> {
-    match shell.output.is_human_readable() {
-        true => shell
-            .output
-            .copy(format_steps(&report["steps"]).as_bytes())?,
-        false => shell.output.record(report.to_string().as_bytes())?,
-    }
-    match report["good"] == true {
+/// The failure has no text, because the printed steps explain it.
+pub(super) fn check_status(has_passed: bool) -> Result<(), Failure> {
+    match has_passed {
         true => Ok(()),
-        // The printed steps already explain the failure.
         false => Err(refusal(Status::Unhealthy, "")),
     }
 }
 
-fn format_steps(steps: &Value) -> String {
-    let steps = steps.as_array().map(Vec::as_slice).unwrap_or_default();
-    let line = |step: &Value| {
-        let text = |name: &str| step[name].as_str().unwrap_or_default().to_owned();
-        let verdict = if step["good"] == true { "ok" } else { "FAIL" };
-        format!("{verdict:<5}{:<12}{}\n", text("step"), text("says"))
-    };
-    steps.iter().map(line).collect()
+pub(super) fn step_line(has_passed: bool, step: &str, finding: &str) -> String {
+    let verdict = if has_passed { "ok" } else { "FAIL" };
+    format!("{verdict:<5}{step:<12}{finding}\n")
 }
 
 fn sync(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let path = path(verb.target, |_| None)? + &query(verb.target, matches)?;
-    let request = build_request(verb.target, &path)?.with_extra_time(SYNC_TIMEOUT);
-    let response = shell.client.execute(&request)?;
+    let response = fetch(shell, verb, matches)?;
     match shell.output.is_human_readable() {
         true => shell.output.labelled_record(response.reader(), LABELS),
         false => shell.output.record(response.reader()),

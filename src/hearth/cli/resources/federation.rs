@@ -1,19 +1,14 @@
 //! `hearth federation`: the rules for other servers, the links to them, and a connection test.
 
-use clap::{Arg, ArgAction, ArgMatches};
-use hearth_service::federation::POLICIES;
-use serde_json::Value;
+use clap::ArgMatches;
+use hearth_rest::bodies::federation::{FederationCheck, FederationCheckStep};
+use hearth_rest::handlers as api;
 
 use super::Resource;
-use crate::cli::request::{send_json, string_fields, text};
+use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, post, put, verb};
-use crate::cli::{Failure, Status, output, refusal};
-
-const RULE: &str = "/federation/domains/{domain}";
-const DOMAIN: &str = "domain";
-const POLICY: &str = "policy";
-const DIALBACK: &str = "dialback";
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
+use crate::cli::{Failure, Status, refusal, request};
 
 pub(crate) static FEDERATION: Resource = Resource {
     name: "federation",
@@ -26,14 +21,14 @@ static VERBS: &[Verb] = &[
     verb(
         "check",
         "Connect to another server step by step, and report the step that fails",
-        post("/federation/checks").own(),
+        &api::federation::CHECK,
     )
-    .named(&[DOMAIN])
+    .named(&["/domain"])
     .run(check),
     verb(
         "links",
         "List the links to other servers, with their queues and last errors",
-        get("/federation/links").own(),
+        &api::federation::LIST_LINKS,
     )
     .columns(&[
         ("DOMAIN", "domain"),
@@ -47,62 +42,36 @@ static VERBS: &[Verb] = &[
     verb(
         "domain list",
         "List the rules",
-        get("/federation/domains").own(),
+        &api::federation::LIST_RULES,
     )
     .columns(&[
         ("DOMAIN", "domain"),
         ("POLICY", "policy"),
         ("DIALBACK", "dialback"),
     ]),
-    verb("domain show", "Show the rule for a domain", get(RULE).own()),
+    verb(
+        "domain show",
+        "Show the rule for a domain",
+        &api::federation::GET_RULE,
+    ),
     verb(
         "domain set",
         "Create or replace the rule for a domain and its subdomains",
-        put(RULE).own(),
+        &api::federation::SET_RULE,
     )
-    .more(rule_arguments)
-    .run(set_rule),
+    .overrides(&[("/policy", |arg| arg.required(true))]),
     verb(
         "domain delete",
         "Delete the rules for domains",
-        delete(RULE).own(),
+        &api::federation::DELETE_RULE,
     )
     .for_each()
     .care(ConfirmPolicy::Ask),
 ];
 
-fn rule_arguments() -> Vec<Arg> {
-    vec![
-        Arg::new(POLICY)
-            .long(POLICY)
-            .value_name("POLICY")
-            .required(true)
-            .value_parser(POLICIES.map(|(name, _)| name))
-            .help("What can be exchanged: everything, nothing, or only push notifications"),
-        Arg::new(DIALBACK)
-            .long(DIALBACK)
-            .action(ArgAction::SetTrue)
-            .help("Accept the server without a valid certificate, by dialback (XEP-0220)"),
-    ]
-}
-
-fn set_rule(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut body = string_fields(matches, &[POLICY]);
-    body.insert(DIALBACK.to_owned(), matches.get_flag(DIALBACK).into());
-    send_json(shell, verb, matches, body)?;
-    shell.done(verb.name, &text(matches, "{domain}").unwrap_or_default());
-    Ok(())
-}
-
 /// The usual timeout of a request is more than twice what a check can take.
 fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let body = string_fields(matches, &[DOMAIN]);
-    let report: Value = send_json(shell, verb, matches, body)?.json()?;
-    match shell.output.is_human_readable() {
-        true => shell.output.copy(format_steps(&report).as_bytes())?,
-        false => shell.output.record(report.to_string().as_bytes())?,
-    }
-    match report["ok"] == true {
+    match request::report(shell, verb, matches, format_steps)?.ok {
         true => Ok(()),
         // The printed steps already explain the failure.
         false => Err(refusal(Status::Failed, "")),
@@ -110,12 +79,11 @@ fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
 }
 
 /// A message can quote the other server, so its control characters are escaped.
-fn format_steps(report: &Value) -> String {
-    let line = |step: &Value| {
-        let [name, message] = ["step", "message"].map(|key| output::text(key, &step[key]));
-        let verdict = if step["ok"] == true { "ok" } else { "FAIL" };
+fn format_steps(report: &FederationCheck) -> String {
+    let line = |step: &FederationCheckStep| {
+        let (name, message) = (sanitize(&step.step), sanitize(&step.message));
+        let verdict = if step.ok { "ok" } else { "FAIL" };
         format!("{verdict:<5}{name:<16}{message}")
     };
-    let steps = report["steps"].as_array().into_iter().flatten();
-    steps.map(line).collect::<Vec<_>>().join("\n")
+    report.steps.iter().map(line).collect::<Vec<_>>().join("\n")
 }

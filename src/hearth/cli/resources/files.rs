@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 
 use clap::{Arg, ArgMatches, value_parser};
+use hearth_rest::bodies::chat::FileLink;
+use hearth_rest::handlers as api;
 
 use super::Resource;
-use crate::cli::arguments::query_id;
 use crate::cli::client::Body;
-use crate::cli::request::{build_request, encoded, path, query_without, text};
+use crate::cli::request::{self, encoded, parse, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 use crate::cli::{Failure, prompt};
 
 const PATH: &str = "path";
@@ -34,7 +35,7 @@ pub(crate) static FILES: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List files, newest first", get("/files").own()).columns(&[
+    verb("list", "List files, newest first", &api::files::LIST).columns(&[
         ("FILE", "id"),
         ("USER", "username"),
         ("NAME", "name"),
@@ -45,17 +46,14 @@ static VERBS: &[Verb] = &[
     verb(
         "upload",
         "Upload a file, and print its URL",
-        post("/files").own(),
+        &api::files::UPLOAD,
     )
     .more(|| vec![path_argument()])
+    .quiet("url")
     .run(upload),
-    verb(
-        "delete",
-        "Delete files by id",
-        delete("/files/{file}").own(),
-    )
-    .for_each()
-    .care(ConfirmPolicy::Ask),
+    verb("delete", "Delete files by id", &api::files::REMOVE)
+        .for_each()
+        .care(ConfirmPolicy::Ask),
 ];
 
 fn path_argument() -> Arg {
@@ -76,24 +74,17 @@ fn upload(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
             .to_string_lossy()
             .into_owned()
     };
-    let name = text(matches, &query_id("name")).unwrap_or_else(own_name);
+    let name = text(matches, "?name").unwrap_or_else(own_name);
     let extension = name.rsplit('.').next().unwrap_or_default();
     let known = MEDIA_TYPES
         .iter()
         .find(|(known, _)| known.eq_ignore_ascii_case(extension));
-    let path = path(verb.target, |_| None)? + &query_without(verb.target, matches, &["name"])?;
-    let mut request = build_request(verb.target, &path)?.with(&format!("name={}", encoded(&name)));
+    let mut request = request::from_args(verb.endpoint, matches, &["?name"])?
+        .with(&format!("name={}", encoded(&name)));
     request.body = Some(Body {
         content_type: known.map_or("application/octet-stream", |(_, media_type)| media_type),
         bytes: prompt::read(file)?,
     });
-    let response: serde_json::Value = shell.client.execute(&request)?.json()?;
-    match shell.output.is_human_readable() {
-        true => shell
-            .output
-            .copy(response["url"].as_str().unwrap_or_default().as_bytes()),
-        false => shell
-            .output
-            .record_or_field(response.to_string().as_bytes(), "url"),
-    }
+    let (FileLink { url }, json) = parse(shell.client.execute(&request)?)?;
+    request::print(shell, verb, &json, &url)
 }

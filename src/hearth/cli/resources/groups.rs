@@ -1,11 +1,12 @@
 //! `hearth group`: groups of users.
 
-use super::Resource;
-use crate::cli::request::current;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
+use clap::ArgMatches;
+use hearth_rest::handlers as api;
 
-const GROUP: &str = "/groups/{groupName}";
-const MEMBER: &str = "/users/{username}/groups/{groupName}";
+use super::Resource;
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{BodySource, ConfirmPolicy, CurrentEntity, Verb, verb};
+use crate::cli::{Failure, request};
 
 pub(crate) static GROUPS: Resource = Resource {
     name: "group",
@@ -15,40 +16,53 @@ pub(crate) static GROUPS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List groups", get("/groups").own())
-        .also(&[get("/groups")])
+    verb("list", "List groups", &api::shared_groups::LIST)
+        .also(&[&api::groups::LIST])
         .columns(&[
             ("GROUP", "name"),
             ("SHARED", "shared"),
             ("DESCRIPTION", "description"),
         ]),
-    verb("show", "Show a group with its members", get(GROUP).own()).also(&[get(GROUP)]),
-    verb("create", "Create a group", post("/groups").own())
-        .also(&[post("/groups")])
-        .named(&["name"]),
-    verb("edit", "Change a group", put(GROUP).own())
-        .also(&[put(GROUP)])
+    verb(
+        "show",
+        "Show a group with its members",
+        &api::shared_groups::GET,
+    )
+    .also(&[&api::groups::GET]),
+    verb("create", "Create a group", &api::shared_groups::CREATE)
+        .also(&[&api::groups::CREATE])
+        .named(&["/name"]),
+    verb("edit", "Change a group", &api::shared_groups::UPDATE)
+        .also(&[&api::groups::UPDATE])
         .only(&[
-            "description",
-            "admins",
-            "members",
-            "shared",
-            "displayName",
-            "sharedWithEverybody",
-            "sharedWithGroups",
+            "/description",
+            "/admins",
+            "/members",
+            "/shared",
+            "/displayName",
+            "/sharedWithEverybody",
+            "/sharedWithGroups",
         ])
         .form(BodySource::Changed(current)),
     verb(
         "delete",
         "Delete groups; their members' accounts are kept",
-        delete(GROUP),
+        &api::groups::DELETE,
     )
     .for_each()
     .care(ConfirmPolicy::Ask),
-    verb("add", "Add users to a group", post(MEMBER))
+    verb("add", "Add users to a group", &api::groups::JOIN_ONE)
         .named(&["{groupName}", "{username}"])
         .for_each(),
-    verb("remove", "Remove users from a group", delete(MEMBER))
-        .named(&["{groupName}", "{username}"])
-        .for_each(),
+    verb(
+        "remove",
+        "Remove users from a group",
+        &api::groups::LEAVE_ONE,
+    )
+    .named(&["{groupName}", "{username}"])
+    .for_each(),
 ];
+
+fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
+    request::current(shell, matches, &api::shared_groups::GET)
+}

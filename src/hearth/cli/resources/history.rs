@@ -1,22 +1,25 @@
 //! `hearth cluster history`: summarises the metrics history of the nodes, or lists their events.
 
 use clap::{Arg, ArgAction, ArgMatches};
+use hearth_rest::bodies::history::ClusterHistory;
+use hearth_rest::handlers as api;
 use serde_json::{Value, json};
 
 use super::cluster::node_name;
+use crate::cli::arguments::{SINCE, UNTIL};
 use crate::cli::failure::Refusal;
-use crate::cli::output::{Column, text};
-use crate::cli::request;
+use crate::cli::output::{Column, sanitize};
+use crate::cli::request::{self, parse};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Verb, get, verb};
+use crate::cli::verb::{Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
-pub(super) const VERB: Verb = verb(
+pub(super) static VERB: Verb = verb(
     "history",
     "Summarise the metrics that each node has recorded in the last 30 days; --json prints every point",
-    get("/cluster/history").own(),
+    &api::history::GET,
 )
-.more(arguments)
+.node("?node").overrides(&[SINCE, UNTIL]).more(arguments)
 .run(run);
 
 const SERIES_COLUMNS: &[Column] = &[
@@ -46,10 +49,10 @@ fn arguments() -> Vec<Arg> {
 
 fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let response = request::fetch(shell, verb, matches).map_err(explain_missing_route)?;
-    let history: Value = response.json()?;
-    let nodes = items(&history["nodes"]);
-    let failed = nodes.iter().filter(|node| !node["error"].is_null());
-    let errors: Vec<String> = failed.map(|node| text("", &node["error"])).collect();
+    let (history, json): (ClusterHistory, _) = parse(response)?;
+    let nodes = &history.nodes;
+    let errors = nodes.iter().filter_map(|node| node.error.as_deref());
+    let errors: Vec<String> = errors.map(sanitize).collect();
     if !errors.is_empty() && errors.len() == nodes.len() {
         return Err(refusal(Status::Unavailable, errors.join("; ")));
     }
@@ -66,7 +69,7 @@ fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
         rows.dedup_by(|a, b| a["series"] == b["series"]);
         (rows, SERIES_COLUMNS)
     } else {
-        return shell.output.record(history.to_string().as_bytes());
+        return shell.output.record(json.as_bytes());
     };
     let rows = Value::Array(rows).to_string();
     shell.output.list(rows.as_bytes(), columns)
@@ -82,21 +85,17 @@ fn explain_missing_route(failure: Failure) -> Failure {
     }
 }
 
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map(Vec::as_slice).unwrap_or_default()
-}
-
 /// The events of all nodes, oldest first.
-fn events(history: &Value) -> Vec<Value> {
+fn events(history: &ClusterHistory) -> Vec<Value> {
     let mut rows: Vec<Value> = Vec::new();
-    for node in items(&history["nodes"]) {
-        rows.extend(items(&node["events"]).iter().map(|event| {
+    for node in &history.nodes {
+        rows.extend(node.events.iter().map(|event| {
             json!({
-                "eventDate": event["eventDate"],
-                "node": node["id"],
-            "nodeName": node_name(node, "id"),
-                "kind": event["kind"],
-                "text": event["text"],
+                "eventDate": event.event_date,
+                "node": node.id,
+                "nodeName": node_name(&node.name, node.id),
+                "kind": event.kind,
+                "text": event.text,
             })
         }));
     }
@@ -105,24 +104,22 @@ fn events(history: &Value) -> Vec<Value> {
 }
 
 /// One row for each series of each node.
-fn summaries(history: &Value) -> Vec<Value> {
-    let start = history["startDate"].as_i64().unwrap_or(0);
-    let step = history["stepSeconds"].as_i64().unwrap_or(0) * 1000;
+fn summaries(history: &ClusterHistory) -> Vec<Value> {
+    let (start, step) = (history.start_date, i64::from(history.step_seconds) * 1000);
     let mut rows: Vec<Value> = Vec::new();
-    for node in items(&history["nodes"]) {
-        for series in items(&node["series"]) {
-            let unit = series["unit"].as_str().unwrap_or_default();
-            let means = items(&series["mean"]).iter();
-            let means: Vec<f64> = means.filter_map(Value::as_f64).collect();
+    for node in &history.nodes {
+        for series in &node.series {
+            let unit = &series.unit;
+            let means: Vec<f64> = series.mean.iter().flatten().copied().collect();
             let mean = (!means.is_empty()).then(|| means.iter().sum::<f64>() / means.len() as f64);
             let peak = (0_i64..)
-                .zip(items(&series["max"]))
-                .filter_map(|(index, max)| Some((start + index * step, max.as_f64()?)))
+                .zip(&series.max)
+                .filter_map(|(index, max)| Some((start + index * step, (*max)?)))
                 .max_by(|a, b| a.1.total_cmp(&b.1));
             rows.push(json!({
-                "series": series["name"],
-                "node": node["id"],
-            "nodeName": node_name(node, "id"),
+                "series": series.name,
+                "node": node.id,
+                "nodeName": node_name(&node.name, node.id),
                 "last": means.last().map(|last| quantity(*last, unit)),
                 "mean": mean.map(|mean| quantity(mean, unit)),
                 "max": peak.map(|(_, max)| quantity(max, unit)),
@@ -145,6 +142,7 @@ fn quantity(value: f64, unit: &str) -> String {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
 
@@ -164,8 +162,9 @@ mod tests {
             "mean": [0.001, 0.003, null],
             "max": [0.002, 0.5, null],
         });
-        let nodes = json!([{ "id": 2, "series": [series] }]);
-        let history = json!({ "startDate": 60_000, "stepSeconds": 5, "nodes": nodes });
+        let nodes = json!([{ "id": 2, "series": [series], "events": [] }]);
+        let history =
+            json!({ "startDate": 60_000, "endDate": 75_000, "stepSeconds": 5, "nodes": nodes });
         let row = json!({
             "series": "fsync_time",
             "node": 2,
@@ -175,6 +174,6 @@ mod tests {
             "max": "500.00 ms",
             "maxDate": 65_000,
         });
-        assert_eq!(summaries(&history), [row]);
+        assert_eq!(summaries(&serde_json::from_value(history).unwrap()), [row]);
     }
 }

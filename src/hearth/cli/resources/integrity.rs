@@ -1,20 +1,21 @@
 //! `hearth cluster scrub`, `losses` and `accept-loss`.
 
 use clap::ArgMatches;
-use serde_json::Value;
+use hearth_rest::bodies::integrity::{Loss, Losses, Scrub};
+use hearth_rest::handlers as api;
 
-use super::cluster::node_name;
 use crate::cli::confirmation::confirm;
 use crate::cli::output::Column;
 use crate::cli::progress::Ticker;
+use crate::cli::request::{self, fetch, parse, print_rows};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, get, post, verb};
-use crate::cli::{Failure, Status, refusal, request};
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
+use crate::cli::{Failure, Status, refusal};
 
-pub(super) const SCRUB: Verb = verb(
+pub(super) static SCRUB: Verb = verb(
     "scrub",
     "Verify and repair the stored data of all nodes now; the exit status is 7 if damage remains",
-    post("/cluster/scrub").own(),
+    &api::integrity::SCRUB,
 )
 .columns(&[
     ("NAME", "name"),
@@ -23,18 +24,18 @@ pub(super) const SCRUB: Verb = verb(
 ])
 .run(scrub);
 
-pub(super) const LOSSES: Verb = verb(
+pub(super) static LOSSES: Verb = verb(
     "losses",
     "List the records that no node has",
-    get("/cluster/losses").own(),
+    &api::integrity::LOSSES,
 )
 .columns(LOSS_COLUMNS)
 .run(losses);
 
-pub(super) const ACCEPT_LOSS: Verb = verb(
+pub(super) static ACCEPT_LOSS: Verb = verb(
     "accept-loss",
     "Give up the records that no node has",
-    post("/cluster/losses").own(),
+    &api::integrity::ACCEPT,
 )
 .columns(LOSS_COLUMNS)
 .care(ConfirmPolicy::Ask)
@@ -47,30 +48,21 @@ const LOSS_COLUMNS: &[Column] = &[
     ("ACCEPTED", "accepted"),
 ];
 
-fn show(shell: &CommandContext, verb: &Verb, response: &Value, list: &str) -> Result<(), Failure> {
-    match shell.output.is_human_readable() {
-        true => shell
-            .output
-            .list(response[list].to_string().as_bytes(), verb.columns),
-        false => shell.output.record(response.to_string().as_bytes()),
-    }
-}
-
 fn scrub(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let mut ticker = Ticker::new();
-    let mut response: Value = request::fetch(shell, verb, matches)?.json()?;
-    while response["finished"] == false {
-        let nodes = response["nodes"].as_array().into_iter().flatten();
-        let progress =
-            nodes.map(|node| format!("{} {} %", node_name(node, "node"), node["percent"]));
+    let (mut scrub, mut json): (Scrub, _) = parse(fetch(shell, verb, matches)?)?;
+    while !scrub.finished {
+        let progress = scrub
+            .nodes
+            .iter()
+            .map(|node| format!("{} {} %", node.name, node.percent));
         ticker.show(|| format!("scrubbing: {}", Vec::from_iter(progress).join(", ")))?;
-        response =
-            request::fetch_with_query(shell, verb, &format!("?index={}", response["index"]))?
-                .json()?;
+        let request = request::to(verb.endpoint).with(&format!("index={}", scrub.index));
+        (scrub, json) = parse(shell.client.execute(&request)?)?;
     }
     drop(ticker);
-    let shown = show(shell, verb, &response, "nodes");
-    match response["intact"] == true {
+    let shown = print_rows(shell, verb, &json, &scrub.nodes);
+    match scrub.intact {
         true => shown,
         false => Err(refusal(
             Status::Unhealthy,
@@ -80,29 +72,14 @@ fn scrub(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
 }
 
 fn losses(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    show(
-        shell,
-        verb,
-        &request::fetch(shell, verb, matches)?.json()?,
-        "losses",
-    )
+    let (Losses { losses }, json) = parse(fetch(shell, verb, matches)?)?;
+    print_rows(shell, verb, &json, &losses)
 }
 
 fn accept(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let known: Value = request::fetch_with_query(shell, &LOSSES, "")?.json()?;
-    let open = known["losses"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter(|loss| loss["accepted"] == false);
-    let name = |loss: &Value| {
-        format!(
-            "{} {} to {}",
-            loss["table"].as_str().unwrap_or_default(),
-            loss["first"],
-            loss["last"]
-        )
-    };
+    let known: Losses = fetch(shell, &LOSSES, matches)?.json()?;
+    let open = known.losses.iter().filter(|loss| !loss.accepted);
+    let name = |loss: &Loss| format!("{} {} to {}", loss.table, loss.first, loss.last);
     let names = Vec::from_iter(open.map(name));
     if names.is_empty() && shell.output.is_human_readable() {
         return shell.output.copy(&b"there is no loss to accept"[..]);

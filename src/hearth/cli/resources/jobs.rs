@@ -7,22 +7,19 @@ use std::time::Duration;
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use hearth_migrate::csv_users::to_utf8;
 use hearth_migrate::json_lines::reject_array;
+use hearth_rest::bodies::jobs::{Job, JobState};
+use hearth_rest::handlers as api;
 use hearth_service::csv_import::Notices;
-use serde_json::{Map, Value};
 
 use super::{Resource, csv_import};
-use crate::cli::Failure;
 use crate::cli::client::Body;
 use crate::cli::output::Column;
 use crate::cli::progress::Ticker;
-use crate::cli::prompt;
-use crate::cli::request::{build_request, path, query};
+use crate::cli::request::{self, parse};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Target, Verb, delete, get, post, verb};
+use crate::cli::verb::{ConfirmPolicy, JsonObject, Verb, verb};
+use crate::cli::{Failure, prompt};
 
-const ALL: &str = "/jobs";
-const ONE: &str = "/jobs/{job}";
-const SHOW: Target = get(ONE).own();
 const FILE: &str = "lines";
 const DETACH: &str = "detach";
 /// The response fields specific to a CSV upload. Human-readable output prints them on standard
@@ -49,7 +46,7 @@ pub(crate) static JOBS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List the jobs", get(ALL).own()).columns(&[
+    verb("list", "List the jobs", &api::jobs::LIST).columns(&[
         ("JOB", "id"),
         ("STATE", "state"),
         ("TOTAL", "total"),
@@ -58,25 +55,27 @@ static VERBS: &[Verb] = &[
         ("AUTHOR", "by"),
         ("STARTED", "begun"),
     ]),
-    verb("show", "Show a job's progress", SHOW),
+    verb("show", "Show a job's progress", &api::jobs::GET),
     verb(
         "failures",
         "List a job's failed lines",
-        get("/jobs/{job}/failures").own(),
+        &api::jobs::FAILURES,
     )
     .columns(FAILURES),
     verb(
         "create",
         "Submit a file with one JSON request per line, or a CSV list of users",
-        post(ALL).own(),
+        &api::jobs::CREATE,
     )
+    .overrides(&[csv_import::MAX_REMOVALS])
     .more(arguments)
     .run(create),
     verb(
         "stop",
         "Stop a job, or delete a finished one",
-        delete(ONE).own(),
+        &api::jobs::STOP,
     )
+    .aliases(&["delete"])
     .care(ConfirmPolicy::AskOnTerminal),
 ];
 
@@ -103,28 +102,24 @@ fn arguments() -> Vec<Arg> {
 
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE).ok_or("FILE is required")?;
-    let mut request = build_request(verb.target, &path(verb.target, |_| None)?)?;
-    request.path += &query(verb.target, matches)?;
+    let mut request = request::from_args(verb.endpoint, matches, &[])?;
     request.body = Some(body(shell, matches, file)?);
-    let mut job: Value = shell.client.execute(&request)?.json()?;
+    let (mut job, json): (Job, _) = parse(shell.client.execute(&request)?)?;
+    let mut fields: JsonObject = serde_json::from_str(&json)?;
     if !shell.client.is_dry_run() && !matches.get_flag(DETACH) {
-        follow(shell, &mut job)?;
+        job = follow(shell, job, &mut fields)?;
     }
     if shell.output.is_human_readable() {
-        eprint!("{}", serde_json::from_value::<Notices>(job.clone())?);
-        if let Some(fields) = job.as_object_mut() {
-            fields.retain(|name, _| !CSV_FIELDS.contains(&name.as_str()));
-        }
+        eprint!("{}", serde_json::from_str::<Notices>(&json)?);
+        fields.retain(|name, _| !CSV_FIELDS.contains(&name.as_str()));
     }
-    shell.output.record(job.to_string().as_bytes())?;
-    match (job["failed"].as_u64(), job["id"].as_str()) {
-        (Some(1..), Some(id)) if !shell.client.is_dry_run() => {
-            Err(format!("some lines failed: hearth job failures {id}").into())
-        }
-        (Some(1..), _) => Err("some lines would fail".into()),
-        _ if job["state"] == "stopped" => {
-            Err("the job was stopped before all lines were executed".into())
-        }
+    shell
+        .output
+        .record(serde_json::to_vec(&fields)?.as_slice())?;
+    match (job.failed, job.state) {
+        (1.., _) if shell.client.is_dry_run() => Err("some lines would fail".into()),
+        (1.., _) => Err(format!("some lines failed: hearth job failures {}", job.id).into()),
+        (_, JobState::Stopped) => Err("the job was stopped before all lines were executed".into()),
         _ => Ok(()),
     }
 }
@@ -166,18 +161,16 @@ fn is_json_lines(text: &str) -> Result<bool, String> {
     }
 }
 
-/// Shows a job's progress until it ends. Fields that only the upload response has are kept.
-fn follow(shell: &CommandContext, job: &mut Value) -> Result<(), Failure> {
-    let id = job["id"].as_str().unwrap_or_default().to_owned();
-    let request = build_request(SHOW, &path(SHOW, |_| Some(id.clone()))?)?;
+/// Shows a job's progress until it ends, and updates `fields` from each response.
+fn follow(shell: &CommandContext, mut job: Job, fields: &mut JsonObject) -> Result<Job, Failure> {
+    let request = request::to_item(&api::jobs::GET, |_| Some(job.id.clone()))?;
     let mut ticker = Ticker::new();
-    while matches!(job["state"].as_str(), Some("arriving" | "running")) {
-        ticker.show(|| format!("{} of {} lines", job["done"], job["total"]))?;
+    while matches!(job.state, JobState::Arriving | JobState::Running) {
+        ticker.show(|| format!("{} of {} lines", job.done, job.total))?;
         sleep(POLL_INTERVAL);
-        let current: Map<String, Value> = shell.client.execute(&request)?.json()?;
-        for (name, value) in current {
-            job[name] = value;
-        }
+        let (current, json) = parse(shell.client.execute(&request)?)?;
+        fields.append(&mut serde_json::from_str(&json)?);
+        job = current;
     }
-    Ok(())
+    Ok(job)
 }

@@ -1,20 +1,19 @@
 //! `hearth message`: sends, reads, changes and follows messages.
 
-use clap::{Arg, ArgAction, ArgMatches};
-use serde_json::{Value, json};
-use ureq::http::Method;
+use clap::ArgMatches;
+use clap::builder::{StringValueParser, TypedValueParser};
+use hearth_rest::handlers as api;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::json;
 
 use super::Resource;
 use crate::cli::Failure;
-use crate::cli::arguments::query_id;
-use crate::cli::client::ApiRequest;
 use crate::cli::commands::watch::follow;
 use crate::cli::output::Column;
-use crate::cli::request::{encoded, path, query_without, send_json, string_fields, text, texts};
+use crate::cli::request::{self, encoded, parse, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, patch, post, put, verb};
-
-const ONE: &str = "/users/{username}/messages/{message}";
+use crate::cli::verb::{ConfirmPolicy, Override, Verb, verb};
 
 pub(crate) static MESSAGES: Resource = Resource {
     name: "message",
@@ -27,73 +26,74 @@ static VERBS: &[Verb] = &[
     verb(
         "send",
         "Send a message to a user, a group or a room",
-        post("/messages").own(),
+        &api::chat::SEND,
     )
-    .more(send_arguments)
-    .run(send),
+    .named(&["/body"])
+    .overrides(SEND)
+    .quiet("id"),
     verb(
         "list",
         "Read or search the archive of a user",
-        get("/users/{username}/messages").own(),
+        &api::archives::OF_USER,
     )
     .columns(ARCHIVE_COLUMNS)
     .run(list),
     verb(
         "show",
         "Show a message with its latest text and its reactions",
-        get(ONE).own(),
+        &api::archives::MESSAGE_OF_USER,
     ),
     verb(
         "edit",
         "Replace the text of a message that a user has sent",
-        patch(ONE).own(),
+        &api::chat::EDIT_IN_CHAT,
     )
-    .named(&["body"])
-    .run(edit),
+    .named(&["/body"])
+    .overrides(&[TEXT]),
     verb(
         "retract",
         "Retract messages that a user has sent",
-        delete(ONE).own(),
+        &api::chat::RETRACT_IN_CHAT,
     )
+    .aliases(&["delete"])
     .care(ConfirmPolicy::AskOnTerminal)
     .for_each(),
     verb(
         "mark-read",
         "Mark a user's conversation as read",
-        put("/users/{username}/conversations/{with}/read").own(),
+        &api::chat::MARK_READ,
     )
-    .more(|| {
-        vec![option(
-            "upTo",
-            "up-to",
-            "ID",
-            "The last message that is read [default: all]",
-        )]
-    })
-    .run(mark_read),
+    .overrides(&[("/upTo", |arg| arg.value_name("ID"))]),
     verb(
         "conversations",
         "List a user's conversations with their unread counts",
-        get("/users/{username}/conversations").own(),
+        &api::archives::CONVERSATIONS,
     )
-    .run(conversations),
+    .columns(&[
+        ("WITH", "with"),
+        ("UNREAD", "unread"),
+        ("TIME", "lastMessage.time"),
+        ("LAST MESSAGE", "lastMessage.body"),
+    ])
+    .run(|shell, verb, matches| print_page(shell, verb, matches, "conversations")),
     verb(
         "watch",
         "Print messages as they are sent",
-        get("/messages").own(),
+        &api::feed::READ_MESSAGES,
     )
     .run(watch),
     verb(
         "announce",
         "Send a message to all connected users",
-        post("/messages/users"),
+        &api::messages::BROADCAST,
     )
-    .named(&["body"])
+    .overrides(&[TEXT])
+    .named(&["/body"])
     .care(ConfirmPolicy::Ask),
     verb(
         "unread",
         "Count the offline messages of a user, given by JID",
-        get("/archive/messages/unread/{jid}"),
+        &api::messages::UNREAD,
     ),
     super::archive_search::SEARCH,
 ];
@@ -106,78 +106,34 @@ const ARCHIVE_COLUMNS: &[Column] = &[
     ("TEXT", "body"),
 ];
 
-fn option(field: &'static str, name: &'static str, value: &'static str, help: &'static str) -> Arg {
-    Arg::new(field).long(name).value_name(value).help(help)
-}
+pub(super) const TEXT: Override = ("/body", |arg| arg.value_name("TEXT"));
 
-fn send_arguments() -> Vec<Arg> {
-    let reply = option(
-        "replyTo",
-        "reply-to",
-        "ID",
-        "The message that it replies to",
-    );
-    let option = |name, value, help| option(name, name, value, help);
-    vec![
-        Arg::new("body")
-            .help("Text of the message")
-            .value_name("TEXT")
-            .required_unless_present_any(["attach", "metadata"]),
-        option(
-            "to",
-            "USER|JID",
-            "The recipient: a user, or the JID of a room, an occupant or a user elsewhere",
-        )
-        .required_unless_present("group"),
-        option("group", "GROUP", "Send it to each member of this group").conflicts_with("to"),
-        option("from", "USER", "The sender [default: the server]"),
-        option("nick", "NICK", "The sender's nickname in the room"),
-        option(
-            "attach",
-            "URL",
-            "Link to a file, such as one from `hearth file upload`",
-        )
-        .action(ArgAction::Append),
-        option("metadata", "JSON", "A JSON object for applications")
-            .value_parser(|text: &str| serde_json::from_str::<Value>(text)),
-        option("thread", "THREAD", "The thread that it belongs to"),
-        reply,
-    ]
-}
+const SEND: &[Override] = &[
+    TEXT,
+    ("/body", |arg| {
+        arg.required(false)
+            .required_unless_present_any(["/attachments", "/metadata"])
+    }),
+    ("/to", |arg| {
+        arg.value_name("USER|JID").required_unless_present("/group")
+    }),
+    ("/group", |arg| {
+        arg.value_name("GROUP").conflicts_with("/to")
+    }),
+    ("/attachments", |arg| {
+        arg.long("attach")
+            .value_name("URL")
+            .value_parser(StringValueParser::new().map(|url| json!({ "url": url })))
+    }),
+];
 
-fn send(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut body = string_fields(
-        matches,
-        &["body", "to", "group", "from", "nick", "thread", "replyTo"],
-    );
-    let attachments = texts(matches, "attach")
-        .into_iter()
-        .map(|url| json!({ "url": url }));
-    let attachments = Some(Vec::from_iter(attachments)).filter(|all| !all.is_empty());
-    body.extend(attachments.map(|all| ("attachments".to_owned(), all.into())));
-    body.extend(
-        matches
-            .get_one::<Value>("metadata")
-            .map(|object| ("metadata".to_owned(), object.clone())),
-    );
-    let response = send_json(shell, verb, matches, body)?;
-    shell.output.record_or_field(response.reader(), "id")
-}
-
-pub(super) fn edit(
-    shell: &CommandContext,
-    verb: &Verb,
-    matches: &ArgMatches,
-) -> Result<(), Failure> {
-    send_json(shell, verb, matches, string_fields(matches, &["body"]))?;
-    shell.done(verb.name, &text(matches, "{message}").unwrap_or_default());
-    Ok(())
-}
-
-fn mark_read(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    send_json(shell, verb, matches, string_fields(matches, &["upTo"]))?;
-    shell.done(verb.name, &text(matches, "{with}").unwrap_or_default());
-    Ok(())
+/// What the pages of messages and of conversations have in common.
+#[derive(Deserialize)]
+struct Page {
+    #[serde(alias = "conversations")]
+    messages: Vec<IgnoredAny>,
+    next: Option<String>,
+    unread: Option<u64>,
 }
 
 /// Prints one page of an archive.
@@ -186,83 +142,47 @@ pub(super) fn list(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(), Failure> {
-    let page = fetch_page(shell, verb, matches, "messages")?;
-    print_page(shell, &page, "messages", verb.columns)
-}
-
-fn conversations(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut page = fetch_page(shell, verb, matches, "conversations")?;
-    let all = page["conversations"].as_array_mut().into_iter().flatten();
-    for conversation in all.filter(|_| shell.output.is_human_readable()) {
-        for field in ["time", "body"] {
-            conversation[field] = conversation["lastMessage"][field].clone();
-        }
-    }
-    let columns = [
-        ("WITH", "with"),
-        ("UNREAD", "unread"),
-        ("TIME", "time"),
-        ("LAST MESSAGE", "body"),
-    ];
-    if shell.output.is_human_readable()
-        && let Some(total) = page["unread"].as_u64().filter(|total| *total > 0)
-    {
-        eprintln!("hearth: unread in all conversations: {total}");
-    }
-    print_page(shell, &page, "conversations", &columns)
+    print_page(shell, verb, matches, "messages")
 }
 
 /// Skips the empty pages of a search.
-fn fetch_page(
+fn print_page(
     shell: &CommandContext,
     verb: &Verb,
     matches: &ArgMatches,
-    list: &str,
-) -> Result<Value, Failure> {
-    let (path, mut after) = request_path(verb, matches, &["after"])?;
-    loop {
-        let request = ApiRequest::new(Method::GET, path.clone());
-        let request = request.with(&format!("after={}", encoded(&after)));
-        let page: Value = shell.client.execute(&request)?.json()?;
-        match page["next"].as_str().filter(|_| page[list][0].is_null()) {
-            Some(next) => next.clone_into(&mut after),
-            None => return Ok(page),
-        }
-    }
-}
-
-fn print_page(
-    shell: &CommandContext,
-    page: &Value,
-    list: &str,
-    columns: &[Column],
+    items: &str,
 ) -> Result<(), Failure> {
-    shell.output.list(page.to_string().as_bytes(), columns)?;
-    if let Some(next) = page["next"].as_str() {
-        eprintln!("hearth: there are more {list}; continue with --after {next}");
+    let request = request::from_args(verb.endpoint, matches, &["?after"])?;
+    let page_after = |after: &str| {
+        let request = request.with(&format!("after={}", encoded(after)));
+        parse::<Page>(shell.client.execute(&request)?)
+    };
+    let (mut page, mut json) = page_after(&text(matches, "?after").unwrap_or_default())?;
+    while page.messages.is_empty()
+        && let Some(next) = &page.next
+    {
+        (page, json) = page_after(next)?;
+    }
+    if shell.output.is_human_readable()
+        && let Some(total @ 1..) = page.unread
+    {
+        eprintln!("hearth: unread in all conversations: {total}");
+    }
+    shell.output.list(json.as_bytes(), verb.columns)?;
+    if let Some(next) = page.next {
+        eprintln!("hearth: there are more {items}; continue with --after {next}");
     }
     Ok(())
 }
 
 fn watch(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let (path, after) = request_path(verb, matches, &["after", "wait"])?;
+    let request = request::from_args(verb.endpoint, matches, &["?after", "?wait"])?;
+    let after = text(matches, "?after").unwrap_or_default();
     let columns = ARCHIVE_COLUMNS.get(1..).unwrap_or_default();
-    follow(&shell.client, &path, after, |event| {
+    follow(&shell.client, &request, after, |event| {
         match shell.output.is_human_readable() {
             true => shell.output.line(&event["data"], columns),
             false => shell.output.line(event, &[("POSITION", "id")]),
         }
     })
-}
-
-/// The path with its query, except for some parameters, and the value of `--after`.
-fn request_path(
-    verb: &Verb,
-    matches: &ArgMatches,
-    except: &[&str],
-) -> Result<(String, String), Failure> {
-    let path = path(verb.target, |id| text(matches, id))?;
-    let query = query_without(verb.target, matches, except)?;
-    let after = text(matches, &query_id("after"));
-    Ok((path + &query, after.unwrap_or_default()))
 }

@@ -4,14 +4,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Arg, ArgMatches, value_parser};
-use serde_json::{Value, json};
+use hearth_rest::bodies::oidc::OidcCheck;
+use hearth_rest::handlers as api;
 
 use super::Resource;
-use super::directory::print_check;
-use crate::cli::request::{build_request, path};
+use super::directory::{check_status, step_line};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, post, verb};
-use crate::cli::{Failure, prompt};
+use crate::cli::verb::{ConfirmPolicy, JsonObject, Verb, verb};
+use crate::cli::{Failure, prompt, request};
 
 pub(crate) static OIDC: Resource = Resource {
     name: "oidc",
@@ -24,14 +24,17 @@ static VERBS: &[Verb] = &[
     verb(
         "check",
         "Test the OpenID Connect settings step by step and report problems",
-        post("/oidc/check").own(),
+        &api::oidc::CHECK,
     )
+    .without(&["/token"])
     .more(arguments)
+    .prepare(read_token)
+    .extra_time(CHECK_TIMEOUT)
     .run(check),
     verb(
         "bindings",
         "List the accounts that are bound to an identity at the provider",
-        get("/oidc/bindings").own(),
+        &api::oidc::LIST,
     )
     .columns(&[
         ("USERNAME", "username"),
@@ -42,7 +45,7 @@ static VERBS: &[Verb] = &[
     verb(
         "unbind",
         "Remove the bindings of accounts; their next single sign-on binds them again",
-        delete("/oidc/bindings/{username}").own(),
+        &api::oidc::UNBIND,
     )
     .for_each()
     .care(ConfirmPolicy::AskOnTerminal),
@@ -61,12 +64,20 @@ fn arguments() -> Vec<Arg> {
     vec![file]
 }
 
+fn read_token(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    if let Some(file) = matches.get_one::<PathBuf>(JWT_FILE) {
+        let token = prompt::read(file)?;
+        body.insert("token".to_owned(), String::from_utf8_lossy(&token).into());
+    }
+    Ok(())
+}
+
 fn check(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let body = match matches.get_one::<PathBuf>(JWT_FILE) {
-        Some(file) => json!({ "token": String::from_utf8_lossy(&prompt::read(file)?) }),
-        None => Value::Null,
-    };
-    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
-    let request = request.with_extra_time(CHECK_TIMEOUT).json(&body);
-    print_check(shell, &shell.client.execute(&request)?.json()?)
+    let report = request::report(shell, verb, matches, |report: &OidcCheck| {
+        let steps = report.check.steps.iter();
+        steps
+            .map(|one| step_line(one.good, &one.step, &one.says))
+            .collect()
+    })?;
+    check_status(report.good)
 }

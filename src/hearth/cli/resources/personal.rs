@@ -5,22 +5,20 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Arg, ArgMatches, value_parser};
+use hearth_rest::handlers as api;
 
-use crate::cli::Failure;
 use crate::cli::arguments::YES;
 use crate::cli::commands::backup::target::OutputFile as NewFile;
 use crate::cli::confirmation::confirm;
 use crate::cli::progress::Progress;
-use crate::cli::prompt;
-use crate::cli::request::{self, build_request, path, text};
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{Target, Verb, get};
+use crate::cli::verb::Verb;
+use crate::cli::{Failure, prompt};
 
 const FILE: &str = "file";
-/// The endpoint that previews an erasure.
-pub(crate) const ERASURE_PREVIEW: Target = get("/users/{username}/erasure").own();
 /// Extra time for an erasure, which reads all of the user's messages.
-const ERASURE_TIMEOUT: Duration = Duration::from_secs(3600);
+pub(super) const ERASURE_TIMEOUT: Duration = Duration::from_secs(3600);
 
 pub(crate) fn file() -> Vec<Arg> {
     let file = Arg::new(FILE).value_name("FILE");
@@ -60,19 +58,16 @@ pub(crate) fn erase(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(), Failure> {
-    let slow_request = |target: Target| -> Result<_, Failure> {
-        let path = path(target, |id| text(matches, id))?;
-        Ok(build_request(target, &path)?.with_extra_time(ERASURE_TIMEOUT))
-    };
     if !matches.get_flag(YES) && prompt::is_interactive() {
-        let found = shell.client.execute(&slow_request(ERASURE_PREVIEW)?)?;
+        let preview = request::to_item(&api::privacy::PREVIEW_ERASURE, |id| text(matches, id))?;
+        let found = shell
+            .client
+            .execute(&preview.with_extra_time(verb.extra_time))?;
         shell.output.record(found.reader())?;
     }
     let name = text(matches, "{username}");
     confirm(shell, verb, matches, name.as_slice())?;
-    let mut erasure = slow_request(verb.target)?;
-    erasure.path += &request::query(verb.target, matches)?;
     shell
         .output
-        .record(shell.client.execute(&erasure)?.reader())
+        .record(request::fetch(shell, verb, matches)?.reader())
 }

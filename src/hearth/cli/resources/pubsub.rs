@@ -1,10 +1,9 @@
 //! `hearth pubsub`: inspects and removes PubSub and PEP nodes and items.
 
-use super::Resource;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, verb};
+use hearth_rest::handlers as api;
 
-const NODE: &str = "/pubsub/{owner}/{node}";
-const ITEM: &str = "/pubsub/{owner}/{node}/{item}";
+use super::Resource;
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 
 pub(crate) static PUBSUB: Resource = Resource {
     name: "pubsub",
@@ -17,7 +16,7 @@ static VERBS: &[Verb] = &[
     verb(
         "list",
         "List the nodes of a user, or of the service, such as pubsub.example.org",
-        get("/pubsub/{owner}").own(),
+        &api::pubsub::NODES,
     )
     .columns(&[
         ("NODE", "name"),
@@ -26,21 +25,25 @@ static VERBS: &[Verb] = &[
         ("OWNERS", "owners"),
         ("CREATED", "creationDate"),
     ]),
-    verb("items", "List the items of a node", get(NODE).own()).columns(&[
+    verb("items", "List the items of a node", &api::pubsub::ITEMS).columns(&[
         ("ITEM", "id"),
         ("SIZE", "size"),
         ("PUBLISHER", "publisher"),
         ("TIME", "publicationDate"),
     ]),
-    verb("show", "Show an item with its payload", get(ITEM).own()),
+    verb("show", "Show an item with its payload", &api::pubsub::ITEM),
     verb(
         "delete",
         "Delete nodes with all their items",
-        delete(NODE).own(),
+        &api::pubsub::REMOVE_NODE,
     )
     .for_each()
     .care(ConfirmPolicy::Ask),
-    verb("remove", "Remove items from a node", delete(ITEM).own())
-        .for_each()
-        .care(ConfirmPolicy::Ask),
+    verb(
+        "remove",
+        "Remove items from a node",
+        &api::pubsub::REMOVE_ITEM,
+    )
+    .for_each()
+    .care(ConfirmPolicy::Ask),
 ];

@@ -1,7 +1,9 @@
 //! `hearth quota`: per-account quotas and their largest consumers.
 
+use hearth_rest::handlers as api;
+
 use super::Resource;
-use crate::cli::verb::{Verb, get, verb};
+use crate::cli::verb::{Verb, verb};
 
 pub(crate) static QUOTAS: Resource = Resource {
     name: "quota",
@@ -14,7 +16,7 @@ static VERBS: &[Verb] = &[
     verb(
         "list",
         "List the quotas, each with its largest consumer",
-        get("/quotas").own(),
+        &api::quotas::LIST,
     )
     .columns(&[
         ("QUOTA", "quota"),
@@ -26,7 +28,7 @@ static VERBS: &[Verb] = &[
     verb(
         "top",
         "List the largest consumers of a quota, such as rooms or pubsub.bytes",
-        get("/quotas/{quota}").own(),
+        &api::quotas::LARGEST,
     )
     .columns(&[
         ("USER", "username"),
@@ -38,7 +40,7 @@ static VERBS: &[Verb] = &[
     verb(
         "usage",
         "List the quota usage of a user",
-        get("/users/{username}/quotas").own(),
+        &api::quotas::OF_USER,
     )
     .columns(&[
         ("QUOTA", "quota"),

@@ -1,16 +1,13 @@
 //! `hearth room`: chat rooms and their occupants.
 
-use clap::{Arg, ArgMatches};
+use clap::ArgMatches;
+use hearth_rest::handlers as api;
 
 use super::{Resource, affiliations, messages};
-use crate::cli::request::{self, build_request, current, path, text};
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, patch, post, put, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, CurrentEntity, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
-
-const ROOMS: &str = "/chatrooms";
-const ROOM: &str = "/chatrooms/{roomName}";
-const BULK: &str = "/chatrooms/bulk";
 
 pub(crate) static CHAT_ROOMS: Resource = Resource {
     name: "room",
@@ -24,8 +21,11 @@ pub(crate) static CHAT_ROOMS: Resource = Resource {
 const NEW_ROOM_DEFAULTS: &str = r#"{"persistent": true, "publicRoom": true, "canChangeNickname": true,
 "broadcastPresenceRoles": ["moderator", "participant", "visitor"]}"#;
 
+/// The server sets them.
+const DATES: &[&str] = &["/creationDate", "/modificationDate"];
+
 static VERBS: &[Verb] = &[
-    verb("list", "List rooms", get(ROOMS)).columns(&[
+    verb("list", "List rooms", &api::rooms::LIST).columns(&[
         ("ROOM", "roomName"),
         ("NAME", "naturalName"),
         ("PERSISTENT", "persistent"),
@@ -33,59 +33,66 @@ static VERBS: &[Verb] = &[
         ("DESCRIPTION", "description"),
     ]),
     // A room may be called bulk.
-    verb("show", "Show a room", get(ROOM)).also(&[get(BULK)]),
+    verb("show", "Show a room", &api::rooms::GET).also(&[&api::rooms::bulk::GET]),
     verb(
         "create",
         "Create a room, public and persistent by default",
-        post(ROOMS),
+        &api::rooms::CREATE,
     )
-    .named(&["roomName"])
+    .without(DATES)
+    .named(&["/roomName"])
     .form(BodySource::Filled(NEW_ROOM_DEFAULTS))
     .run(create),
     verb(
         "create-many",
         "Create or replace the rooms listed in a file",
-        post(BULK),
+        &api::rooms::bulk::CREATE,
     )
+    .without(&["/chatRooms"])
     .columns(&[
         ("ROOM", "roomName"),
         ("RESULT", "resultType"),
         ("MESSAGE", "message"),
     ]),
-    verb("edit", "Change a room", put(ROOM))
-        .also(&[put(BULK)])
+    verb("edit", "Change a room", &api::rooms::UPDATE)
+        .without(DATES)
+        .also(&[&api::rooms::bulk::UPDATE])
         .form(BodySource::Changed(current)),
     verb(
-        "destroy",
-        "Destroy rooms, with their settings and affiliations",
-        delete(ROOM),
+        "delete",
+        "Delete rooms, with their settings and affiliations",
+        &api::rooms::DELETE,
     )
-    .also(&[delete(BULK)])
+    .aliases(&["destroy"])
+    .also(&[&api::rooms::bulk::DELETE])
     .for_each()
     .care(ConfirmPolicy::Confirm),
     verb(
         "occupants",
         "List the occupants of a room",
-        get("/chatrooms/{roomName}/occupants"),
+        &api::occupants::OCCUPANTS,
     )
     .columns(OCCUPANTS),
     verb(
         "occupant kick",
         "Remove an occupant from a room",
-        delete(OCCUPANT).own(),
+        &api::chat::KICK,
     ),
     verb(
         "occupant role",
         "Change the role of an occupant",
-        put(OCCUPANT).own(),
+        &api::chat::SET_ROLE,
     )
-    .named(&["role"])
-    .more(reason_argument)
-    .run(set_role),
+    .named(&["/role"])
+    // The node checks the role, so that an unknown one keeps its exit status.
+    .overrides(&[("/role", |arg| {
+        arg.value_parser(clap::value_parser!(String))
+            .help("moderator, participant or visitor")
+    })]),
     verb(
         "message list",
         "Read or search the archive of a room",
-        get("/rooms/{roomName}/messages").own(),
+        &api::archives::OF_ROOM,
     )
     .columns(&[
         ("ID", "id"),
@@ -98,32 +105,32 @@ static VERBS: &[Verb] = &[
     verb(
         "message show",
         "Show a message with its latest text and its reactions",
-        get("/rooms/{roomName}/messages/{message}").own(),
+        &api::archives::MESSAGE_OF_ROOM,
     ),
     verb(
         "message edit",
         "Replace the text of a message, in its author's name",
-        patch("/rooms/{roomName}/messages/{message}").own(),
+        &api::chat::EDIT_IN_ROOM,
     )
-    .named(&["body"])
-    .run(super::messages::edit),
+    .named(&["/body"])
+    .overrides(&[messages::TEXT]),
     verb(
         "message clear",
         "Erase all messages of a room",
-        delete("/rooms/{roomName}/messages").own(),
+        &api::chat::CLEAR_ROOM,
     )
     .care(ConfirmPolicy::Ask),
     verb(
-        "message remove",
-        "Remove a message from a room",
-        delete("/rooms/{roomName}/messages/{message}").own(),
+        "message delete",
+        "Delete a message from a room",
+        &api::chat::REMOVE_MESSAGE,
     )
     .care(ConfirmPolicy::AskOnTerminal)
     .for_each(),
     verb(
         "participants",
         "List the occupants with the participant role",
-        get("/chatrooms/{roomName}/participants"),
+        &api::occupants::PARTICIPANTS,
     )
     .columns(&[
         ("NICKNAME", "jid"),
@@ -133,42 +140,21 @@ static VERBS: &[Verb] = &[
     verb(
         "history",
         "Show a room's recent messages",
-        get("/chatrooms/{roomName}/chathistory"),
+        &api::occupants::HISTORY,
     )
     .columns(&[
         ("TIME", "delay_stamp"),
         ("FROM", "from"),
         ("MESSAGE", "body"),
     ]),
-    verb(
-        "invite",
-        "Invite users and groups",
-        post("/chatrooms/{roomName}/invite"),
-    )
-    .named(&["jidsToInvite"])
-    .also(&[post("/chatrooms/{roomName}/invite/{jid}")]),
+    verb("invite", "Invite users and groups", &api::invitations::MANY)
+        .named(&["/jidsToInvite"])
+        .also(&[&api::invitations::ONE]),
     affiliations::LIST,
     affiliations::SET,
     affiliations::ADD,
     affiliations::REMOVE,
 ];
-
-const OCCUPANT: &str = "/rooms/{roomName}/occupants/{nick}";
-
-fn reason_argument() -> Vec<Arg> {
-    let reason = Arg::new("reason").long("reason").value_name("TEXT");
-    vec![reason.help("The reason, which the occupants see")]
-}
-
-fn set_role(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let body = request::string_fields(matches, &["role", "reason"]);
-    request::send_json(shell, verb, matches, body)?;
-    shell.done(
-        verb.name,
-        &request::text(matches, "{nick}").unwrap_or_default(),
-    );
-    Ok(())
-}
 
 const OCCUPANTS: &[(&str, &str)] = &[
     ("NICKNAME", "jid"),
@@ -179,22 +165,21 @@ const OCCUPANTS: &[(&str, &str)] = &[
 
 /// Fails if the room exists. The API would replace it, which nobody expects of `create`.
 fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    if let Some(name) = text(matches, "roomName") {
-        let service = text(matches, "?servicename");
-        let service = service.map(|name| format!("?servicename={}", request::encoded(&name)));
-        let path = path(get(ROOM), |_| Some(name.clone()))? + &service.unwrap_or_default();
-        match shell
-            .client
-            .send(&build_request(get(ROOM), &path)?)?
-            .status()
-        {
+    if let Some(name) = text(matches, "/roomName") {
+        let mut read = request::to_item(&api::rooms::GET, |_| Some(name.clone()))?;
+        read.path += &request::query(&api::rooms::GET, matches, &[])?;
+        match shell.client.send(&read)?.status() {
             404 => {}
             200 => {
                 let text = format!("the room {name} exists; change it with `hearth room edit`");
                 return Err(refusal(Status::Conflict, text));
             }
-            _ => drop(shell.client.get(&path)?), // fails with the reason
+            _ => drop(shell.client.execute(&read)?), // fails with the reason
         }
     }
     request::run(shell, verb, matches)
+}
+
+fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
+    request::current(shell, matches, &api::rooms::GET)
 }

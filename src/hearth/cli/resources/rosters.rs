@@ -1,18 +1,25 @@
 //! `hearth roster`: manages a user's roster.
 
 use clap::ArgMatches;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use hearth_rest::handlers as api;
 use serde_json::Value;
 
 use super::Resource;
-use crate::cli::request::{build_request, path, text};
+use crate::cli::output::SUBSCRIPTIONS;
+use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{
-    BodySource, ConfirmPolicy, CurrentEntity, Verb, delete, get, post, put, verb,
-};
+use crate::cli::verb::{BodySource, ConfirmPolicy, CurrentEntity, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
-const ROSTER: &str = "/users/{username}/roster";
-const CONTACT: &str = "/users/{username}/roster/{rosterJid}";
+const CONTACT: Override = ("{rosterJid}", |arg| arg.value_name("JID"));
+const SUBSCRIPTION: Override = ("/subscriptionType", |arg| {
+    let number = |name: String| Value::from(SUBSCRIPTIONS.iter().position(|one| *one == name));
+    arg.long("subscription")
+        .value_name("STATE")
+        .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS).map(number))
+        .help("Presence subscription state")
+});
 
 pub(crate) static ROSTERS: Resource = Resource {
     name: "roster",
@@ -22,33 +29,29 @@ pub(crate) static ROSTERS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List the contacts of a user", get(ROSTER)).columns(&[
+    verb("list", "List the contacts of a user", &api::rosters::GET).columns(&[
         ("JID", "jid"),
         ("NICKNAME", "nickname"),
         ("SUBSCRIPTION", "subscriptionType"),
         ("GROUPS", "groups"),
     ]),
-    verb("add", "Add a contact", post(ROSTER)).named(&["jid"]),
-    verb("edit", "Change a contact", put(CONTACT))
-        .only(&["nickname", "subscriptionType", "groups"])
+    verb("add", "Add a contact", &api::rosters::CREATE)
+        .overrides(&[SUBSCRIPTION])
+        .named(&["/jid"]),
+    verb("edit", "Change a contact", &api::rosters::UPDATE)
+        .overrides(&[CONTACT, SUBSCRIPTION])
+        .only(&["/nickname", "/subscriptionType", "/groups"])
         .form(BodySource::Changed(current)),
-    verb("remove", "Remove contacts", delete(CONTACT))
+    verb("remove", "Remove contacts", &api::rosters::DELETE)
+        .overrides(&[CONTACT])
         .for_each()
         .care(ConfirmPolicy::Ask),
 ];
 
 /// The API cannot fetch a single roster item, so this searches the whole roster.
-fn current(
-    shell: &CommandContext,
-    _: &Verb,
-    matches: &ArgMatches,
-) -> Result<CurrentEntity, Failure> {
-    let roster = get(ROSTER);
-    let path = path(roster, |id| text(matches, id))?;
-    let list: Value = shell
-        .client
-        .execute(&build_request(roster, &path)?)?
-        .json()?;
+fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
+    let request = request::from_args(&api::rosters::GET, matches, &[])?;
+    let list: Value = shell.client.execute(&request)?.json()?;
     let jid = text(matches, "{rosterJid}").unwrap_or_default();
     let contacts = list["rosterItem"].as_array().into_iter().flatten();
     let found = contacts.into_iter().find(|contact| {
@@ -58,7 +61,10 @@ fn current(
     });
     let missing = || refusal(Status::NotFound, format!("{jid} is not in the roster"));
     Ok(CurrentEntity {
-        value: found.cloned().ok_or_else(missing)?,
+        value: found
+            .and_then(Value::as_object)
+            .cloned()
+            .ok_or_else(missing)?,
         tag: None,
     })
 }

@@ -1,9 +1,9 @@
 //! `hearth service`: chat (MUC) services, the domains that host rooms.
 
-use super::Resource;
-use crate::cli::verb::{Verb, get, post, verb};
+use hearth_rest::handlers as api;
 
-const SERVICES: &str = "/chatservices";
+use super::Resource;
+use crate::cli::verb::{Verb, verb};
 
 pub(crate) static CHAT_SERVICES: Resource = Resource {
     name: "service",
@@ -13,10 +13,10 @@ pub(crate) static CHAT_SERVICES: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List chat services", get(SERVICES)).columns(&[
+    verb("list", "List chat services", &api::services::LIST).columns(&[
         ("SERVICE", "serviceName"),
         ("HIDDEN", "hidden"),
         ("DESCRIPTION", "description"),
     ]),
-    verb("create", "Create a chat service", post(SERVICES)).named(&["serviceName"]),
+    verb("create", "Create a chat service", &api::services::CREATE).named(&["/serviceName"]),
 ];

@@ -1,21 +1,14 @@
 //! `hearth bookmark`: shared bookmarks.
 
-use clap::{Arg, ArgAction, ArgMatches};
+use clap::ArgMatches;
+use hearth_rest::bodies::shared_bookmarks::SharedBookmark;
+use hearth_rest::handlers as api;
 
 use super::Resource;
-use crate::cli::arguments::boolean;
-use crate::cli::request::{current, send_json, stored_username, string_fields, text, texts};
+use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
-use crate::cli::{Failure, output};
-
-const ONE: &str = "/bookmarks/{room}";
-const NAME: &str = "name";
-const AUTOJOIN: &str = "autojoin";
-const EVERYONE: &str = "everyone";
-const GROUPS: &str = "groups";
-const USERS: &str = "users";
-const WARNING: &str = "warning";
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
+use crate::cli::{Failure, request};
 
 pub(crate) static SHARED_BOOKMARKS: Resource = Resource {
     name: "bookmark",
@@ -25,72 +18,53 @@ pub(crate) static SHARED_BOOKMARKS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List the shared bookmarks", get("/bookmarks").own()).columns(&[
+    verb(
+        "list",
+        "List the shared bookmarks",
+        &api::shared_bookmarks::LIST,
+    )
+    .columns(&[
         ("ROOM", "room"),
-        ("NAME", NAME),
-        ("AUTOJOIN", AUTOJOIN),
-        ("EVERYONE", EVERYONE),
-        ("GROUPS", GROUPS),
-        ("USERS", USERS),
-        ("WARNING", WARNING),
+        ("NAME", "name"),
+        ("AUTOJOIN", "autojoin"),
+        ("EVERYONE", "everyone"),
+        ("GROUPS", "groups"),
+        ("USERS", "users"),
+        ("WARNING", "warning"),
     ]),
-    verb("get", "Show the shared bookmark of a room", get(ONE).own()).aliases(&["show"]),
+    verb(
+        "show",
+        "Show the shared bookmark of a room",
+        &api::shared_bookmarks::GET,
+    ),
     verb(
         "set",
         "Create or replace the shared bookmark of a room",
-        put(ONE).own(),
+        &api::shared_bookmarks::SET,
     )
-    .more(arguments)
+    .overrides(&[("/users", super::users::escaped_username)])
     .run(set),
     verb(
         "delete",
         "Delete the shared bookmarks of rooms",
-        delete(ONE).own(),
+        &api::shared_bookmarks::DELETE,
     )
     .for_each()
     .care(ConfirmPolicy::Ask),
 ];
 
-fn arguments() -> Vec<Arg> {
-    vec![
-        Arg::new(GROUPS)
-            .long("group")
-            .value_name("GROUP")
-            .action(ArgAction::Append)
-            .help("A group whose members get the bookmark (can be repeated)"),
-        Arg::new(USERS)
-            .long("user")
-            .value_name("USER")
-            .action(ArgAction::Append)
-            .help("A user who gets the bookmark (can be repeated)"),
-        boolean(Arg::new(EVERYONE).long(EVERYONE)).help("Give the bookmark to all accounts"),
-        Arg::new(NAME)
-            .long(NAME)
-            .value_name("TEXT")
-            .help("The name that clients show [default: the room's own]"),
-        boolean(Arg::new(AUTOJOIN).long(AUTOJOIN))
-            .help("Whether clients join the room at login [default: true]"),
-    ]
-}
-
 fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut body = string_fields(matches, &[NAME]);
-    let users = texts(matches, USERS).into_iter().map(stored_username);
-    body.insert(USERS.to_owned(), users.collect());
-    body.insert(GROUPS.to_owned(), texts(matches, GROUPS).into());
-    for id in [AUTOJOIN, EVERYONE] {
-        if let Some(&is_set) = matches.get_one::<bool>(id) {
-            body.insert(id.to_owned(), is_set.into());
-        }
-    }
-    send_json(shell, verb, matches, body)?;
-    shell.done(verb.name, &text(matches, "{room}").unwrap_or_default());
+    request::run(shell, verb, matches)?;
+    let read = request::from_args(&api::shared_bookmarks::GET, matches, &[])?;
     // The bookmark is stored, so a failure to read it back is no failure of the command.
     if !shell.client.is_dry_run()
-        && let Ok(stored) = current(shell, verb, matches)
-        && stored.value[WARNING].is_string()
+        && let Ok(response) = shell.client.execute(&read)
+        && let Ok(SharedBookmark {
+            warning: Some(warning),
+            ..
+        }) = response.json()
     {
-        eprintln!("hearth: {}", output::text(WARNING, &stored.value[WARNING]));
+        eprintln!("hearth: {}", sanitize(&warning));
     }
     Ok(())
 }

@@ -3,13 +3,13 @@
 use clap::{Arg, ArgAction, ArgMatches};
 use hearth_cluster::checksums::{Comparison, compare};
 use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
+use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, FormatUpgrade};
 use serde_json::Value;
 
 use super::cluster::node_name;
 use super::{node_table, silences, status_watch};
-use crate::cli::arguments::query_id;
-use crate::cli::output::{Column, text};
-use crate::cli::request::{build_request, path};
+use crate::cli::output::{Column, sanitize};
+use crate::cli::request::{self, parse};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal};
@@ -23,7 +23,7 @@ pub(crate) fn arguments() -> Vec<Arg> {
         .long("watch")
         .short('w')
         .action(ArgAction::SetTrue)
-        .conflicts_with(query_id("checksum"))
+        .conflicts_with("?checksum")
         .help("Show a live view, refreshed every 2 seconds, without comparing checksums");
     vec![watch]
 }
@@ -33,13 +33,12 @@ pub(crate) fn run(
     verb: &Verb,
     matches: &ArgMatches,
 ) -> Result<(), Failure> {
-    let request = build_request(verb.target, &path(verb.target, |_| None)?)?;
+    let request = request::to(verb.endpoint);
     if matches.get_flag(WATCH) {
         return status_watch::run(shell, &request);
     }
     let response = shell.client.execute(&request.with("checksum=true"))?;
-    let response = response.text()?;
-    let overview = serde_json::from_str(&response)?;
+    let (overview, response) = parse(response)?;
     let (is_healthy, summary) = health(&overview);
     let shown = match shell.output.is_human_readable() {
         true => show(shell, verb, &overview, &summary),
@@ -65,9 +64,7 @@ pub(crate) const WORKER_COLUMNS: &[Column] = &[
 
 /// `hearth cluster workers`
 pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
-    let path = path(verb.target, |_| None)?;
-    let response = shell.client.execute(&build_request(verb.target, &path)?)?;
-    let mut overview: Value = serde_json::from_str(&response.text()?)?;
+    let mut overview: Value = shell.client.execute(&request::to(verb.endpoint))?.json()?;
     let Some(workers) = overview.get_mut("workers") else {
         return Err("this node runs an older release that does not report its workers".into());
     };
@@ -86,137 +83,123 @@ pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Re
 }
 
 /// Whether the cluster is healthy, and the headline with each finding and its remedy.
-pub(super) fn health(overview: &Value) -> (bool, String) {
-    let Some(health) = overview.get("health") else {
-        let verdict = verdict_for_older_release(overview);
+pub(super) fn health(overview: &ClusterStatus) -> (bool, String) {
+    let health = &overview.health;
+    if health.summary.is_empty() {
+        let verdict = verdict_for_older_release(&overview.nodes.0);
         return (verdict.is_healthy(), verdict.headline());
-    };
-    let findings = health["findings"].as_array().into_iter().flatten();
-    let findings = findings.map(|finding| {
-        let [severity, check, message] =
-            ["severity", "check", "message"].map(|field| text("", &finding[field]));
-        let remedy = match text("", &finding["remedy"]) {
-            remedy if remedy.is_empty() => remedy,
-            remedy => format!("\n{:INDENT$}{remedy}", ""),
-        };
-        format!("\n{severity:<INDENT$}[{check}] {message}{remedy}")
-    });
-    let muted = overview["silences"].as_array().into_iter().flatten();
-    let muted = muted.map(|one| format!("\n{:INDENT$}{}", "silenced", silences::describe(one)));
-    let summary = text("", &health["summary"]) + &findings.chain(muted).collect::<String>();
-    (health["healthy"] == true, summary)
+    }
+    let mut lines = vec![health.summary.clone()];
+    for one in &health.findings {
+        lines.push(format!(
+            "{:<INDENT$}[{}] {}",
+            one.severity, one.check, one.message
+        ));
+        lines.extend(
+            one.remedy
+                .iter()
+                .filter(|remedy| !remedy.is_empty())
+                .map(|remedy| " ".repeat(INDENT) + remedy),
+        );
+    }
+    let mut lines = Vec::from_iter(lines.iter().map(|line| sanitize(line)));
+    let muted = overview.silences.iter().map(silences::describe);
+    lines.extend(muted.map(|one| format!("{:INDENT$}{one}", "silenced")));
+    (health.healthy, lines.join("\n"))
 }
 
 /// A node of an older release runs no health checks, but some can be derived from its response.
-fn verdict_for_older_release(overview: &Value) -> Verdict {
-    let nodes = overview["nodes"].as_array();
-    let nodes = nodes.map(Vec::as_slice).unwrap_or_default();
+fn verdict_for_older_release(nodes: &[ClusterMember]) -> Verdict {
     let names = health_report::display_names(&nodes.iter().map(location).collect::<Vec<_>>());
     let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
-        id: node["id"].as_u64().unwrap_or_default(),
+        id: node.id,
         obstacle: None,
         waiting: None,
         in_maintenance: false,
         name,
-        voter: node["voter"] == true,
-        reachable: node["reachable"] == true,
-        lag: node["lag"].as_u64().unwrap_or_default(),
-        checksum: node["checksum"]["value"].as_str().map(Into::into),
+        voter: node.voter,
+        reachable: node.reachable,
+        lag: node.lag.unwrap_or_default(),
+        checksum: checksum(node).map(Into::into),
     });
     Verdict::of_replication(&members.collect::<Vec<_>>(), true)
 }
 
-fn location(node: &Value) -> NodeLocation<'_> {
-    let id = node["id"].as_u64().unwrap_or_default();
-    (node["host"].as_str(), node["address"].as_str(), id)
+fn location(node: &ClusterMember) -> NodeLocation<'_> {
+    (node.host.as_deref(), node.address.as_deref(), node.id)
+}
+
+fn checksum(node: &ClusterMember) -> Option<&str> {
+    Some(&node.checksum.as_ref()?.value)
 }
 
 fn show(
     shell: &CommandContext,
     verb: &Verb,
-    overview: &Value,
+    overview: &ClusterStatus,
     summary: &str,
 ) -> Result<(), Failure> {
-    let field = |name: &str| text("", &overview[name]);
-    let names = |ids: &Value| {
-        let ids = ids
-            .as_array()
-            .map_or(std::slice::from_ref(ids), Vec::as_slice);
-        ids.iter()
-            .filter_map(|id| name_of(overview, id))
-            .collect::<Vec<_>>()
-            .join(", ")
-    };
-    let leader = name_of(overview, &overview["leader"]).unwrap_or_else(|| "none".to_owned());
-    let leader = format!("{leader} in term {}", field("term"));
+    let names =
+        |ids: &[u64]| Vec::from_iter(ids.iter().filter_map(|id| name_of(overview, *id))).join(", ");
+    let leader = overview.leader.and_then(|id| name_of(overview, id));
+    let leader = format!(
+        "{} in term {}",
+        leader.as_deref().unwrap_or("none"),
+        overview.term
+    );
     let lines = [
-        ("cluster", field("clusterId")),
+        ("cluster", sanitize(&overview.cluster_id)),
         ("leader", leader),
-        ("voters", names(&overview["voters"])),
-        ("learners", names(&overview["learners"])),
-        ("committed", field("committed")),
+        ("voters", names(&overview.voters)),
+        ("learners", names(&overview.learners)),
+        ("committed", overview.committed.to_string()),
         ("format", format_line(overview)),
-        ("state", compare_checksums(&overview["nodes"])),
+        ("state", compare_checksums(&overview.nodes.0)),
     ];
     let lines =
         lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
     let output_text = format!("{summary}\n{}{}", lines.concat(), zone_lines(overview));
     shell.output.copy(output_text.as_bytes())?;
-    node_table::print(shell, verb, &overview["nodes"].to_string())
+    node_table::print(shell, verb, &serde_json::to_string(&overview.nodes)?)
 }
 
 /// Whether a zone may fail, and the nodes of each zone. Empty in a cluster without zones.
-fn zone_lines(overview: &Value) -> String {
-    let Some(summary) = overview["zoneSummary"].as_str() else {
+fn zone_lines(overview: &ClusterStatus) -> String {
+    let Some(summary) = &overview.zone_summary else {
         return String::new();
     };
-    let list = |field: &str| overview[field].as_array().into_iter().flatten();
-    let mut lines = vec![format!("zones      {summary}\n")];
-    for zone in list("zones").map(|zone| &zone["name"]) {
-        let nodes = list("nodes").filter(|node| node["zone"] == *zone);
+    let mut lines = format!("zones      {summary}\n");
+    for zone in overview.zones.iter().map(|zone| &zone.name) {
+        let nodes = overview
+            .nodes
+            .0
+            .iter()
+            .filter(|node| node.zone.as_ref() == Some(zone));
         let nodes = nodes.map(|node| {
-            node_name(node, "id")
-                + if node["voter"] == true {
-                    ""
-                } else {
-                    " (learner)"
-                }
+            node_name(&node.name, node.id) + if node.voter { "" } else { " (learner)" }
         });
-        let role = if overview["leaderZone"] == *zone {
-            " (leader zone)"
-        } else {
-            ""
-        };
-        let (zone, nodes) = (text("", zone), Vec::from_iter(nodes).join(", "));
-        lines.push(format!("           {zone}{role}: {nodes}\n"));
+        let leads = overview.leader_zone.as_ref() == Some(zone);
+        let role = if leads { " (leader zone)" } else { "" };
+        let (zone, nodes) = (sanitize(zone), Vec::from_iter(nodes).join(", "));
+        lines += &format!("           {zone}{role}: {nodes}\n");
     }
-    lines.concat()
+    lines
 }
 
-fn name_of(overview: &Value, id: &Value) -> Option<String> {
-    let node = overview["nodes"]
-        .as_array()?
-        .iter()
-        .find(|node| node["id"] == *id)?;
-    Some(node_name(node, "id"))
+fn name_of(overview: &ClusterStatus, id: u64) -> Option<String> {
+    Some(node_name(&overview.node(id)?.name, id))
 }
 
 /// The current storage format, and what blocks the upgrade to the next.
-fn format_line(overview: &Value) -> String {
-    let (current, next) = (text("", &overview["format"]), &overview["nextFormat"]);
-    let Some(format) = next["format"].as_u64() else {
-        return current;
+fn format_line(overview: &ClusterStatus) -> String {
+    let current = overview.format;
+    let Some(FormatUpgrade { format, waits_for }) = &overview.next_format else {
+        return current.to_string();
     };
-    let waits_for = next["waitsFor"].as_array().into_iter().flatten();
-    let nodes: Vec<String> = waits_for
-        .map(|node| {
-            format!(
-                "{} ({})",
-                name_of(overview, &node["id"]).unwrap_or_default(),
-                text("", &node["why"])
-            )
-        })
-        .collect();
+    let nodes = Vec::from_iter(waits_for.iter().map(|node| {
+        let name = name_of(overview, node.id).unwrap_or_default();
+        format!("{name} ({})", sanitize(&node.why))
+    }));
     match nodes.is_empty() {
         true => format!("{current}; the upgrade to {format} is about to start"),
         false => format!("{current}; {format} waits for {}", nodes.join(", ")),
@@ -224,9 +207,8 @@ fn format_line(overview: &Value) -> String {
 }
 
 /// Compares the checksums of the nodes that responded.
-fn compare_checksums(nodes: &Value) -> String {
-    let nodes = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
-    let sums = nodes.iter().map(|node| node["checksum"]["value"].as_str());
+fn compare_checksums(nodes: &[ClusterMember]) -> String {
+    let sums = nodes.iter().map(checksum);
     let (all, sum) = (nodes.len(), sums.clone().flatten().next());
     match compare(sums) {
         Comparison::Unknown => "not compared".to_owned(),

@@ -6,14 +6,16 @@ use std::thread;
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
+use hearth_rest::bodies::cluster::ClusterStatus;
 use rustix::termios::tcgetwinsize;
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::node_table::{self, MAX_WIDTH};
 use super::status::{INDENT, health};
 use crate::cli::client::ApiRequest;
 use crate::cli::failure::Refusal;
-use crate::cli::output::text;
+use crate::cli::output::{sanitize, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::{Failure, Status, refusal};
 
@@ -73,7 +75,10 @@ struct View<'s> {
 impl View<'_> {
     fn show(&mut self, overview: &Value) -> Result<(), Failure> {
         match self.shell.output.is_human_readable() {
-            true => self.draw(|width| frame(overview, width)),
+            true => {
+                let status = ClusterStatus::deserialize(overview)?;
+                self.draw(|width| frame(&status, width))
+            }
             false => self.shell.output.line(overview, &[]),
         }
     }
@@ -112,13 +117,13 @@ impl View<'_> {
     }
 }
 
-fn frame(overview: &Value, width: usize) -> Vec<String> {
+fn frame(overview: &ClusterStatus, width: usize) -> Vec<String> {
     let (_, summary) = health(overview);
     let (headline, findings) = summary.split_once('\n').unwrap_or((&summary, ""));
     let mut lines = vec![headline.to_owned()];
-    lines.extend(Some(text("", &overview["zoneSummary"])).filter(|line| !line.is_empty()));
+    lines.extend(overview.zone_summary.as_deref().map(sanitize));
     lines.push(String::new());
-    lines.extend(node_table::lines(&overview["nodes"], width));
+    lines.extend(node_table::lines(&overview.nodes, width));
     lines.extend((!findings.is_empty()).then(String::new));
     lines.extend(findings.lines().map(str::to_owned));
     lines.iter().flat_map(|line| wrap(line, width)).collect()
@@ -147,10 +152,12 @@ mod tests {
     #[test]
     fn long_names_and_findings_fit_the_width_and_lose_no_text() {
         let message = format!("{} {}", "ü".repeat(150), "ü ".repeat(150));
+        let finding = json!({ "check": "", "severity": "", "message": message });
         let overview = json!({
             "nodes": [{ "id": 1, "name": "n".repeat(63), "address": "a".repeat(70) }],
-            "health": { "summary": "Critical", "findings": [{ "message": message }] },
+            "health": { "summary": "Critical", "findings": [finding] },
         });
+        let overview = ClusterStatus::deserialize(overview).unwrap_or_default();
         for width in [1, 40, MAX_WIDTH] {
             let lines = frame(&overview, width);
             assert!(lines.iter().all(|line| line.chars().count() <= width));

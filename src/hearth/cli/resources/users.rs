@@ -1,14 +1,15 @@
 //! `hearth user`: accounts.
 
-use super::{Resource, personal};
-use super::{csv_import, permissions};
-use crate::cli::request::current;
-use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, delete, get, post, put, verb};
+use clap::builder::{StringValueParser, TypedValueParser};
+use clap::{Arg, ArgMatches};
+use hearth_rest::handlers as api;
 
-const USER: &str = "/users/{username}";
-const GROUPS: &str = "/users/{username}/groups";
-const DEVICES: &str = "/users/{username}/devices";
-const ONE_GROUP: &str = "/users/{username}/groups/{groupName}";
+use super::{Resource, csv_import, permissions, personal};
+use crate::cli::shell::CommandContext;
+use crate::cli::verb::{
+    BodySource, ConfirmPolicy, CurrentEntity, JsonObject, Override, Verb, verb,
+};
+use crate::cli::{Failure, prompt, request};
 
 pub(crate) static USERS: Resource = Resource {
     name: "user",
@@ -18,66 +19,79 @@ pub(crate) static USERS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List users", get("/users").own())
-        .also(&[get("/users")])
+    verb("list", "List users", &api::user_search::LIST)
+        .overrides(&[("?propertyValue", |arg| {
+            arg.help("Only users whose property has this value")
+        })])
+        .also(&[&api::users::LIST])
         .columns(&[
             ("USER", "username"),
             ("NAME", "name"),
             ("EMAIL", "email"),
             ("LOCKED", "locked"),
         ]),
-    verb("show", "Show a user", get(USER).own()).also(&[get(USER)]),
-    verb("create", "Create a user", post("/users"))
-        .named(&["username"])
-        .prompting(),
+    verb("show", "Show a user", &api::user_search::GET).also(&[&api::users::GET]),
+    verb("create", "Create a user", &api::users::CREATE)
+        .overrides(&[("/username", escaped_username), PROPERTIES])
+        .named(&["/username"])
+        .prepare(prompt_for_password),
     csv_import::IMPORT,
-    verb("edit", "Change a user", put(USER))
-        .only(&["name", "email", "properties"])
+    verb("edit", "Change a user", &api::users::UPDATE)
+        .overrides(&[PROPERTIES])
+        .only(&["/name", "/email", "/properties"])
         .form(BodySource::Changed(current)),
-    verb("rename", "Rename a user", put(USER))
-        .named(&["{username}", "username"])
-        .only(&["username"])
+    verb("rename", "Rename a user", &api::users::UPDATE)
+        .named(&["{username}", "/username"])
+        .only(&[])
+        .overrides(&[("/username", |arg| {
+            escaped_username(arg).value_name("NEW-NAME")
+        })])
         .form(BodySource::Changed(current)),
-    verb("password", "Set the password of a user", put(USER))
-        .only(&["password"])
-        .prompting()
-        .form(BodySource::Changed(current)),
-    verb("delete", "Delete users and their data", delete(USER))
+    verb(
+        "password",
+        "Set the password of a user",
+        &api::users::UPDATE,
+    )
+    .only(&["/password"])
+    .prepare(prompt_for_password)
+    .form(BodySource::Changed(current)),
+    verb("delete", "Delete users and their data", &api::users::DELETE)
         .for_each()
         .care(ConfirmPolicy::Confirm),
     verb(
         "export",
         "Export all of a user's stored data as XML (XEP-0227)",
-        get("/users/{username}/export").own(),
+        &api::privacy::EXPORT,
     )
     .more(personal::file)
     .run(personal::export),
     verb(
         "erase",
         "Erase a user, including the messages that no other user has",
-        post("/users/{username}/erasure").own(),
+        &api::privacy::ERASE,
     )
-    .also(&[personal::ERASURE_PREVIEW])
+    .also(&[&api::privacy::PREVIEW_ERASURE])
+    .extra_time(personal::ERASURE_TIMEOUT)
     .care(ConfirmPolicy::Ask)
     .run(personal::erase),
     verb(
         "lock",
         "Lock users out, and close their sessions",
-        post("/lockouts/{username}"),
+        &api::lockouts::LOCK,
     )
     .for_each(),
-    verb("unlock", "Unlock users", delete("/lockouts/{username}")).for_each(),
+    verb("unlock", "Unlock users", &api::lockouts::UNLOCK).for_each(),
     verb(
         "remove-avatar",
         "Remove the avatars of users",
-        delete("/users/{username}/avatar").own(),
+        &api::pubsub::REMOVE_AVATAR,
     )
     .for_each()
     .care(ConfirmPolicy::Ask),
     verb(
         "devices",
         "List the devices that a user has logged in from",
-        get(DEVICES).own(),
+        &api::devices::LIST,
     )
     .columns(&[
         ("ID", "id"),
@@ -90,21 +104,22 @@ static VERBS: &[Verb] = &[
     verb(
         "revoke-device",
         "Revoke devices of a user: their sessions are closed, and they need the password again",
-        delete("/users/{username}/devices/{id}").own(),
+        &api::devices::REVOKE_ONE,
     )
+    .overrides(&[("{id}", |arg| arg.value_name("DEVICE"))])
     .aliases(&["end-device"])
     .for_each(),
     verb(
         "revoke-devices",
         "Revoke all devices of users",
-        delete(DEVICES).own(),
+        &api::devices::REVOKE_ALL,
     )
     .aliases(&["end-devices"])
     .for_each(),
     verb(
         "push list",
         "List the devices of a user that get push notifications",
-        get("/users/{username}/push").own(),
+        &api::push::LIST,
     )
     .columns(&[
         ("ID", "id"),
@@ -116,15 +131,43 @@ static VERBS: &[Verb] = &[
     verb(
         "push delete",
         "Delete push registrations of a user",
-        delete("/users/{username}/push/{registration}").own(),
+        &api::push::DELETE,
     )
     .for_each(),
-    verb("groups", "List the groups of a user", get(GROUPS)).columns(&[("GROUP", "")]),
-    verb("join", "Add a user to groups", post(GROUPS))
-        .named(&["groupnames"])
-        .also(&[post(ONE_GROUP)]),
-    verb("leave", "Remove a user from groups", delete(GROUPS)).named(&["groupnames"]),
+    verb("groups", "List the groups of a user", &api::groups::OF_USER).columns(&[("GROUP", "")]),
+    verb("join", "Add a user to groups", &api::groups::JOIN_MANY)
+        .overrides(&[("/groupnames", |arg| arg.help("Group names"))])
+        .named(&["/groupnames"])
+        .also(&[&api::groups::JOIN_ONE]),
+    verb(
+        "leave",
+        "Remove a user from groups",
+        &api::groups::LEAVE_MANY,
+    )
+    .overrides(&[("/groupnames", |arg| arg.help("Group names"))])
+    .named(&["/groupnames"]),
     permissions::LIST,
     permissions::GRANT,
     permissions::REVOKE,
 ];
+
+const PROPERTIES: Override = ("/properties", |arg| {
+    arg.long("property")
+        .value_name("KEY=VALUE")
+        .help("A property of the user (can be repeated; a key alone removes it)")
+});
+
+pub(super) fn escaped_username(arg: Arg) -> Arg {
+    arg.value_parser(StringValueParser::new().map(request::stored_username))
+}
+
+fn prompt_for_password(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    if !matches.contains_id("/password") {
+        body.insert("password".to_owned(), prompt::new_password()?.into());
+    }
+    Ok(())
+}
+
+fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
+    request::current(shell, matches, &api::users::GET)
+}

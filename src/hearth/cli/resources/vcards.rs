@@ -1,9 +1,9 @@
 //! `hearth vcard`: users' vCards, in XML.
 
-use super::Resource;
-use crate::cli::verb::{ConfirmPolicy, Verb, delete, get, put, verb};
+use hearth_rest::handlers as api;
 
-const VCARD: &str = "/users/{username}/vcard";
+use super::Resource;
+use crate::cli::verb::{ConfirmPolicy, Verb, verb};
 
 pub(crate) static VCARDS: Resource = Resource {
     name: "vcard",
@@ -13,9 +13,9 @@ pub(crate) static VCARDS: Resource = Resource {
 };
 
 static VERBS: &[Verb] = &[
-    verb("show", "Show the vCard of a user", get(VCARD)),
-    verb("set", "Replace the vCard of a user", put(VCARD)),
-    verb("delete", "Delete the vCards of users", delete(VCARD))
+    verb("show", "Show the vCard of a user", &api::vcards::GET),
+    verb("set", "Replace the vCard of a user", &api::vcards::PUT),
+    verb("delete", "Delete the vCards of users", &api::vcards::DELETE)
         .for_each()
         .care(ConfirmPolicy::Ask),
 ];

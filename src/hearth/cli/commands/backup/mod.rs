@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
 use hearth_raft::Damage;
+use hearth_rest::handlers as api;
 use hearth_service::backup::{BackupReader, Inspection};
 use rustix::process::setpriority_process;
 use serde_json::Value;
@@ -22,16 +23,10 @@ use crate::cli::connect_options::ConnectOptions;
 use crate::cli::failure::Refusal;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
-use crate::cli::request::{build_request, path};
-use crate::cli::verb::{Target as Endpoint, get, post};
-use crate::cli::{Failure, Status, refusal};
+use crate::cli::{Failure, Status, refusal, request};
 
 /// The nice value of the command (nice(2)).
 const NICENESS: i32 = 19;
-
-pub(crate) const DOWNLOAD_TARGET: Endpoint = get("/backup").own();
-pub(crate) const RECORD_TARGET: Endpoint = post("/backup").own();
-pub(crate) const FAILURE_TARGET: Endpoint = post("/backup/failure").own();
 
 /// Back up a running cluster.
 ///
@@ -139,10 +134,7 @@ impl Backup {
         let _ = setpriority_process(None, NICENESS);
         let stored = self.store(&client, file, &recipients);
         let (written, mut summary) = stored.inspect_err(|error| report_failure(&client, error))?;
-        let recorded = client.send(&build_request(
-            RECORD_TARGET,
-            &path(RECORD_TARGET, |_| None)?,
-        )?);
+        let recorded = client.send(&request::to(&api::backup::RECORD));
         if let Err(error) = recorded.and_then(crate::cli::client::ApiResponse::success) {
             eprintln!(
                 "hearth: the backup is complete, but the cluster could not record it: {error}"
@@ -166,10 +158,7 @@ impl Backup {
         recipients: &[age::x25519::Recipient],
     ) -> Result<(Option<PathBuf>, Fields), Failure> {
         let out = encryption::Output::new(OutputFile::open(file)?, recipients)?;
-        let response = client.send(&build_request(
-            DOWNLOAD_TARGET,
-            &path(DOWNLOAD_TARGET, |_| None)?,
-        )?)?;
+        let response = client.send(&request::to(&api::backup::READ))?;
         let input = Progress::new(response.success()?.reader(), "backing up", None);
         let out = RefCell::new(out);
         let mut inspection = Inspection::new(BackupReader::open(TeeReader { input, out: &out })?);
@@ -195,8 +184,7 @@ fn report_failure(client: &Client, error: &Failure) {
     let status = error.downcast_ref::<Refusal>().map(|one| one.status);
     if matches!(status, None | Some(Status::Failed | Status::Unhealthy)) {
         // The first error is the one to show, and older releases lack the endpoint.
-        let _ = path(FAILURE_TARGET, |_| None)
-            .and_then(|path| client.send(&build_request(FAILURE_TARGET, &path)?));
+        let _ = client.send(&request::to(&api::backup::RECORD_FAILURE));
     }
 }
 

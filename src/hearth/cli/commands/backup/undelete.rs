@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use hearth_rest::handlers as api;
 use hearth_service::undelete::{ClientError, Plan, Report, Selection, Status, UndeleteResult};
 
 use super::Source;
@@ -12,11 +13,8 @@ use crate::cli::connect_options::ConnectOptions;
 use crate::cli::failure::{Status as Exit, refusal};
 use crate::cli::output::Output;
 use crate::cli::progress::Ticker;
-use crate::cli::request::{build_request, path, stored_username};
-use crate::cli::verb::{Target, post};
+use crate::cli::request::{self, stored_username};
 use crate::cli::{Failure, print_stdout};
-
-pub(crate) const TARGET: Target = post("/undelete").own();
 
 /// A node may first have to read the audit log since the backup.
 const EXTRA_TIME: Duration = Duration::from_secs(120);
@@ -162,7 +160,7 @@ fn deviations(plan: &Report, done: &Report) -> String {
 }
 
 fn send(client: &Client, bytes: Vec<u8>) -> Result<UndeleteResult, Failure> {
-    let mut request = build_request(TARGET, &path(TARGET, |_| None)?)?.with_extra_time(EXTRA_TIME);
+    let mut request = request::to(&api::undelete::SUBMIT).with_extra_time(EXTRA_TIME);
     request.body = Some(Body {
         content_type: "application/octet-stream",
         bytes,

@@ -9,17 +9,15 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use hearth_rest::handlers as api;
 
 use self::convert::{Converter, Omitted, Server};
 use super::backup::target::OutputFile as NewFile;
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::Output;
 use crate::cli::progress::Progress;
-use crate::cli::request::{build_request, path};
-use crate::cli::verb::{Target, get};
-use crate::cli::{Failure, Status, refusal};
+use crate::cli::{Failure, Status, refusal, request};
 
-pub(crate) const EXPORT_TARGET: Target = get("/export").own();
 /// The file name used when the target is a directory.
 const DEFAULT_FILE_NAME: &str = "hearth.xml";
 
@@ -51,12 +49,7 @@ impl Export {
             return Err(refusal(Status::Usage, text));
         }
         let client = self.connection.client()?;
-        let fetch = || {
-            client.execute(&build_request(
-                EXPORT_TARGET,
-                &path(EXPORT_TARGET, |_| None)?,
-            )?)
-        };
+        let fetch = || client.execute(&request::to(&api::backup::EXPORT));
         let download = || Ok::<_, Failure>(Progress::new(fetch()?.reader(), "exporting", None));
         let Some(server) = self.server else {
             let Some(file) = file else {

@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 
 use hearth_base::secrets::redaction::MASK;
+use hearth_rest::bodies::cluster::ClusterStatus;
+use hearth_rest::bodies::diagnostics::{ClusterDiagnostics, NodeDiagnostics};
+use hearth_rest::handlers as api;
+use hearth_rest::routes::Endpoint;
 use hearth_service::cluster::diagnostics::reported_value;
 use hearth_service::properties::API_SECRET;
 use hearth_state::properties::is_secret;
@@ -11,34 +15,11 @@ use serde_json::Value;
 
 use super::archive::Report;
 use crate::cli::client::{ApiResponse, Client};
-use crate::cli::output::text;
-use crate::cli::request::{build_request, path};
-use crate::cli::verb::{Target, get};
-use crate::cli::{Failure, Status, refusal};
-
-pub(crate) const DIAGNOSTICS: Target = get("/cluster/diagnostics").own();
-const STATUS: Target = get("/cluster").own();
-const HISTORY: Target = get("/cluster/history").own();
-const PROPERTIES: Target = get("/system/properties");
+use crate::cli::output::sanitize;
+use crate::cli::{Failure, Status, refusal, request};
 
 const HISTORY_RANGES: [&str; 2] = ["24h", "30d"];
 const NODE_PARTS: &str = "configuration, metrics, warnings and system facts";
-
-#[derive(Deserialize)]
-struct Diagnostics {
-    nodes: Vec<Node>,
-    properties: BTreeMap<String, String>,
-}
-
-#[derive(Deserialize)]
-struct Node {
-    id: u64,
-    error: Option<String>,
-    configuration: Option<String>,
-    metrics: Option<String>,
-    warnings: Option<Vec<String>>,
-    system: Option<BTreeMap<String, String>>,
-}
 
 /// The response of `GET /system/properties`.
 #[derive(Deserialize)]
@@ -56,7 +37,7 @@ struct Property {
 /// No node can be reached, the credentials are wrong, or no part could be collected.
 pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
     let mut report = Report::default();
-    let status = send(client, STATUS, "")?;
+    let status = send(client, &api::cluster::OVERVIEW, "")?;
     // More requests with wrong credentials would only get the caller throttled.
     let status = match status.status() {
         401 => status.success()?,
@@ -65,7 +46,7 @@ pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
     let is_unavailable = Status::of_http(status.status()) == Status::Unavailable;
     let status = add_status(&mut report, status).unwrap_or_else(|error| {
         report.add_missing("the cluster status", &error.to_string());
-        Value::Null
+        ClusterStatus::default()
     });
     if let Err(error) = add_diagnostics(&mut report, client, &status) {
         let part = format!("each node's {NODE_PARTS}");
@@ -94,9 +75,10 @@ pub(super) fn collect(client: &Client) -> Result<Report, Failure> {
     Ok(report)
 }
 
-fn send(client: &Client, target: Target, query: &str) -> Result<ApiResponse, Failure> {
-    let path = path(target, |_| None)? + query;
-    client.send(&build_request(target, &path)?)
+fn send(client: &Client, endpoint: &Endpoint, query: &str) -> Result<ApiResponse, Failure> {
+    let mut request = request::to(endpoint);
+    request.path += query;
+    client.send(&request)
 }
 
 /// The body of a successful response.
@@ -107,54 +89,53 @@ fn body(response: ApiResponse) -> Result<String, Failure> {
     }
 }
 
-fn add_status(report: &mut Report, response: ApiResponse) -> Result<Value, Failure> {
+fn add_status(report: &mut Report, response: ApiResponse) -> Result<ClusterStatus, Failure> {
     let status: Value = serde_json::from_str(&body(response)?)?;
-    report.summary = summary(&status);
     let about = "Leader, nodes, versions, health findings and workers";
     report.add("status.json", about, format!("{status:#}\n"));
+    let status = serde_json::from_value(status)?;
+    report.summary = summary(&status);
     Ok(status)
 }
 
-fn nodes(status: &Value) -> impl Iterator<Item = &Value> {
-    status["nodes"].as_array().into_iter().flatten()
-}
-
 /// The folders of the archive are named after the ids. Older releases send no names.
-fn label(status: &Value, id: &Value) -> String {
-    match nodes(status)
-        .find(|node| node["id"] == *id)
-        .and_then(|node| node["name"].as_str())
+fn label(status: &ClusterStatus, id: u64) -> String {
+    match status
+        .node(id)
+        .map(|node| &node.name)
+        .filter(|name| !name.is_empty())
     {
         Some(name) => format!("node {id} ({name})"),
         None => format!("node {id}"),
     }
 }
 
-fn summary(status: &Value) -> Vec<String> {
-    let (cluster, node) = (
-        text("", &status["clusterId"]),
-        label(status, &status["nodeId"]),
-    );
+fn summary(status: &ClusterStatus) -> Vec<String> {
+    let (cluster, node) = (sanitize(&status.cluster_id), label(status, status.node_id));
     let mut lines = vec![format!("Cluster {cluster}, as seen by {node}")];
-    lines.extend(status["health"]["summary"].as_str().map(str::to_owned));
-    for node in nodes(status) {
-        let version = node["version"].as_str().unwrap_or("no response");
-        lines.push(format!("  {}: {version}", label(status, &node["id"])));
+    lines.extend(Some(status.health.summary.clone()).filter(|line| !line.is_empty()));
+    for node in &status.nodes.0 {
+        let version = node.version.as_deref().unwrap_or("no response");
+        lines.push(format!("  {}: {version}", label(status, node.id)));
     }
     lines
 }
 
-fn add_diagnostics(report: &mut Report, client: &Client, status: &Value) -> Result<(), Failure> {
-    let response = body(send(client, DIAGNOSTICS, "")?)?;
-    let Diagnostics { nodes, properties } = serde_json::from_str(&response)?;
+fn add_diagnostics(
+    report: &mut Report,
+    client: &Client,
+    status: &ClusterStatus,
+) -> Result<(), Failure> {
+    let response = body(send(client, &api::diagnostics::READ, "")?)?;
+    let ClusterDiagnostics { nodes, properties } = serde_json::from_str(&response)?;
     add_properties(report, &properties)?;
     for node in nodes {
-        add_node(report, &label(status, &node.id.into()), node);
+        add_node(report, &label(status, node.id), node);
     }
     Ok(())
 }
 
-fn add_node(report: &mut Report, label: &str, node: Node) {
+fn add_node(report: &mut Report, label: &str, node: NodeDiagnostics) {
     let id = node.id;
     if let Some(error) = &node.error {
         report.add_missing(&format!("the {NODE_PARTS} of {label}"), error);
@@ -186,7 +167,7 @@ fn add_properties(report: &mut Report, values: &BTreeMap<String, String>) -> Res
 
 /// Takes the properties from Openfire's API, which may have been configured not to mask them.
 fn add_listed_properties(report: &mut Report, client: &Client) -> Result<(), Failure> {
-    let response = body(send(client, PROPERTIES, "?consistency=local")?)?;
+    let response = body(send(client, &api::properties::LIST, "?consistency=local")?)?;
     // The parser's error could quote a value.
     let list: PropertyList =
         serde_json::from_str(&response).map_err(|_| "the response is not a list of properties")?;
@@ -211,7 +192,11 @@ fn add_scraped_metrics(report: &mut Report, client: &Client) -> Result<(), Failu
 }
 
 fn add_history(report: &mut Report, client: &Client, range: &str) -> Result<(), Failure> {
-    let history = body(send(client, HISTORY, &format!("?range={range}"))?)?;
+    let history = body(send(
+        client,
+        &api::history::GET,
+        &format!("?range={range}"),
+    )?)?;
     let about = format!("Each node's metrics history of the last {range}");
     report.add(&format!("history-{range}.json"), &about, history);
     Ok(())

@@ -10,7 +10,6 @@ use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
-pub(super) use collect::DIAGNOSTICS;
 use hearth_base::clock::Timestamp;
 use serde_json::json;
 
