@@ -101,9 +101,21 @@ impl ComponentManager {
         secret: Option<&Secret>,
         may_upload: Option<bool>,
     ) -> Result<(), ServiceError> {
+        // A precondition would not hold for a second entry.
+        let is_atomic = caller.condition.is_some()
+            || self.backend.local().rules().updates_components_atomically();
         match (secret, may_upload) {
             (None, None) => Err(Invalid::Missing("secret").into()),
             (Some(secret), None) => self.set_secret(caller, name, secret).await,
+            (Some(secret), Some(may_upload)) if is_atomic => {
+                let domain = self.named(name)?;
+                let summary = format!("changed the secret of component {domain}");
+                let text = AuditText::with_details(summary, [format!("upload = {may_upload}")]);
+                let change = Change::Update((credentials(domain, secret.expose())?, may_upload));
+                self.backend
+                    .execute(Request::audited(caller, text, Command::Components(change)))
+                    .await
+            }
             (secret, Some(may_upload)) => {
                 self.check_upload_format()?;
                 if let Some(secret) = secret {

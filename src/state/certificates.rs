@@ -10,7 +10,7 @@ use hearth_base::formats::Since;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
-use super::{Collection, Context, Output, ReadSet, Records, Refusal};
+use super::{Collection, Context, Item, Output, ReadSet, Records, Refusal};
 
 /// A certificate chain and its private key.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +59,13 @@ impl Certificates {
 
 impl Collection for Certificates {
     type Command = Command;
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::Certificate => self.installed().map(encoding::tag_content),
+            _ => None,
+        }
+    }
 
     fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {

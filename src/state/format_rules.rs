@@ -322,6 +322,8 @@ since! {
     checks_nickname_holder,
     /// The state has the periods in which messages were not archived, and the last names of renamed accounts.
     tracks_search_coverage,
+    /// One entry changes both the secret of a component and whether it may upload.
+    updates_components_atomically,
 }
 
 #[cfg(test)]

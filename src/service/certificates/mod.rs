@@ -101,7 +101,8 @@ impl CertificateManager {
         let is_installed = state.certificates.is_installed(&pem);
         let (domain, now) = (self.backend.domain(), Timestamp::now());
         let certificate = details::validate(&pem, domain, force || is_installed, now)?;
-        if is_installed {
+        // The log answers a conditional request, whose retry must not fail because of its own change.
+        if is_installed && caller.condition.is_none() {
             return Ok(());
         }
         let details = CertificateDetails::of(&certificate, domain, now).audit_details();

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use hearth_state::{Command, Item, Precondition, Refusal, State, Tags};
+use hearth_state::{Command, Item, Precondition, Refusal, State};
 
 use super::LdapManager;
 use crate::backend::Request;
@@ -37,12 +37,7 @@ impl LdapManager {
             let key = self.backend.tag_key();
             let tag = state.tag(&key, &write.item);
             drop(state);
-            let unchanged = Condition::new(Precondition {
-                item: Some(write.item),
-                key,
-                if_match: tag.map(|tag| Tags::These(vec![tag])),
-                if_none_match: tag.is_none().then_some(Tags::Any),
-            });
+            let unchanged = Condition::new(Precondition::unchanged(key, write.item, tag));
             let caller = Caller {
                 condition: Some(Arc::new(unchanged)),
                 ..caller.clone()

@@ -3,13 +3,13 @@
 //! A tag is a keyed digest of an item's content. It is computed on demand, so nothing is stored for
 //! it.
 
-use hearth_base::formats;
-use hearth_base::jid::Localpart;
+use hearth_base::formats::{self, Since};
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_base::secrets::ScramHash;
 use serde::{Deserialize, Serialize};
 
 use crate::rooms::Address;
-use crate::{CollectionId, Lookup, ReadSet, State};
+use crate::{CollectionId, Lookup, ReadSet, State, encoding};
 
 /// A resource that has an entity tag.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -23,18 +23,46 @@ pub enum Item {
     Room(Address),
     Property(String),
     Key(String),
+    /// The names of the groups that a user is in.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Memberships(BareJid),
+    /// Several properties that are edited together.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Properties(Vec<String>),
+    /// The shared bookmark of a room.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Bookmark(BareJid),
+    /// The whole list, because the effect of a rule depends on those before it.
+    #[serde(serialize_with = "Since::<5>::unit")]
+    CommunicationRules,
+    /// A webhook, without its delivery status.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Webhook(u64),
+    /// The registration of a component, without its connection and queue.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Component(Domain),
+    #[serde(serialize_with = "Since::<5>::variant")]
+    FederationRule(Domain),
+    #[serde(serialize_with = "Since::<5>::unit")]
+    Certificate,
 }
 
 impl Item {
     pub fn collection(&self) -> CollectionId {
         match self {
             Self::User(_) => CollectionId::Users,
-            Self::Group(_) => CollectionId::Groups,
+            Self::Group(_) | Self::Memberships(_) => CollectionId::Groups,
             Self::Roster(_) => CollectionId::Rosters,
             Self::Vcard(_) => CollectionId::Vcards,
             Self::Room(_) => CollectionId::Rooms,
-            Self::Property(_) => CollectionId::Properties,
+            Self::Property(_) | Self::Properties(_) => CollectionId::Properties,
             Self::Key(_) => CollectionId::Keys,
+            Self::Bookmark(_) => CollectionId::SharedBookmarks,
+            Self::CommunicationRules => CollectionId::CommunicationRules,
+            Self::Webhook(_) => CollectionId::Webhooks,
+            Self::Component(_) => CollectionId::Components,
+            Self::FederationRule(_) => CollectionId::Federation,
+            Self::Certificate => CollectionId::Certificates,
         }
     }
 }
@@ -91,6 +119,21 @@ pub struct Precondition {
 }
 
 impl Precondition {
+    /// Holds while the item has this tag or, with `None`, does not exist.
+    pub fn unchanged(key: TagKey, item: Item, tag: Option<Tag>) -> Self {
+        Self {
+            item: Some(item),
+            key,
+            if_match: tag.map(|tag| Tags::These(vec![tag])),
+            if_none_match: tag.is_none().then_some(Tags::Any),
+        }
+    }
+
+    /// Whether the format that the cluster writes can represent it in a log entry.
+    pub fn is_supported_in(&self, state: &State) -> bool {
+        encoding::encode(state.nodes.format(), self).is_ok()
+    }
+
     pub fn lookup(&self) -> Option<Lookup> {
         self.item.clone().map(Lookup::Content)
     }

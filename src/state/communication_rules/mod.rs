@@ -21,8 +21,8 @@ pub(crate) use self::presumed::memberships_unknown;
 pub use self::presumed::{PresumedGroup, PresumedMembers};
 use crate::encoding::{self, DecodeError};
 use crate::{
-    Collection, Context, Effect, Exceeded, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
-    Reply,
+    Collection, Context, Effect, Exceeded, Item, Lookup, LookupResult, Output, ReadSet, Records,
+    Refusal, Reply,
 };
 
 pub const MAX_RULES: usize = 1_000;
@@ -228,6 +228,13 @@ impl Collection for CommunicationRules {
                 LookupResult::CommunicationRules((!self.list.is_empty()).then(|| self.clone()))
             }
             _ => LookupResult::Unknown,
+        }
+    }
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::CommunicationRules => Some(encoding::tag_content(&self.list)),
+            _ => None,
         }
     }
 

@@ -54,6 +54,7 @@ pub fn command() -> BoxedStrategy<crate::Command> {
         1 => (1..40_u64).prop_map(|serial| Command::EndDirected((domain(), serial))),
         3 => credentials().prop_map(Command::Create),
         1 => credentials().prop_map(Command::SetSecret),
+        1 => (credentials(), any::<bool>()).prop_map(Command::Update),
         1 => Just(Command::Delete(domain())),
         1 => any::<bool>().prop_map(|may_upload| Command::AllowUpload((domain(), may_upload))),
         3 => (credentials(), endpoint).prop_map(Command::Connect),

@@ -144,6 +144,9 @@ pub enum Command {
     /// See [`Component::may_upload`].
     #[serde(serialize_with = "Since::<4>::variant")]
     AllowUpload((Domain, bool)),
+    /// Both `SetSecret` and `AllowUpload`, so that one precondition covers them.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Update((Credentials, bool)),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -308,6 +311,15 @@ impl Collection for Components {
         }
     }
 
+    fn content(&self, item: &crate::Item) -> Option<Vec<u8>> {
+        match item {
+            crate::Item::Component(domain) => self
+                .get(domain)
+                .map(|one| encoding::tag_content(&(one.created, &one.secret, one.may_upload))),
+            _ => None,
+        }
+    }
+
     fn execute(
         &mut self,
         cx: &Context,
@@ -325,6 +337,10 @@ impl Collection for Components {
             Command::AllowUpload((domain, may_upload)) => {
                 self.edit(&domain)?.may_upload = may_upload;
                 Ok(Output::default())
+            }
+            Command::Update((credentials, may_upload)) => {
+                self.edit(&credentials.domain)?.may_upload = may_upload;
+                self.execute(cx, Command::SetSecret(credentials), reads)
             }
             Command::Delete(domain) => match self.by_domain.remove(&domain) {
                 Some(_) => Ok(changed(domain)),

@@ -250,6 +250,13 @@ impl Collection for Federation {
         }
     }
 
+    fn content(&self, item: &crate::Item) -> Option<Vec<u8>> {
+        match item {
+            crate::Item::FederationRule(domain) => self.rule(domain).map(encoding::tag_content),
+            _ => None,
+        }
+    }
+
     fn execute(
         &mut self,
         cx: &Context,

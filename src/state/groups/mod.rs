@@ -275,6 +275,7 @@ impl Collection for Groups {
                 let group = self.by_name.get_key_value(name.as_str())?;
                 Some(encoding::tag_content(&record(group)))
             }
+            Item::Memberships(jid) => Some(encoding::tag_content(&Vec::from_iter(self.of(jid)))),
             _ => None,
         }
     }

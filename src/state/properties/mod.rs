@@ -413,6 +413,10 @@ impl Collection for Properties {
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
             Item::Property(key) => Some(encoding::tag_content(&self.get(key))),
+            Item::Properties(keys) => {
+                let values = Vec::from_iter(keys.iter().map(|key| self.get(key)));
+                Some(encoding::tag_content(&values))
+            }
             _ => None,
         }
     }

@@ -19,7 +19,7 @@ use crate::encoding::{self, DecodeError};
 use crate::groups::Groups;
 use crate::rooms::Address;
 use crate::{
-    Collection, Context, Effect, Event, Exceeded, Lookup, Output, ReadSet, Records, Refusal,
+    Collection, Context, Effect, Event, Exceeded, Item, Lookup, Output, ReadSet, Records, Refusal,
 };
 
 pub const MAX_BOOKMARKS: usize = 1_000;
@@ -175,6 +175,13 @@ impl Collection for SharedBookmarks {
             Lookup::Room(room.clone()),
         ];
         audience.take(MAX_AUDIENCE).chain(room).collect()
+    }
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::Bookmark(room) => self.get(room).map(encoding::tag_content),
+            _ => None,
+        }
     }
 
     fn execute(

@@ -21,8 +21,8 @@ use super::encoding::{self, DecodeError};
 use super::issuer::Issuer;
 use super::reach::Reach;
 use super::{
-    Authority, Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal,
-    Reply,
+    Authority, Collection, Context, Effect, Exceeded, Item, Lookup, Output, ReadSet, Records,
+    Refusal, Reply,
 };
 
 /// The maximum number of webhooks.
@@ -306,6 +306,16 @@ impl Collection for Webhooks {
                 Vec::from_iter(limit.account().cloned().map(Lookup::User))
             }
             _ => Vec::new(),
+        }
+    }
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::Webhook(id) => self.get(*id).map(|webhook| {
+                // `tag` changes with the settings, with a takeover, and when an edit moves the cursor.
+                encoding::tag_content(&(webhook.tag, &webhook.owner, &webhook.key))
+            }),
+            _ => None,
         }
     }
 
