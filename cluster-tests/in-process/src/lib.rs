@@ -8,6 +8,7 @@
 mod catch_up;
 mod chat;
 mod communication_rules;
+mod conditional_writes;
 mod harness;
 mod privacy_lists;
 mod retraction;

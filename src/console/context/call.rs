@@ -8,6 +8,7 @@ use hearth_state::State;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
+use super::site::Site;
 use crate::http::fields::Fields;
 use crate::state::Console;
 use crate::state::logins::Viewer;
@@ -27,6 +28,7 @@ pub(crate) struct LiveParts {
 
 pub(crate) struct Call {
     pub console: Arc<Console>,
+    pub site: &'static Site,
     pub state: Arc<State>,
     pub viewer: Viewer,
     pub query: Fields,

@@ -95,7 +95,7 @@ fn internal(reason: &str) -> PageError {
 impl From<Refusal> for PageError {
     fn from(refusal: Refusal) -> Self {
         let text = match refusal {
-            Refusal::PreconditionFailed => "Someone else has changed this in the meantime. Your input is kept in the form; save again to overwrite their version.".to_owned(),
+            Refusal::PreconditionFailed => "Someone else has changed this in the meantime, so nothing was saved. Check their version, and submit again to overwrite it.".to_owned(),
             refusal => format!("Nothing was changed: {refusal}."),
         };
         Self::new(StatusCode::CONFLICT, text)

@@ -6,9 +6,9 @@ use hearth_state::audit::Entry;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, number, time};
 use crate::ui::names::{self, shown};
 use crate::ui::period::Bounds;

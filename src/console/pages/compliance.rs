@@ -16,10 +16,10 @@ use maud::{Markup, html};
 
 use crate::assets::COMPLIANCE_SCRIPT;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::Fields;
 use crate::pages::cluster::backup::download_response;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 use crate::ui::layout::error_page;
 use crate::ui::names;

@@ -13,9 +13,9 @@ use hearth_service::properties::OIDC_REQUIRED_FOR_ADMINS;
 use hearth_service::{Caller, Operator, Service, ServiceError};
 use maud::{Markup, html};
 
+use super::table::SITE;
 use crate::context::call::{Call, VIA};
 use crate::context::errors::PageError;
-use crate::context::permission::page_permission;
 use crate::http::cookies::Cookie;
 use crate::http::fields::{Fields, link};
 use crate::http::headers::{html, redirect, response};
@@ -177,7 +177,7 @@ pub(crate) async fn submit(
 /// Restricts the redirect after login to console pages, to prevent an open redirect.
 pub(super) fn safe_redirect_path(to: &str) -> &str {
     let name = to.split('?').next().unwrap_or_default();
-    match page_permission(name) {
+    match SITE.page(name) {
         Some(_) if !to.is_empty() && !to.contains(['\r', '\n']) => to,
         _ => "./",
     }

@@ -9,10 +9,10 @@ use hearth_state::rooms::Address;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::compliance;
-use crate::ui::content::PageContent;
 use crate::ui::format::time;
 use crate::ui::names::{self, shown};
 

@@ -1,7 +1,7 @@
 //! The console's pages, in one folder for each section.
 //!
-//! A page has a `show` function, and an `act` function if it has forms. `server::page_table` maps
-//! paths to them.
+//! A page has a `show` function, and an `act` function if it has forms. `table` declares its path,
+//! permission and menu entry.
 //!
 //! ```text
 //! home            the overview, global search and the About page
@@ -36,4 +36,5 @@ pub(crate) mod rooms;
 pub(crate) mod sessions;
 pub(crate) mod settings;
 pub(crate) mod sso;
+pub(crate) mod table;
 pub(crate) mod users;

@@ -10,16 +10,17 @@ use hearth_base::telemetry::trace::{self, Phase};
 use hearth_service::pagination::Cursor;
 use hearth_state::State;
 
-use super::page_table::Page;
 use crate::context::call::{CSRF_PURPOSE, Call, VIA};
+use crate::context::content::{FormOutcome, PageContent, Undo};
 use crate::context::errors::PageError;
+use crate::context::site::Page;
 use crate::http::cookies::{Cookie, is_signed, sign};
 use crate::http::fields::{Fields, link};
 use crate::http::headers::{html, redirect, response};
 use crate::http::origin::{self, Client};
+use crate::pages::table::SITE;
 use crate::state::Console;
 use crate::state::logins::Viewer;
-use crate::ui::content::{FormOutcome, PageContent, Undo};
 use crate::ui::layout::{self, Message, error_page};
 
 /// The purpose string for signing the flash message.
@@ -44,6 +45,7 @@ impl Call {
         }
         Some(Self {
             console: Arc::clone(console),
+            site: &SITE,
             state,
             viewer: Viewer {
                 theme: theme
@@ -128,7 +130,7 @@ pub(crate) async fn show(
     }
     html(
         response,
-        layout::page(&call, page.tab(&call), &path, shown, message).await,
+        layout::page(&call, page.name, &path, shown, message).await,
     )
 }
 
@@ -234,7 +236,7 @@ async fn respond(
                 .finish();
         }
         Ok(FormOutcome::Render(shown)) => {
-            let page = layout::page(&call, page.tab(&call), "", shown, None).await;
+            let page = layout::page(&call, page.name, "", shown, None).await;
             return html(response(StatusCode::OK), page);
         }
         Err(fault) => fault,
@@ -255,7 +257,7 @@ async fn respond(
     let message = Some(Message::Failed(fault.text));
     html(
         response(fault.status),
-        layout::page(&call, page.tab(&call), "", shown, message).await,
+        layout::page(&call, page.name, "", shown, message).await,
     )
 }
 

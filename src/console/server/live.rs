@@ -17,10 +17,11 @@ use futures_util::stream;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::page_table::{self, Page};
 use crate::context::call::{Call, LiveParts};
+use crate::context::site::Page;
 use crate::http::fields::Fields;
 use crate::http::headers::response;
+use crate::pages::table::SITE;
 use crate::state::Console;
 use crate::state::logins::Viewer;
 use crate::ui::layout;
@@ -69,7 +70,7 @@ impl Drop for LiveStream {
 pub(crate) fn stream(call: Call) -> HttpResponse {
     let path = call.query.get("page");
     let (name, query) = path.split_once('?').unwrap_or((path, ""));
-    let page = page_table::find(name.trim_start_matches("./"));
+    let page = SITE.page(name.trim_start_matches("./"));
     let Some(page) = page.filter(|page| page.name != crate::pages::messages::PAGE) else {
         return last_event(NOT_LIVE);
     };
@@ -141,6 +142,7 @@ impl LiveStream {
             self.index = state.index;
             let call = Call {
                 console: Arc::clone(&self.console),
+                site: &SITE,
                 state,
                 viewer,
                 query: self.query.clone(),

@@ -13,15 +13,16 @@ use hearth_base::telemetry::trace::{self, Phase};
 use hearth_http::{Connections, HttpService, HttpSpan, Settings};
 use hearth_service::oidc::{CALLBACK_PAGE, LOGIN_PAGE, SELF_SERVICE_PAGE};
 
-use super::page_table::{self, Page};
 use super::{dispatch, live};
 use crate::assets::Asset;
 use crate::context::call::Call;
 use crate::context::multipart;
+use crate::context::site::Page;
 use crate::http::cookies::Cookie;
 use crate::http::headers::{redirect, response};
 use crate::http::origin::{self, Client};
 use crate::pages::cluster::{backup, import};
+use crate::pages::table::SITE;
 use crate::pages::{app_passwords, avatar, compliance, login, sso};
 use crate::state::Console;
 use crate::ui::layout::error_page;
@@ -68,7 +69,7 @@ impl Route {
             "backup" if *method == Method::POST => Self::Backup,
             "export" => Self::UserExport,
             compliance::DOWNLOAD => Self::ComplianceDownload,
-            _ => match (Asset::find(name), page_table::find(name)) {
+            _ => match (Asset::find(name), SITE.page(name)) {
                 (Some(asset), _) => Self::Asset(asset),
                 (_, Some(page)) => Self::Page(page),
                 _ => Self::NotFound,

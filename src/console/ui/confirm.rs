@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use super::content::{FormOutcome, PageContent};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 
 /// The field that marks a form as confirmed.
 const CONFIRMED_FIELD: &str = "sure";

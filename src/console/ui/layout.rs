@@ -6,11 +6,11 @@ use hearth_base::telemetry::health::Severity;
 use hearth_service::oidc::SELF_SERVICE_PAGE;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::content::{PageContent, Undo};
 use super::format::{number, prose, time};
 use super::{menu, names};
 use crate::assets::{ICON, SCRIPT, STYLE};
 use crate::context::call::Call;
+use crate::context::content::{PageContent, Undo};
 use crate::http::fields::link;
 use crate::http::headers::{html, response};
 use crate::state::logins::Viewer;
@@ -70,16 +70,16 @@ pub(crate) fn brand(home: &str) -> Markup {
     html! { a.brand href=(home) { (PreEscaped(FLAME)) "Hearth" } }
 }
 
-/// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
-/// to.
+/// Renders a page in the layout. `path` is its URL, and `name` its name in the table of pages.
 pub(crate) async fn page(
     call: &Call,
-    tab: &str,
+    name: &str,
     path: &str,
     shown: PageContent,
     message: Option<Message>,
 ) -> String {
     let viewer = &call.viewer;
+    let tab = menu::current(call, name);
     let banner = critical_banner(call).await;
     let body = html! {
         body.framed data-live=(path) data-index=(call.state.index) data-ends=(viewer.expires.0) {

@@ -1,7 +1,6 @@
 //! Building blocks that the pages share.
 //!
 //! ```text
-//! content              what the handlers of a page return
 //! layout, menu         the frame of every page, and its side navigation
 //! navigation           tabs and links
 //! forms, confirm       forms and buttons; the confirmation page
@@ -17,7 +16,6 @@
 
 pub(crate) mod chart;
 pub(crate) mod confirm;
-pub(crate) mod content;
 pub(crate) mod edit_conflict;
 pub(crate) mod format;
 pub(crate) mod forms;
@@ -25,7 +23,7 @@ pub(crate) mod layout;
 pub(crate) mod ldap_managed;
 pub(crate) mod listing;
 mod live_values;
-pub(crate) mod menu;
+mod menu;
 pub(crate) mod names;
 pub(crate) mod navigation;
 pub(crate) mod period;

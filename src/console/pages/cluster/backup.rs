@@ -9,9 +9,9 @@ use hearth_service::backup::{Download, MAX_BACKUP_AGE};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::PageError;
 use crate::http::headers::response;
-use crate::ui::content::PageContent;
 use crate::ui::format::{span, time};
 use crate::ui::layout::error_page;
 

@@ -7,15 +7,17 @@ use hearth_base::telemetry::health::Check;
 use hearth_service::certificates::{CertificateDetails, ServedCertificate, Source};
 use hearth_service::cluster::diagnostics::DiagnosticsError;
 use hearth_service::{Invalid, ServiceError};
+use hearth_state::Item;
 use hearth_state::certificates::Pem;
 use maud::{Markup, html};
 
 use super::health;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::context::multipart::receive_texts;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict;
 use crate::ui::format::{count, day, prose, time};
 
 const PAGE: &str = "certificates";
@@ -130,6 +132,7 @@ fn install_form(call: &Call) -> Markup {
     html! {
         form.form method="post" action=(PAGE) enctype="multipart/form-data" {
             (call.hidden_fields("install"))
+            (edit_conflict::hidden_field(&edit_conflict::version(call, &Item::Certificate)))
             label for="chain" { "Certificate chain" }
             input id="chain" name="chain" type="file" required aria-describedby="chain-hint";
             p.hint id="chain-hint" { "A PEM file, such as fullchain.pem. It must cover " (domain) ", and for federation also conference." (domain) "." }
@@ -149,13 +152,14 @@ pub(crate) async fn install(
 ) -> Result<FormOutcome> {
     call.check_form(PAGE, "install")?;
     receive_texts(call, request, payload).await?;
+    let caller = edit_conflict::unless_changed(call, Item::Certificate)?;
     let pem = Pem {
         chain: call.form.get("chain").to_owned(),
         key: call.form.get("key").to_owned(),
     };
     let (certificates, force) = (&call.service().certificates, call.form.has("force"));
     certificates
-        .set(&call.caller(), pem, force)
+        .set(&caller, pem, force)
         .await
         .map_err(for_form)?;
     call.console.refresh();

@@ -11,11 +11,11 @@ use maud::{Markup, html};
 
 use super::incidents::{self, MAX_PERIOD_MS};
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::state::overview::display_name;
 use crate::ui::chart::{self, Line, line_chart};
-use crate::ui::content::PageContent;
 use crate::ui::format::{prose, time};
 use crate::ui::period::Bounds;
 

@@ -14,13 +14,13 @@ use uuid::Uuid;
 
 use super::import_report;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::context::multipart::receive;
 use crate::http::cookies::Cookie;
 use crate::http::headers;
 use crate::http::origin::Client;
 use crate::state::import::{ImportState, Step, Upload};
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::layout;
 
 const STARTED_MESSAGE: &str = "The import was started.";

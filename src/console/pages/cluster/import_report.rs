@@ -9,9 +9,9 @@ use hearth_service::import::{ImportResult, Tally};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::{PageError, Result};
 use crate::state::import_notes::outcome_notes;
-use crate::ui::content::PageContent;
 use crate::ui::format::{count, number, time};
 use crate::ui::names::shown;
 

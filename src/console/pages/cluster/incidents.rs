@@ -9,8 +9,8 @@ use maud::{Markup, html};
 use super::health::{details, severity_tag};
 use super::silences;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, prose, span, time};
 use crate::ui::period::Bounds;
 

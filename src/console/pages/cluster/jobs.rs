@@ -8,10 +8,10 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{id, number, time};
 use crate::ui::listing::{Fields, Listing, Row};
 use crate::ui::names::shown;

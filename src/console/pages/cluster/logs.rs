@@ -10,8 +10,8 @@ use maud::{Markup, html};
 use serde_json::{Map, Value};
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::{PageError, Result};
-use crate::ui::content::PageContent;
 use crate::ui::format::{count, exact_time, prose};
 use crate::ui::period::Bounds;
 

@@ -11,9 +11,9 @@ use tokio::time::timeout;
 use super::nodes::{selected_node, state};
 use super::{certificates, history, logs, memory};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{day, number, prose, size, time};
 
 /// All nodes are asked for their certificates, and one that hangs must not hold up this page.

@@ -9,9 +9,9 @@ use maud::{Markup, html};
 use super::health::{health, next_to_restart};
 use super::topology;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::state::overview::display_name;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, number, size, time};
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {

@@ -7,8 +7,8 @@ use hearth_service::cluster::silences::{DEFAULT_PERIOD, SilenceRequest};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
-use crate::ui::content::FormOutcome;
 use crate::ui::format::exact_time;
 
 const PAGE: &str = "incidents";

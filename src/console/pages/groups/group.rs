@@ -15,10 +15,10 @@ use serde_json::Value;
 
 use super::{rooms, shared_groups};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::audit;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, number, time};
 use crate::ui::listing::{Fields, Listing, Row};
 use crate::ui::names::{self, shown};
@@ -88,7 +88,7 @@ fn settings(call: &Call, name: &str, group: &Group) -> Markup {
     html! {
         form.form method="post" action="group" {
             (call.hidden_fields("edit"))
-            (edit_conflict::version_field(call, &Item::Group(name.to_owned()), &describe(group)))
+            (edit_conflict::version_field(call, &Item::Group(name.to_owned()), describe(group)))
             input type="hidden" name="name" value=(name);
             label for="about" { "Description" }
             input id="about" name="about" value=(call.field_value("about", group.description.as_deref().unwrap_or_default())) maxlength="255" autocomplete="off" readonly[ldap_managed::group(call, name).is_some()];
@@ -202,7 +202,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             )
         }
         "edit" => {
-            let caller = edit_conflict::unless_changed(call, Item::Group(name.to_owned()));
+            let caller = edit_conflict::unless_changed(call, Item::Group(name.to_owned()))?;
             // A browser drops line breaks from the read-only field, which would count as a change.
             let description = match call.state.groups.get(name) {
                 Some(group) if ldap_managed::group(call, name).is_some() => {

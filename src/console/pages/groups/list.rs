@@ -11,9 +11,9 @@ use serde_json::Value;
 
 use super::shared_groups;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::Result;
 use crate::http::fields::link;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, id, number};
 use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row, search};

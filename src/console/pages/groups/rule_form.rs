@@ -1,19 +1,19 @@
 //! The form that adds or edits a communication rule.
 
-use actix_web::http::StatusCode;
-use data_encoding::HEXLOWER;
 use hearth_service::communication_rules::{
     MAX_DESCRIPTION_CHARS, action_name, describe, parse_action, parse_party, party_name,
 };
+use hearth_state::Item;
 use hearth_state::communication_rules::{Changes, Party, Rule};
 use maud::{Markup, html};
 
 use super::by_name;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::Fields;
-use crate::ui::content::{FormOutcome, PageContent};
-use crate::ui::names;
+use crate::ui::format::count;
+use crate::ui::{edit_conflict, names};
 
 pub(super) const PAGE: &str = "rules";
 /// The kinds of [`party_name`], with their titles.
@@ -38,24 +38,6 @@ pub(super) fn requested_rule<'c>(
     Ok((index, *id, &**rule))
 }
 
-/// An entity tag for the whole list, since a position has a meaning only among the other rules.
-pub(super) fn version(call: &Call) -> String {
-    let content = format!("{:?}", call.state.communication_rules.list());
-    HEXLOWER.encode(&call.service().tag_key().tag(content.as_bytes()).0)
-}
-
-/// # Errors
-/// 409 if the rules have changed since the form was shown.
-pub(super) fn check_version(call: &Call) -> Result<()> {
-    match call.form.find("version") {
-        Some(seen) if seen != version(call) => Err(PageError::new(
-            StatusCode::CONFLICT,
-            "Someone else has changed the rules in the meantime. Check them, and try again.",
-        )),
-        _ => Ok(()),
-    }
-}
-
 pub(super) fn show(call: &Call) -> Result<PageContent> {
     let (mode, len) = (
         call.query.get("do"),
@@ -74,12 +56,16 @@ pub(super) fn show(call: &Call) -> Result<PageContent> {
         true => call.form.has("enabled"),
         false => rule.is_none_or(|rule| rule.is_enabled),
     };
+    let current = match rule {
+        Some(rule) => format!(
+            "{}, at position {position}",
+            describe(rule, call.service().domain())
+        ),
+        None => count(len, "rule", "rules"),
+    };
     let content = html! {
         input type="hidden" name="rule" value=(call.query.get("rule"));
-        input type="hidden" name="version" value=(version(call));
-        @if let Some(rule) = rule.filter(|_| check_version(call).is_err()) {
-            p.warn { "Current value: " (describe(rule, call.service().domain())) ", at position " (position) }
-        }
+        (edit_conflict::version_field(call, &Item::CommunicationRules, current))
         label for="action" { "Action" }
         select id="action" name="action" {
             @for (value, title) in [("deny", "Deny contact"), ("allow", "Allow contact")] { option value=(value) selected[value == action] { (title) } }
@@ -147,7 +133,7 @@ fn submitted_party(call: &Call, side: &str, label: &str) -> Result<Party> {
 }
 
 pub(super) async fn save(call: &Call) -> Result<FormOutcome> {
-    check_version(call)?;
+    let caller = edit_conflict::unless_changed(call, Item::CommunicationRules)?;
     let new = Rule {
         action: parse_action(call.form.get("action"))?,
         from: submitted_party(call, "from", "sender")?,
@@ -165,7 +151,7 @@ pub(super) async fn save(call: &Call) -> Result<FormOutcome> {
             )));
         }
     };
-    let (rules, caller) = (&call.service().communication_rules, call.caller());
+    let rules = &call.service().communication_rules;
     if is_new {
         rules.add(&caller, new, Some(index)).await?;
         return Ok(FormOutcome::flash(PAGE, "The rule was added."));

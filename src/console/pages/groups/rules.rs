@@ -2,17 +2,18 @@
 
 use hearth_service::ServiceError;
 use hearth_service::communication_rules::{explain, lost_group};
-use hearth_state::Refusal;
 use hearth_state::communication_rules::{Action, Changes, Party, Rule};
+use hearth_state::{Item, Refusal};
 use maud::{Markup, html};
 
 use super::by_name;
 use super::rule_form::{self, PAGE, requested_rule};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict;
 use crate::ui::names::{self, shown};
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
@@ -26,7 +27,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     }
     let (rules, version) = (
         call.state.communication_rules.list(),
-        rule_form::version(call),
+        edit_conflict::version(call, &Item::CommunicationRules),
     );
     let main = html! {
         h1 { "Communication rules" }
@@ -103,7 +104,7 @@ fn buttons(call: &Call, index: usize, id: &str, rule: &Rule, version: &str) -> M
     };
     let content = html! {
         input type="hidden" name="rule" value=(id);
-        input type="hidden" name="version" value=(version);
+        (edit_conflict::hidden_field(version))
         (button("up", "Up", index > 0))
         (button("down", "Down", position < call.state.communication_rules.list().len()))
         a.button href=(link(PAGE, &[("do", "edit"), ("rule", id)])) aria-label={ "Edit: rule " (position) } { "Edit" }
@@ -163,11 +164,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
 
 async fn change(call: &Call) -> Result<FormOutcome> {
     let (index, id, rule) = requested_rule(call, &call.form)?;
-    let (rules, caller) = (&call.service().communication_rules, call.caller());
+    let (rules, mut caller) = (&call.service().communication_rules, call.caller());
     let mut changes = Changes::default();
     let text = match call.form.get("step") {
         step @ ("up" | "down") => {
-            rule_form::check_version(call)?;
+            caller = edit_conflict::unless_changed(call, Item::CommunicationRules)?;
             changes.index = Some(if step == "up" {
                 index.saturating_sub(1)
             } else {

@@ -6,8 +6,8 @@ use hearth_base::version;
 use maud::html;
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::Result;
-use crate::ui::content::PageContent;
 use crate::ui::format::count;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {

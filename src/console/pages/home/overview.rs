@@ -8,12 +8,12 @@ use maud::{Markup, html};
 
 use super::{first_steps, installation};
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::Result;
 use crate::pages::audit;
 use crate::pages::cluster::health::health;
 use crate::pages::cluster::nodes;
 use crate::ui::chart::sparkline;
-use crate::ui::content::PageContent;
 use crate::ui::format::{number, time};
 use crate::ui::permission_form::describe;
 

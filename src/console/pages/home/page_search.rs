@@ -3,7 +3,7 @@
 use hearth_service::properties::topics::{DIRECTORY_TOPICS, TOPICS};
 
 use crate::http::fields::link;
-use crate::ui::menu;
+use crate::pages::table::SITE;
 
 pub(super) struct Hit {
     pub title: String,
@@ -46,7 +46,7 @@ fn select(text: &str, mut candidates: Vec<Hit>) -> Vec<Hit> {
 }
 
 pub(super) fn pages(text: &str) -> Vec<Hit> {
-    let pages = menu::entries().map(|entry| Hit {
+    let pages = SITE.search_entries().map(|entry| Hit {
         title: entry.title.to_owned(),
         href: entry.href.to_owned(),
         summary: entry.summary.to_owned(),

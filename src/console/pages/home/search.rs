@@ -8,10 +8,10 @@ use maud::{Markup, html};
 
 use super::page_search::{self, Hit};
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::Result;
 use crate::http::fields::link;
 use crate::state::overview::display_name;
-use crate::ui::content::PageContent;
 use crate::ui::format::prose;
 use crate::ui::listing::scan;
 use crate::ui::names;

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::Result;
 use crate::http::fields::link;
-use crate::ui::content::PageContent;
 use crate::ui::names::{self, shown, wrapping};
 use crate::ui::permission_form::describe;
 

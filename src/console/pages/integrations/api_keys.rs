@@ -7,9 +7,9 @@ use hearth_state::permissions::Permissions;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{ago, count, id};
 use crate::ui::names::username;
 use crate::ui::names::{issued_by, shown};

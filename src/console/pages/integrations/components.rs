@@ -3,14 +3,16 @@
 
 use hearth_base::jid::Domain;
 use hearth_base::secrets::Secret;
+use hearth_state::Item;
 use hearth_state::components::Component;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict;
 use crate::ui::format::{count, id, number, time};
 
 const LIST: &str = "components";
@@ -112,17 +114,25 @@ pub(crate) async fn create(call: &Call) -> Result<FormOutcome> {
     ))
 }
 
+fn item(call: &Call, name: &str) -> Result<Item> {
+    let domain = call.service().components.domain_of(name);
+    let known = domain.filter(|domain| call.state.components.get(domain).is_some());
+    known
+        .map(Item::Component)
+        .ok_or_else(|| PageError::not_found("component", name))
+}
+
 pub(crate) async fn show_secret_form(call: &Call) -> Result<PageContent> {
     let name = call.query.get("name");
-    if call.state.components.get(name).is_none() {
-        return Err(PageError::not_found("component", name));
-    }
+    let version = edit_conflict::version(call, &item(call, name)?);
     let title = format!("Change the secret of {name}");
     let main = html! {
         h1 { (title) }
         p { "The component is disconnected until it uses the new secret. Messages wait for it meanwhile." }
         form.form method="post" action=(link(SECRET_PAGE, &[("name", name)])) {
             (call.hidden_fields("set-secret"))
+            input type="hidden" name="name" value=(name);
+            (edit_conflict::hidden_field(&version))
             (secret_field("New secret"))
             (call.button("main", "Change the secret"))
         }
@@ -133,7 +143,8 @@ pub(crate) async fn show_secret_form(call: &Call) -> Result<PageContent> {
 pub(crate) async fn set_secret(call: &Call) -> Result<FormOutcome> {
     let (name, secret) = (call.query.get("name"), Secret::new(call.form.get("secret")));
     let components = &call.service().components;
-    components.set_secret(&call.caller(), name, &secret).await?;
+    let caller = edit_conflict::unless_changed(call, item(call, name)?)?;
+    components.set_secret(&caller, name, &secret).await?;
     Ok(FormOutcome::flash(
         LIST,
         format!("The secret of {name} was changed."),

@@ -8,9 +8,9 @@ use hearth_state::webhooks::{Authorization, Settings, Webhook};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, id, time};
 use crate::ui::names::{issued_by, shown};
 

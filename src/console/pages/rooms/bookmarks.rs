@@ -3,22 +3,22 @@
 use std::sync::Arc;
 
 use actix_web::http::StatusCode;
-use data_encoding::HEXLOWER;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_service::shared_bookmarks::{MAX_NAME_CHARS, access_warning, parse_room};
 use hearth_service::users::lookup::SearchTerms;
-use hearth_state::Refusal;
+use hearth_state::Item;
 use hearth_state::rooms::Address;
 use hearth_state::shared_bookmarks::Bookmark;
 use maud::{Markup, html};
 use serde_json::Value;
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::groups::by_name;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict;
 use crate::ui::listing::{Fields, Listing, Row, search};
 use crate::ui::names::{self, shown};
 
@@ -146,17 +146,6 @@ fn stored<'c>(call: &'c Call, room: &str) -> Result<&'c Bookmark> {
     found.ok_or_else(|| PageError::not_found("shared bookmark for", room))
 }
 
-fn version(call: &Call, bookmark: &Bookmark) -> String {
-    let content = format!("{bookmark:?}");
-    HEXLOWER.encode(&call.service().tag_key().tag(content.as_bytes()).0)
-}
-
-fn is_outdated(call: &Call, bookmark: &Bookmark) -> bool {
-    call.form
-        .find("version")
-        .is_some_and(|seen| seen != version(call, bookmark))
-}
-
 fn form(call: &Call) -> Result<PageContent> {
     let (mode, room) = (call.query.get("do"), call.query.get("room"));
     let blank = Bookmark {
@@ -180,9 +169,16 @@ fn form(call: &Call) -> Result<PageContent> {
             stored
         }
     };
+    let version = match mode {
+        "add" => edit_conflict::hidden_field(""),
+        _ => {
+            let item = Item::Bookmark(parse_room(room, call.service().domain())?.jid());
+            let current = html! { "“" (name) "”, shared with " (audience(call, bookmark)) ", joined " (joining(bookmark)) };
+            edit_conflict::version_field(call, &item, current)
+        }
+    };
     let content = html! {
-        input type="hidden" name="version" value=(version(call, bookmark));
-        @if is_outdated(call, bookmark) { p.warn { "Current value: “" (name) "”, shared with " (audience(call, bookmark)) ", joined " (joining(bookmark)) } }
+        (version)
         label for="room" { "Room" }
         input id="room" name="room" value=(room) required readonly[mode == "edit"] autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="room-hint";
         p.hint id="room-hint" { "The name or JID of a persistent room, or the JID of a room on another server." }
@@ -245,10 +241,11 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             );
             return Err(PageError::new(StatusCode::CONFLICT, text));
         }
-        "edit" if is_outdated(call, stored(call, &jid)?) => {
-            return Err(Refusal::PreconditionFailed.into());
-        }
-        "add" | "edit" => {
+        mode @ ("add" | "edit") => {
+            if mode == "edit" {
+                stored(call, &jid)?;
+            }
+            let caller = edit_conflict::unless_changed(call, Item::Bookmark(jid.clone()))?;
             let bookmark = submitted(call)?;
             let warning =
                 access_warning(&call.state, service.domain(), &jid, &bookmark).unwrap_or_default();

@@ -11,9 +11,9 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{self, ago, count, number};
 use crate::ui::listing::{Fields, Listing, Row, search};
 use crate::ui::names;

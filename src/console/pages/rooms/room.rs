@@ -13,11 +13,11 @@ use maud::{Markup, html};
 
 use super::{bookmarks, list};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::{Fields, link};
 use crate::pages::audit;
 use crate::pages::groups::by_name;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::edit_conflict;
 use crate::ui::format::{count, number, time};
 use crate::ui::names::{self, shown};
@@ -179,7 +179,7 @@ fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
     html! {
         form.form method="post" action="room" {
             (call.hidden_fields("settings"))
-            (edit_conflict::version_field(call, &Item::Room(address.clone()), &describe(current)))
+            (edit_conflict::version_field(call, &Item::Room(address.clone()), describe(current)))
             input type="hidden" name="name" value=(address.jid());
             input type="hidden" name="tab" value="settings";
             label for="title" { "Title" }
@@ -261,7 +261,7 @@ fn confirm_destruction(call: &Call, jid: &BareJid, room: &Room) -> PageContent {
     let name = &jid.display_node().to_string();
     let main = html! {
         h1 { "Destroy " (name) "?" }
-        p { "This cannot be undone. Destroying the room removes:" }
+        p { "This can only be undone from a backup. Destroying the room removes:" }
         ul {
             li { "occupants: " b { (number(room.iter().count() as u64)) } }
             li { "affiliations: " b { (number(room.affiliations.len() as u64)) } }
@@ -424,7 +424,7 @@ fn describe(settings: &Settings) -> String {
 
 async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
     let (address, stored) = room.find(&call.state)?;
-    let caller = edit_conflict::unless_changed(call, Item::Room(address));
+    let caller = edit_conflict::unless_changed(call, Item::Room(address))?;
     let settings = parse_settings(&call.form, &stored.settings)?;
     call.service()
         .rooms

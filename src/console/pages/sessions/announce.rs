@@ -3,8 +3,8 @@
 use maud::html;
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {

@@ -1,11 +1,10 @@
 //! The form fields for settings, and the values that they submit. A field is named after its
 //! property.
 
-use data_encoding::HEXLOWER;
 use hearth_service::properties::property::Control;
 use hearth_service::properties::topics::{Setting, TakesEffect, Topic};
 use hearth_service::properties::{ADMIN_GROUP, invalid_values, is_masked};
-use hearth_state::{Item, Refusal, is_guarded_property};
+use hearth_state::{Item, is_guarded_property};
 use maud::{Markup, html};
 
 use super::{notation, retention};
@@ -13,9 +12,6 @@ use crate::context::call::Call;
 use crate::context::errors::Result;
 use crate::http::fields::link;
 use crate::pages::groups::by_name;
-
-/// The form field that identifies the values that the viewer has seen.
-pub(super) const VERSION_FIELD: &str = "version";
 
 /// Whether the viewer may change a property.
 pub(super) fn may_change(call: &Call, key: &str) -> bool {
@@ -27,29 +23,10 @@ pub(super) fn is_editable(call: &Call, setting: &Setting) -> bool {
     setting.takes_effect != TakesEffect::ReadOnly && may_change(call, setting.key())
 }
 
-/// An entity tag for all settings of these topics, the same on every node.
-pub(super) fn version(call: &Call, topics: &[Topic]) -> String {
-    let key = call.service().tag_key();
+/// The versioned item for all settings of these topics.
+pub(super) fn item(topics: &[Topic]) -> Item {
     let settings = topics.iter().flat_map(|topic| topic.settings);
-    let items = settings.map(|setting| Item::Property(setting.key().to_owned()));
-    let tags = items.filter_map(|item| call.state.tag(&key, &item));
-    let content: Vec<u8> = tags.flat_map(|tag| tag.0).collect();
-    HEXLOWER.encode(&key.tag(&content).0)
-}
-
-/// Whether a form was submitted, and a setting has changed since it was shown.
-pub(super) fn is_outdated(call: &Call, topics: &[Topic]) -> bool {
-    let sent = call.form.find(VERSION_FIELD);
-    sent.is_some_and(|sent| sent != version(call, topics))
-}
-
-/// # Errors
-/// 409 if a setting has changed since the form was shown.
-pub(super) fn check_version(call: &Call, topics: &[Topic]) -> Result<()> {
-    match is_outdated(call, topics) {
-        true => Err(Refusal::PreconditionFailed.into()),
-        false => Ok(()),
-    }
+    Item::Properties(settings.map(|setting| setting.key().to_owned()).collect())
 }
 
 /// What the field of a setting shows at first. A secret is never shown.

@@ -7,9 +7,9 @@ use maud::{Markup, html};
 
 use super::{directory_form, directory_report, last_sync};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {

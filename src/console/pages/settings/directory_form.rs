@@ -15,14 +15,15 @@ use hearth_service::properties::{
 };
 use maud::{Markup, html};
 
-use super::controls::{self, FieldOptions, VERSION_FIELD};
+use super::controls::{self, FieldOptions};
 use super::wording::for_form;
 use super::{directory_report, lockout, topic};
 use crate::assets::DIRECTORY_SCRIPT;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict::{self, VERSION_FIELD};
 use crate::ui::format::count;
 
 pub(super) const PAGE: &str = "directory-settings";
@@ -91,7 +92,7 @@ fn page(
     // Only a save reports a conflict, so a test must not renew the version.
     let version = match call.form.find(VERSION_FIELD).filter(|_| is_test(call)) {
         Some(sent) => sent.to_owned(),
-        None => controls::version(call, DIRECTORY_TOPICS),
+        None => edit_conflict::version(call, &controls::item(DIRECTORY_TOPICS)),
     };
     let is_read_only = call.viewer.read_only_reason.is_some();
     let test_button = html! {
@@ -112,7 +113,7 @@ fn page(
         }
         form.form id="directory-form" method="post" action=(PAGE) {
             (call.hidden_fields("submit"))
-            input type="hidden" name=(VERSION_FIELD) value=(version);
+            (edit_conflict::hidden_field(&version))
             @for (position, topic) in DIRECTORY_TOPICS.iter().enumerate() {
                 @if topic.id == "advanced" {
                     details { summary { (topic.title) } (section(call, topic, preset)) }
@@ -152,7 +153,7 @@ fn preset_json(preset: &Preset) -> String {
 }
 
 fn section(call: &Call, topic: &Topic, preset: Option<&Preset>) -> Markup {
-    let has_conflict = controls::is_outdated(call, DIRECTORY_TOPICS);
+    let has_conflict = edit_conflict::is_outdated(call, &controls::item(DIRECTORY_TOPICS));
     let asks_again = |key: &str| key == LDAP_ADMIN_PASSWORD.key && needs_retype(call);
     let options = |key: &str| {
         let is_essential = key == LDAP_HOST.key || key == LDAP_BASE_DN.key;
@@ -251,7 +252,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             Ok(FormOutcome::flash("directory", "The settings were saved."))
         }
         ("submit", step @ ("save" | SAVE_ANYWAY)) => {
-            controls::check_version(call, DIRECTORY_TOPICS)?;
+            let caller = edit_conflict::unless_changed(call, controls::item(DIRECTORY_TOPICS))?;
             let values = submitted_values(call)?;
             let dry_run = lockout::dry_run(call);
             ldap.save_draft(&dry_run, &call.state, values.clone())

@@ -16,10 +16,10 @@ use maud::{Markup, html};
 use super::controls::{self, invalid_notice};
 use super::{directory_form, lockout, notation, retention, topic};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::audit;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::edit_conflict;
 use crate::ui::format::{count, id};
 
@@ -216,7 +216,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let old = call.state.properties.value(key).map(str::to_owned);
     let is_hidden = is_masked(&call.state, key);
     let (properties, dry_run) = (&call.service().properties, lockout::dry_run(call));
-    let fields = ["key", "value", controls::VERSION_FIELD];
+    let fields = ["key", "value", edit_conflict::VERSION_FIELD];
     match call.form.get("do") {
         "set" => {
             let value = notation::stored(call, canonical_key(key), value)?;
@@ -232,7 +232,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             {
                 return Ok(question);
             }
-            let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()));
+            let caller = edit_conflict::unless_changed(call, Item::Property(key.to_owned()))?;
             properties
                 .set_property(&caller, key, value.to_owned())
                 .await?;

@@ -5,9 +5,9 @@ use hearth_service::properties::ARCHIVE_MAX_AGE;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::Result;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::FormOutcome;
 use crate::ui::format::count;
 
 fn period(days: u32) -> String {

@@ -6,12 +6,13 @@ use hearth_service::properties::Values;
 use hearth_service::properties::topics::{TOPICS, Topic};
 use maud::html;
 
-use super::controls::{self, FieldOptions, VERSION_FIELD};
+use super::controls::{self, FieldOptions};
 use super::{lockout, retention};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::{FormOutcome, PageContent};
+use crate::ui::edit_conflict::{self, VERSION_FIELD};
 use crate::ui::format::count;
 
 fn find(id: &str) -> Result<&'static Topic> {
@@ -25,9 +26,9 @@ pub(super) fn href(topic: &Topic) -> String {
 
 pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     let topic = find(call.query.get("name"))?;
-    let topics = slice::from_ref(topic);
+    let item = controls::item(slice::from_ref(topic));
     let options = FieldOptions {
-        has_conflict: controls::is_outdated(call, topics),
+        has_conflict: edit_conflict::is_outdated(call, &item),
         ..FieldOptions::default()
     };
     let mut settings = topic.settings.iter();
@@ -39,7 +40,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         form.form method="post" action="topic" {
             (call.hidden_fields("save"))
             input type="hidden" name="name" value=(topic.id);
-            input type="hidden" name=(VERSION_FIELD) value=(controls::version(call, topics));
+            (edit_conflict::hidden_field(&edit_conflict::version(call, &item)))
             @for setting in topic.settings { (controls::field(call, setting, options)) }
             @if is_editable { (call.button("main", "Save")) }
         }
@@ -58,13 +59,13 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     if call.was_applied() {
         return Ok(FormOutcome::flash(href(topic), "The settings were saved."));
     }
-    controls::check_version(call, slice::from_ref(topic))?;
+    let caller = edit_conflict::unless_changed(call, controls::item(slice::from_ref(topic)))?;
     let settings = topic.settings.iter();
     let values: Values = settings
         .filter(|setting| controls::is_editable(call, setting))
         .filter_map(|setting| controls::submitted(call, setting))
         .collect::<Result<_>>()?;
-    let (properties, caller) = (&call.service().properties, call.caller());
+    let properties = &call.service().properties;
     let dry_run = lockout::dry_run(call);
     properties
         .set_properties(&dry_run, &call.state, values.clone())

@@ -7,12 +7,12 @@ use maud::{Markup, html};
 
 use super::permissions::reject_own_account;
 use crate::context::call::{CSRF_PURPOSE, Call};
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::cookies::sign;
 use crate::http::fields::link;
 use crate::pages::groups::by_name;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 use crate::ui::forms::new_form_id;
 use crate::ui::names::shown;
@@ -189,7 +189,7 @@ fn confirm_deletion(call: &Call, users: &BTreeSet<Localpart>) -> FormOutcome {
     let question = Confirmation {
         title: title.clone(),
         consequences: html! {
-            p { "This cannot be undone. Their sessions, group memberships, contacts, offline messages, vCards and published items are removed, and so are their uploaded files, unless they are recorded. Rooms without another owner pass to an administrator." }
+            p { "This can only be undone from a backup. Their sessions, group memberships, contacts, offline messages, vCards and published items are removed, and so are their uploaded files, unless they are recorded. Rooms without another owner pass to an administrator." }
             ul { @for name in users {
                 li { b { (shown(name)) } " " (call.state.users.get(name).and_then(|user| user.name.as_deref()).unwrap_or_default()) }
             } }

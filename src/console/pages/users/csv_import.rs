@@ -18,10 +18,10 @@ use maud::{Markup, html};
 
 use super::csv_report::outcome;
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::context::multipart::receive;
 use crate::state::csv_import::{CsvUpload, Step};
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::count;
 
 /// The name of the page.

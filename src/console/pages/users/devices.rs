@@ -9,9 +9,9 @@ use maud::{Markup, html};
 use uuid::Uuid;
 
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::FormOutcome;
 use crate::ui::format::{day, time};
 use crate::ui::names::shown;
 

@@ -10,10 +10,10 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::ui::confirm::Confirmation;
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{count, size, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 use crate::ui::names::shown;

@@ -8,9 +8,9 @@ use maud::{Markup, html};
 
 use super::permissions;
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::FormOutcome;
 use crate::ui::format::time;
 use crate::ui::names::{issued_by, shown};
 

@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
+use hearth_state::Item;
 use hearth_state::permissions::Permissions;
 use hearth_state::users::User;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::FormOutcome;
+use crate::ui::edit_conflict;
 use crate::ui::names::shown;
 use crate::ui::permission_form::{describe, fields, parse_form, scope_list};
 
@@ -42,9 +44,14 @@ pub(crate) fn reject_own_account(call: &Call, name: &Localpart, verb: &str) -> R
 /// The permissions tab of a user's page.
 pub(crate) fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     let about = [("name", name.as_str()), ("tab", "rights")];
+    let current = user
+        .permissions
+        .as_deref()
+        .map_or_else(|| html! { "no permissions" }, describe);
     let entrust = html! {
         input type="hidden" name="name" value=(name);
         input type="hidden" name="tab" value="rights";
+        (edit_conflict::version_field(call, &Item::User(name.clone()), current))
         (fields(call, user.permissions.as_deref().unwrap_or(&Permissions::default())))
         (call.button("main", "Save"))
     };
@@ -102,6 +109,7 @@ pub(crate) async fn act(call: &Call, name: &Localpart) -> Result<FormOutcome> {
             ))
         }
         _ => {
+            let caller = edit_conflict::unless_changed(call, Item::User(name.clone()))?;
             let permissions = parse_form(call)?;
             let text = format!(
                 "{} is a delegated administrator: {}.",

@@ -6,9 +6,9 @@ use hearth_state::quotas::Quota;
 use maud::{Markup, html};
 
 use crate::context::call::Call;
+use crate::context::content::PageContent;
 use crate::context::errors::Result;
 use crate::http::fields::link;
-use crate::ui::content::PageContent;
 use crate::ui::format::{number, size};
 use crate::ui::names::shown;
 

@@ -8,9 +8,9 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
-use crate::ui::content::FormOutcome;
 use crate::ui::listing::{Fields, Listing, Row};
 use crate::ui::names::{self, shown};
 

@@ -15,12 +15,12 @@ use maud::{Markup, html};
 
 use super::{devices, files, list, login_tokens, permissions, quotas, roster, vcard};
 use crate::context::call::Call;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::http::fields::link;
 use crate::pages::groups::by_name;
 use crate::pages::rooms::pubsub;
 use crate::pages::{audit, sessions};
-use crate::ui::content::{FormOutcome, PageContent};
 use crate::ui::format::{number, time};
 use crate::ui::names::{self, shown};
 use crate::ui::navigation::Tab;
@@ -151,7 +151,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
 
 fn edit_forms(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) -> Markup {
     let edit = html! {
-        (edit_conflict::version_field(call, &Item::User(name.clone()), &describe_profile(user)))
+        (edit_conflict::version_field(call, &Item::User(name.clone()), describe_profile(user)))
         input type="hidden" name="name" value=(name);
         label for="full" { "Full name" }
         input id="full" name="full" value=(call.field_value("full", full)) maxlength="100" autocomplete="off";
@@ -242,7 +242,7 @@ fn confirm_deletion(call: &Call, name: &Localpart) -> PageContent {
     });
     let main = html! {
         h1 { "Delete " (shown(name)) "?" }
-        p { "This cannot be undone. Deleting the account removes:" }
+        p { "This can only be undone from a backup. Deleting the account removes:" }
         ul {
             li { "open sessions: " b { (state.sessions.of(name).count()) } }
             li { "group memberships: " b { (state.groups.of(&jid).count()) } }
@@ -391,7 +391,7 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
 }
 
 async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome> {
-    let caller = edit_conflict::unless_changed(call, Item::User(name.clone()));
+    let caller = edit_conflict::unless_changed(call, Item::User(name.clone()))?;
     let password = call.form.get("password");
     // Fields that are left as they are stay out of the audit entry.
     let user = call.state.users.get(name);

@@ -8,9 +8,9 @@ use maud::{Markup, html};
 
 use super::permissions;
 use crate::context::call::Call;
+use crate::context::content::FormOutcome;
 use crate::context::errors::Result;
 use crate::http::fields::link;
-use crate::ui::content::FormOutcome;
 use crate::ui::names::shown;
 use crate::ui::{edit_conflict, ldap_managed};
 
@@ -59,7 +59,7 @@ fn facts(profile: &Profile) -> Markup {
 
 fn form(call: &Call, name: &Localpart, profile: &Profile) -> Markup {
     let content = html! {
-        (edit_conflict::version_field(call, &Item::Vcard(name.clone()), &changed_meanwhile(call, profile)))
+        (edit_conflict::version_field(call, &Item::Vcard(name.clone()), changed_meanwhile(call, profile)))
         input type="hidden" name="name" value=(name);
         input type="hidden" name="tab" value=(TAB);
         p.hint { "Other users see this profile in their clients. Saving keeps the photo and everything else that the form does not show." }
@@ -128,7 +128,7 @@ pub(super) async fn save(call: &Call, name: &Localpart) -> Result<FormOutcome> {
     if changes.is_empty() {
         return Ok(FormOutcome::flash(page, "No field was changed."));
     }
-    let caller = edit_conflict::unless_changed(call, Item::Vcard(name.clone()));
+    let caller = edit_conflict::unless_changed(call, Item::Vcard(name.clone()))?;
     call.service()
         .profiles
         .edit_vcard(&caller, name.clone(), changes)

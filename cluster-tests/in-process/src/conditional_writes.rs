@@ -1,0 +1,260 @@
+//! `If-Match` and the console's forms, for the resources that have a version since format 5.
+
+use std::net::TcpListener;
+use std::thread;
+
+use cluster_tests::Response;
+use cluster_tests::browser::form;
+use serde_json::{Value, json};
+
+use crate::harness::{Api, Checked, DOMAIN, TestNode, eventually};
+
+const STALE: (u16, &str) = (412, "PreconditionFailedException");
+const RULES: &str = "/communication-rules";
+
+fn start(format: u8) -> TestNode {
+    TestNode::configured(&format!(
+        "[cluster]\nformat = {format}\n[webhooks]\nallow = ['127.0.0.1']"
+    ))
+}
+
+fn tag(api: &Api, path: &str) -> String {
+    let response = api.clone().header("If-None-Match", r#""""#).get(path);
+    response.ok();
+    response.header("etag").unwrap().to_owned()
+}
+
+struct Resource {
+    api: Api,
+    /// Where its tag is read.
+    path: String,
+    method: &'static str,
+    edit_path: String,
+    /// A different edit for each number.
+    body: Box<dyn Fn(usize) -> Value + Sync>,
+}
+
+impl Resource {
+    fn new(node: &TestNode, path: &str, body: impl Fn(usize) -> Value + Sync + 'static) -> Self {
+        Self {
+            api: node.api(),
+            path: path.to_owned(),
+            method: "PUT",
+            edit_path: path.to_owned(),
+            body: Box::new(body),
+        }
+    }
+
+    fn tag(&self) -> String {
+        tag(&self.api, &self.path)
+    }
+
+    fn edit(&self, api: &Api, number: usize) -> Response {
+        api.call(self.method, &self.edit_path, (self.body)(number))
+    }
+
+    fn if_match(&self, tag: &str) -> Api {
+        self.api.clone().header("If-Match", tag)
+    }
+}
+
+fn rule(number: usize) -> Value {
+    json!({"action": "deny", "from": "guests", "to": "anyone", "description": number.to_string()})
+}
+
+fn create(node: &TestNode, collection: &str, body: Value) -> String {
+    let id = node.api().post(collection, body).ok()["id"].to_string();
+    format!("{collection}/{}", id.trim_matches('"'))
+}
+
+fn resources(node: &TestNode, receiver: &TcpListener) -> Vec<Resource> {
+    node.api()
+        .post("/components", json!({"name": "irc", "secret": "first"}))
+        .ok();
+    let bookmark = format!("/bookmarks/{}", node.create_room("admin"));
+    let groups = format!("/users/{}/groups", node.account());
+    let address = receiver.local_addr().unwrap();
+    let webhook = move |n: usize| json!({"url": format!("https://{address}/{n}")});
+    let hook = create(node, "/webhooks", webhook(0));
+    let certificates = [(); 4].map(|()| {
+        let new = rcgen::generate_simple_self_signed([DOMAIN.to_owned()]).unwrap();
+        json!({"chain": new.cert.pem(), "key": new.signing_key.serialize_pem()})
+    });
+    vec![
+        Resource::new(
+            node,
+            &bookmark,
+            |n| json!({"name": n.to_string(), "everyone": true}),
+        ),
+        Resource {
+            method: "PATCH",
+            edit_path: create(node, RULES, rule(0)),
+            ..Resource::new(node, RULES, rule)
+        },
+        Resource {
+            method: "POST",
+            ..Resource::new(node, RULES, rule)
+        },
+        Resource::new(node, RULES, |n| json!({"rules": [rule(n)]})),
+        Resource::new(node, &hook, webhook),
+        Resource {
+            method: "POST",
+            edit_path: format!("{hook}/rotate"),
+            ..Resource::new(node, &hook, |n| json!({"overlap": n}))
+        },
+        Resource::new(
+            node,
+            "/components/irc",
+            |n| json!({"secret": n.to_string(), "upload": n == 1}),
+        ),
+        Resource::new(
+            node,
+            "/federation/domains/peer.example",
+            |n| json!({"policy": if n < 2 { "allow" } else { "push" }, "dialback": n % 2 == 1}),
+        ),
+        Resource::new(node, "/certificate", move |n| certificates[n].clone()),
+        Resource {
+            api: node.openfire(),
+            method: "POST",
+            ..Resource::new(
+                node,
+                &groups,
+                |n| json!({"groupnames": [format!("team{n}")]}),
+            )
+        },
+    ]
+}
+
+#[test]
+fn only_one_edit_succeeds_with_each_tag() {
+    let node = start(5);
+    let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
+    for (key, resource) in resources(&node, &receiver).iter().enumerate() {
+        let path = &resource.edit_path;
+        resource.edit(&resource.api, 0).ok();
+        let first = resource.if_match(&resource.tag());
+        let retried = first.clone().header("Idempotency-Key", &key.to_string());
+        resource.edit(&retried, 1).ok();
+        resource.edit(&retried, 1).ok();
+
+        let second = &resource.if_match(&resource.tag());
+        resource.edit(&first, 2).fails(STALE);
+        // Also if it would change nothing.
+        resource.edit(&first, 1).fails(STALE);
+        if resource.method == "PUT" && path != RULES || resource.method == "PATCH" {
+            first.delete(path).fails(STALE);
+        }
+
+        let mut statuses = thread::scope(|scope| {
+            let edits = [2, 3].map(|n| scope.spawn(move || resource.edit(second, n).status));
+            edits.map(|edit| edit.join().unwrap())
+        });
+        statuses.sort_unstable();
+        assert!(matches!(statuses, [200 | 201, 412]), "{path}: {statuses:?}");
+    }
+}
+
+#[test]
+fn an_older_format_refuses_the_precondition() {
+    let node = start(4);
+    let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
+    for resource in resources(&node, &receiver) {
+        resource.edit(&resource.api, 0).ok();
+        let version = || resource.tag().split_once('.').unwrap().0.to_owned();
+        let before = version();
+        let error = resource
+            .edit(&resource.if_match(&resource.tag()), 1)
+            .with_status(503);
+        assert!(error.to_string().contains("format 5"), "{error}");
+        assert_eq!(version(), before, "{}", resource.path);
+    }
+}
+
+#[test]
+fn the_delivery_status_is_not_part_of_a_webhooks_version() {
+    let node = start(5);
+    // It closes the connection, so that the delivery fails.
+    let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
+    let settings = json!({"url": format!("https://{}/", receiver.local_addr().unwrap())});
+    let (api, path) = (node.api(), create(&node, "/webhooks", settings.clone()));
+    let before = tag(&api, &path);
+    node.account();
+    receiver.set_nonblocking(true).unwrap();
+    eventually("a delivery", || receiver.accept().is_ok());
+    eventually("a new status", || tag(&api, &path) != before);
+    api.header("If-Match", &before).put(&path, settings).ok();
+}
+
+#[test]
+fn the_console_saves_a_form_only_if_it_is_current() {
+    for format in [4, 5] {
+        let node = start(format);
+        let (room, user) = (node.create_room("admin"), node.account());
+        node.api()
+            .put(&format!("/bookmarks/{room}"), json!({"everyone": true}))
+            .ok();
+        node.api()
+            .post("/components", json!({"name": "irc", "secret": "first"}))
+            .ok();
+        let bookmark = format!("room={room}&everyone=on&title=");
+        let rule = "action=deny&from-kind=guests&to-kind=anyone&position=1&description=";
+        let permissions = "scope=users:read&addresses=10.0.0.";
+        for (page, action, fields) in [
+            (format!("bookmarks?do=edit&room={room}"), "edit", &*bookmark),
+            ("rules?do=add".into(), "add", rule),
+            (
+                format!("component-secret?name=irc.{DOMAIN}"),
+                "set-secret",
+                "secret=",
+            ),
+            (
+                format!("user?name={user}&tab=rights"),
+                "entrust",
+                permissions,
+            ),
+        ] {
+            let mut browser = node.console();
+            let [first, second] = [(); 2].map(|()| browser.page(&page));
+            // The number completes the last field.
+            let mut submit = |shown: &str, number: usize, status: u16| {
+                let ((to, hidden), typed) = (form(shown, action), format!("{fields}{number}"));
+                let hidden = hidden.iter().map(|(name, value)| (&**name, &**value));
+                let typed = typed.split('&').filter_map(|field| field.split_once('='));
+                let response = browser.send(&to, &Vec::from_iter(typed.chain(hidden)));
+                assert_eq!(response.status, status, "{page}: {}", response.text());
+                response.text()
+            };
+            submit(&first, 1, 303);
+            // A resubmission is not a conflict.
+            submit(&first, 1, 303);
+            let conflict = submit(&second, 2, 409);
+            assert!(conflict.contains("Someone else has changed"), "{conflict}");
+            submit(&conflict, 2, 303);
+        }
+    }
+}
+
+#[test]
+fn one_of_several_simultaneous_console_edits_is_saved() {
+    let node = start(5);
+    let room = node.create_room("admin");
+    node.api()
+        .put(&format!("/bookmarks/{room}"), json!({"everyone": true}))
+        .ok();
+    let mut browser = node.console();
+    let page = format!("bookmarks?do=edit&room={room}");
+    let forms = ["a", "b", "c"].map(|title| (title, form(&browser.page(&page), "edit").1));
+    let submit = |(title, hidden): &(&str, Vec<(String, String)>)| {
+        let mut fields = vec![("room", &*room), ("everyone", "on"), ("title", *title)];
+        fields.extend(hidden.iter().map(|(name, value)| (&**name, &**value)));
+        browser.clone().send("bookmarks", &fields).status
+    };
+    let mut statuses = thread::scope(|scope| {
+        let edits = forms
+            .each_ref()
+            .map(|form| scope.spawn(move || submit(form)));
+        edits.map(|edit| edit.join().unwrap())
+    });
+    statuses.sort_unstable();
+    assert_eq!(statuses, [303, 409, 409]);
+}
