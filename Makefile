@@ -282,29 +282,25 @@ $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: --requirement $<
 	touch $@
 
-bench bench-cluster bench-federation bench-overload bench-storage: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(DIST)))
+bench bench-cluster bench-overload bench-storage: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(DIST)))
 
 bench-binaries:
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
 
-bench: bench-binaries ## Run the benchmarks (BENCH selects some, such as "publish directory")
+bench: bench-binaries ## Run the benchmarks (BENCH selects some, such as "get write")
 	$(TARGET)/dist/bench $(BENCH)
 
 bench-cluster: export ETCD_BENCH_DIR := $(TARGET)/etcd
 bench-cluster: bench-binaries ## Benchmark a three-node cluster against etcd, including failover (Go)
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/load .
 	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/etcd go.etcd.io/etcd/server/v3
-	$(TARGET)/dist/bench $(or $(BENCH),cluster kills freezes steady catch-up)
+	$(TARGET)/dist/bench $(or $(BENCH),cluster kills freezes leaving)
 
-bench-federation: bench-binaries venv ## Benchmark federation against Prosody (needs root, Prosody and dnsmasq)
-	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_federation.py
-
-bench-overload: bench-binaries venv ## Benchmark login waves, failures, floods and sleeping phones (needs root, Prosody, ejabberd and dnsmasq; BENCH, SCALE, HEARTH_BEFORE)
+bench-overload: bench-binaries venv ## Benchmark a login wave and a rolling restart with sleeping phones (needs root and dnsmasq; BENCH, SCALE)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_overload.py $(BENCH)
 
-bench-storage: bench-binaries venv ## Benchmark the archive's disk use, the start, a cold search and a join (HEARTH_BEFORE, MESSAGES)
+bench-storage: bench-binaries venv ## Benchmark the archive's disk use and a cold search (MESSAGES)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
-	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_join.py
 
 clean: ## Remove the build output
 	$(CARGO) clean

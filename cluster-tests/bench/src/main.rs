@@ -2,11 +2,12 @@
 //!
 //! Baselines run on the same machine, interleaved with Hearth. Absolute figures depend on the machine
 //! as much as on the programs, so ratios of medians are more meaningful. All results are printed,
-//! including missed targets.
+//! including missed targets. A benchmark that loses a session, a message or a request fails.
 //!
-//! Usage: `bench [BENCHMARK…] [--users N] [--rounds N] [--entries N] [--sessions N] [--messages N]`
+//! Usage: `bench [BENCHMARK…] [--users N] [--rounds N] [--sessions N] [--messages N]`
 //!
-//! docs/design/benchmarks.md says what each benchmark measures. The name `all` selects every one.
+//! docs/design/benchmarks.md says what each benchmark measures. The name `all` selects every one
+//! that has figures there.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod cluster;
@@ -32,34 +33,23 @@ type Benchmark = (&'static str, fn(&Plan, &mut Table));
 const DEFAULT: &[Benchmark] = &[
     ("get", node::reads::measure),
     ("lists", node::lists::measure),
-    ("pagination", node::pagination::measure),
     ("write", node::writes::measure),
     ("create", node::user_creation::measure),
     ("million", node::million_users::measure),
     ("backup", node::backup::measure),
     ("xmpp", |_, table| xmpp::messaging::measure(table)),
-    ("logins", |_, table| xmpp::logins::measure(table)),
 ];
 
 const OTHERS: &[Benchmark] = &[
-    ("releases", releases::measure),
+    ("releases", releases::measure_node),
+    ("releases-list", releases::measure_user_list),
+    ("releases-cluster", releases::measure_cluster),
     ("tracing", tracing::measure),
     ("entries", |_, table| xmpp::entry_budget::measure(table)),
-    ("files", xmpp::file_transfer::measure),
-    ("publish", |_, table| xmpp::pubsub::measure(table)),
-    ("changes", |_, table| node::change_feed::measure(table)),
-    ("directory", node::ldap::measure),
     ("import", node::import::measure),
-    ("jobs", node::jobs::measure),
     ("talk", |_, table| xmpp::messaging::measure_latency(table)),
-    ("bosh", xmpp::bosh::measure),
-    ("phones", |_, table| xmpp::mobile::measure(table)),
-    ("leaving", |plan, table| {
-        cluster::shutdown::measure(plan.sessions, table)
-    }),
     ("talk-rooms", |_, table| xmpp::muc::measure_latency(table)),
     ("chat", cluster::chat::measure),
-    ("chat-search", cluster::chat::measure_search),
     ("conversations", cluster::chat::measure_conversations),
     ("cluster", cluster::etcd::measure),
     ("kills", |_, table| {
@@ -68,15 +58,19 @@ const OTHERS: &[Benchmark] = &[
     ("freezes", |_, table| {
         cluster::failover::measure(Failure::Frozen, table)
     }),
-    ("crowd", |plan, table| {
-        cluster::failover::measure_many_sessions(plan.sessions, table)
+    ("leaving", |plan, table| {
+        cluster::shutdown::measure(plan.sessions, table)
     }),
-    ("steady", |_, table| {
-        cluster::failover::measure_leader_stability(table)
-    }),
-    ("catch-up", cluster::catch_up::measure),
     ("capacity-nodes", cluster::capacity::measure_nodes),
     ("capacity-data", cluster::capacity::measure_data),
+];
+
+/// Further workloads for `deploy/pgo.sh`, whose figures are not published.
+const TRAINING: &[Benchmark] = &[
+    ("pagination", node::pagination::measure),
+    ("logins", |_, table| xmpp::logins::measure(table)),
+    ("publish", |_, table| xmpp::pubsub::measure(table)),
+    ("chat-search", cluster::chat::measure_search),
 ];
 
 fn main() {
@@ -85,9 +79,8 @@ fn main() {
     let mut plan = Plan {
         users: 1_000_000,
         rounds: 7,
-        entries: 1_000_000,
-        sessions: 10_000,
-        messages: 10_000_000,
+        sessions: 9_000,
+        messages: 1_000_000,
     };
     while let Some(arg) = args.next() {
         let mut number = || {
@@ -99,11 +92,10 @@ fn main() {
             contenders::BARE => return contenders::serve_bare(&args.next().expect("a body")),
             "--users" => plan.users = number(),
             "--rounds" => plan.rounds = number(),
-            "--entries" => plan.entries = number(),
             "--sessions" => plan.sessions = number(),
             "--messages" => plan.messages = number(),
             option if option.starts_with('-') => panic!("unknown option {option}"),
-            "all" => selected.extend(all()),
+            "all" => selected.extend(DEFAULT.iter().chain(OTHERS)),
             name => selected.push(named(name)),
         }
     }
@@ -121,7 +113,7 @@ fn main() {
 }
 
 fn all() -> impl Iterator<Item = &'static Benchmark> {
-    DEFAULT.iter().chain(OTHERS)
+    DEFAULT.iter().chain(OTHERS).chain(TRAINING)
 }
 
 fn named(name: &str) -> &'static Benchmark {

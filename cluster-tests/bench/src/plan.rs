@@ -7,9 +7,7 @@ pub(crate) struct Plan {
     pub users: usize,
     /// Slices per contender.
     pub rounds: usize,
-    /// Entries that a node has missed when it comes back.
-    pub entries: usize,
-    /// Sessions on a node that is killed or stops.
+    /// Sessions on a node that stops.
     pub sessions: usize,
     /// Messages in a large archive.
     pub messages: usize,

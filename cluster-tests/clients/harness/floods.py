@@ -9,10 +9,9 @@ from collections.abc import Callable
 
 import requests
 
-from harness.chat_api import bearer, create_key, post
+from harness.chat_api import bearer, post
 from harness.node import DOMAIN, Node, jid
 from harness.servers.peers import Hearth
-from harness.servers.scripted_peer import ScriptedPeer
 from harness.xmpp.crowd import Client
 
 SOURCE = "127.0.2.1"
@@ -38,9 +37,8 @@ def in_threads(work: Callable[[int], object]) -> None:
     threading.Event().wait()
 
 
-def key(hearth: Hearth, secret: str = "") -> None:
+def key(hearth: Hearth, secret: str) -> None:
     """Large messages to a group, and large requests that are refused."""
-    secret = secret or create_key(hearth.nodes[0], *SCOPES)[1]
     room = {"roomName": "refused", "members": ["x y " * 200_000]}
 
     def request(number: int) -> object:
@@ -71,19 +69,6 @@ def user(hearth: Hearth) -> None:
 
 def guest(hearth: Hearth) -> None:
     asyncio.run(clients(hearth, "", CONNECTIONS))
-
-
-def peer(hearth: Hearth, server: ScriptedPeer) -> None:
-    """Messages to absent users, and to accounts with long names that do not exist."""
-    recipients = [jid(name) for absent in GROUP[:10] for name in (absent, absent * 100)]
-    burst = "".join(f"<message from='{server.jid()}' to='{to}' type='chat'><body>{LARGE[:2000]}</body></message>" for to in recipients)
-
-    def stream(number: int) -> None:
-        connection = server.connect(node=node_for(hearth, number))
-        while not connection.ended.is_set():
-            connection.send(burst)
-
-    in_threads(stream)
 
 
 def address(hearth: Hearth) -> None:

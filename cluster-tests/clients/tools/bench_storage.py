@@ -1,7 +1,6 @@
-"""Measures the disk use of a standalone node's archive, its start and its search, and those of the release in `HEARTH_BEFORE`."""
+"""Measures the disk use of a standalone node's archive, and its search. Fails if a message is not delivered."""
 
 import asyncio
-import dataclasses
 import html
 import os
 import pathlib
@@ -13,9 +12,8 @@ import time
 from harness.chat_api import call
 from harness.node import DOMAIN, Node
 from harness.paths import SUITE
-from harness.process import cpu_seconds, crash
 from harness.waiting import eventually
-from harness.xmpp.crowd import Client, each
+from harness.xmpp.crowd import Client, each, until
 
 MESSAGES, USERS, BODY_BYTES = int(os.environ.get("MESSAGES", "500000")), 250, 320
 # A short log, so that the figures are those of the archive.
@@ -24,25 +22,26 @@ CONFIG = "[store]\nsnapshot_log_bytes = 1048576\nkept_log_bytes = 1048576\n"
 WORDS = re.findall(r"[A-Za-z][a-z]*\b[,.]?", " ".join(page.read_text("utf-8") for page in sorted(SUITE.parents[1].glob("docs/**/*.md"))))
 
 
-@dataclasses.dataclass
-class Figures:
-    disk: float
-    cpu: float
-    search: float
+class Recipient(Client):
+    """Counts chat messages. A bounce has another type."""
+
+    chats, unfinished_tag = 0, b""
+
+    def data_received(self, data: bytes) -> None:
+        text, _, self.unfinished_tag = (self.unfinished_tag + data).rpartition(b">")
+        self.chats += text.count(b" type='chat'")
+        super().data_received(data)
 
 
 def disk_bytes(node: Node) -> int:
     return sum(path.stat().st_blocks * 512 for path in node.data.rglob("*") if path.is_file())
 
 
-def read_bytes(node: Node) -> int:
-    return int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{node.process.pid}/io").read_text())[1])
-
-
 async def chat(node: Node, count: int) -> None:
     """Every user writes to ten others, with a random id for each message as clients have."""
     rng = random.Random(count)
-    clients = await each(lambda number: Client(f"user{number}", DOMAIN).log_in(node.ports["starttls"]), range(USERS))
+    clients = await each(lambda number: Recipient(f"user{number}", DOMAIN).log_in(node.ports["starttls"]), range(USERS))
+    await each(Client.announce, clients)
 
     def send(number: int) -> None:
         to, body = (number + rng.randrange(1, 11)) % USERS, html.escape(" ".join(rng.choices(WORDS, k=90))[:BODY_BYTES])
@@ -53,19 +52,9 @@ async def chat(node: Node, count: int) -> None:
             send(number)
         if sent % 4 == 0:
             await asyncio.gather(*(client.iq("get", "<ping xmlns='urn:xmpp:ping'/>") for client in clients))
+    await until(lambda: sum(one.chats for one in clients) >= count // USERS * USERS, "the delivery of all messages")
     for client in clients:
         client.drop()
-
-
-def filled(count: int, binary: str = "") -> tuple[Node, float]:
-    """Also returns the CPU time per message."""
-    node = Node(CONFIG, binary=binary).serving()
-    users = [{"username": f"user{number}", "password": "secret", "properties": [{"key": "hearth.offlineQueue", "value": "false"}]} for number in range(USERS)]
-    assert node.api("POST", "/users", json={"users": users}).ok
-    before = cpu_seconds(node.process.pid)
-    asyncio.run(chat(node, count))
-    time.sleep(3)
-    return node, (cpu_seconds(node.process.pid) - before) / count
 
 
 def cold_search(node: Node, user: int) -> float:
@@ -80,43 +69,21 @@ def cold_search(node: Node, user: int) -> float:
     return time.monotonic() - start
 
 
-def measure(what: str, node: Node, cpu: float) -> Figures:
-    disk = disk_bytes(node) / MESSAGES
-    searches = []
-    for user in (0, 80, 160):
-        node.restart()
-        eventually(lambda user=user: call(node, "GET", f"/users/user{user + 40}/messages?limit=1").ok, "the index", 600)
-        searches.append(cold_search(node, user))
-    figures = Figures(disk, cpu, statistics.median(searches))
-    print(f"{what}: {disk:.0f} bytes of disk and {cpu * 1e6:.0f} µs of CPU time per message, a cold search in {figures.search * 1000:.0f} ms")
-    return figures
-
-
-def start_reads(node: Node, is_killed: bool) -> int:
-    """The bytes that a start reads after some more messages."""
-    asyncio.run(chat(node, 8 * USERS))
-    (crash if is_killed else Node.halt)(node)
-    node.resume()
-    return read_bytes(node)
-
-
 def main() -> None:
-    (small, _), (large, cpu) = filled(MESSAGES // 10), filled(MESSAGES)
-    for signal, is_killed in (("SIGTERM", False), ("SIGKILL", True)):
-        few, many = (statistics.median(start_reads(node, is_killed) for _ in range(3)) for node in (small, large))
-        print(f"A start after {signal} reads {few / 2**20:.0f} MiB, and {many / 2**20:.0f} MiB with ten times the archive: {many / few:.2f}")
-    small.stop()
-    ours, before = measure("This build", large, cpu), disk_bytes(large)
-    (pathlib.Path(large.folder.name) / "hearth.toml").write_text(f"{CONFIG}[xmpp]\narchive_messages = {MESSAGES // 10}\n")
-    large.restart()
-    time.sleep(75)
-    print(f"75 s after 90% of the messages have expired, the data directory has {disk_bytes(large) / before:.2f} of its size")
-    large.stop()
-    if binary := os.environ.get("HEARTH_BEFORE"):
-        node, cpu = filled(MESSAGES, binary)
-        theirs = measure("The earlier release", node, cpu)
+    node = Node(CONFIG).serving()
+    try:
+        users = [{"username": f"user{number}", "password": "secret", "properties": [{"key": "hearth.offlineQueue", "value": "false"}]} for number in range(USERS)]
+        assert node.api("POST", "/users", json={"users": users}).ok
+        asyncio.run(chat(node, MESSAGES))
+        time.sleep(3)
+        disk, searches = disk_bytes(node) / MESSAGES, []
+        for user in (0, 80, 160):
+            node.restart()
+            eventually(lambda user=user: call(node, "GET", f"/users/user{user + 40}/messages?limit=1").ok, "the index", 600)
+            searches.append(cold_search(node, user))
+    finally:
         node.stop()
-        print(f"Ratios to it: disk {ours.disk / theirs.disk:.2f}, CPU time {ours.cpu / theirs.cpu:.2f}, search time {ours.search / theirs.search:.2f}")
+    print(f"{disk:.0f} bytes of disk per message, a cold search in {statistics.median(searches) * 1000:.0f} ms")
 
 
 if __name__ == "__main__":

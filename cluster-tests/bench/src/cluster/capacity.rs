@@ -12,11 +12,10 @@ use measurement::stats::{Slice, Summary};
 use measurement::table::{Table, Target};
 use measurement::usage::Usage;
 
-use super::catch_up::prepare;
 use super::failover::{SESSIONS_PER_USER, sessions};
 use crate::node::import::populate;
 use crate::node::million_users::mebibytes;
-use crate::node::writes::{json, property};
+use crate::node::writes::{create_properties, json, property};
 use crate::plan::Plan;
 use crate::support::cluster::{BenchCluster, wait_for};
 use crate::support::scratch_dir;
@@ -48,7 +47,7 @@ pub(crate) fn measure_nodes(plan: &Plan, table: &mut Table) {
             _ => format!("{size} nodes"),
         };
         measure_memory(&what, &roles, table);
-        prepare(&cluster);
+        create_properties(cluster.node(0));
         measure_loads(plan, &what, &roles, table);
     }
 }
@@ -69,7 +68,7 @@ pub(crate) fn measure_data(plan: &Plan, table: &mut Table) {
             rooms,
         );
         create_users(&leader.client().json(), online);
-        prepare(&cluster);
+        create_properties(cluster.node(0));
         let (runtime, mut clients) = (runtime(), Vec::new());
         for wave in 0..SESSIONS_PER_USER {
             let server = MeasuredServer::node(cluster.node(wave % cluster.nodes.len())).server;
@@ -83,6 +82,11 @@ pub(crate) fn measure_data(plan: &Plan, table: &mut Table) {
         let what = format!("{users} users, {rooms} rooms, {session_count} sessions");
         measure_memory(&what, &roles, table);
         measure_loads(plan, &what, &roles, table);
+        assert_eq!(
+            sessions(leader),
+            Some(clients.len() as u64),
+            "sessions were lost"
+        );
     }
 }
 

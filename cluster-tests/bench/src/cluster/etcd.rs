@@ -11,6 +11,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use cluster_tests::node::{Node, SECRET};
+use cluster_tests::ports::free_address;
 use measurement::load::{Generator, interleave};
 use measurement::stats::{Slice, Summary};
 use measurement::table::{Table, Target};
@@ -19,7 +20,7 @@ use serde_json::Value;
 
 use super::floor::Floor;
 use crate::plan::Plan;
-use crate::support::cluster::{BenchCluster, free_address, wait_for};
+use crate::support::cluster::{BenchCluster, wait_for};
 use crate::support::contenders::Contender;
 use crate::support::scratch_dir;
 

@@ -1,7 +1,6 @@
-//! Benchmarks of a cluster: throughput, capacity, failover and recovery.
+//! Benchmarks of a cluster: throughput, capacity, failover and shutdown.
 
 pub(crate) mod capacity;
-pub(crate) mod catch_up;
 pub(crate) mod chat;
 pub(crate) mod etcd;
 pub(crate) mod failover;

@@ -34,6 +34,7 @@ pub(crate) fn measure(count: usize, table: &mut Table) {
     assert!(node.stop().success(), "it stops in an orderly way");
     let time = begun.elapsed().as_secs_f64();
     let kept = sessions(three.node(leader)).expect("a count");
+    assert_eq!(kept, clients.len() as u64, "sessions were lost");
     let other = MeasuredServer::node(three.node(leader)).server;
     runtime.block_on(async {
         let mut client = Client::connect(&other, users - 1).await.expect("a login");
@@ -41,6 +42,4 @@ pub(crate) fn measure(count: usize, table: &mut Table) {
     });
     let what = format!("a node with {} sessions stops", clients.len());
     table.figure(&what, time, " s", Target::None);
-    let lost = clients.len() as f64 - kept as f64;
-    table.figure(&format!("{what}: lost"), lost, "", Target::AtMost(0.0));
 }

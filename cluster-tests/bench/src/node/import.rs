@@ -17,8 +17,6 @@ const ACCOUNTS: usize = 100_000;
 /// Each roster has this many preceding and this many following accounts.
 const CONTACTS: usize = 5;
 const ROOMS: usize = 1_000;
-/// The size of an avatar in Base64.
-const AVATAR_BYTES: usize = 4_096;
 /// 2026-01-01 in milliseconds.
 const TIME: u64 = 1_767_225_600_000;
 
@@ -62,14 +60,6 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
         &|dump| {
             write_users(dump, 2)?;
             archive(dump, messages)
-        },
-    );
-    import(
-        &format!("avatars and OMEMO keys of {accounts}"),
-        Target::None,
-        &|dump| {
-            write_users(dump, accounts)?;
-            write_pep_items(dump, accounts)
         },
     );
 }
@@ -197,58 +187,6 @@ fn archive(dump: &mut Dump, messages: usize) -> io::Result<()> {
                 dump,
                 "{message}\t1\t{from}@{DOMAIN}\tr\t{to}@{DOMAIN}\tr\t{sent}\t<message to=\"{to}@{DOMAIN}\" type=\"chat\" id=\"m{message}\" from=\"{from}@{DOMAIN}/r\"><body>{body}</body></message>\t{body}\t\\N"
             )?;
-        }
-        Ok(())
-    })
-}
-
-/// The PEP items that Conversations publishes: an avatar and the OMEMO keys of one device.
-fn write_pep_items(dump: &mut Dump, accounts: usize) -> io::Result<()> {
-    let picture = "iVBORw0KGgoA".repeat(AVATAR_BYTES / 12);
-    let key = "BWJsYWNrIHRlYSBhbmQgYmlzY3VpdHM7IGEga2V5".repeat(2);
-    let prekeys: String = (1..=100)
-        .map(|id| format!("<preKeyPublic preKeyId=\"{id}\">{key}</preKeyPublic>"))
-        .collect();
-    let omemo = "eu.siacs.conversations.axolotl";
-    let items = [
-        (
-            "urn:xmpp:avatar:data".to_owned(),
-            format!("<data xmlns=\"urn:xmpp:avatar:data\">{picture}</data>"),
-        ),
-        (
-            format!("{omemo}.devicelist"),
-            format!("<list xmlns=\"{omemo}\"><device id=\"7\"/></list>"),
-        ),
-        (
-            format!("{omemo}.bundles:7"),
-            format!(
-                "<bundle xmlns=\"{omemo}\"><identityKey>{key}</identityKey><prekeys>{prekeys}</prekeys></bundle>"
-            ),
-        ),
-    ];
-    let table = "ofpubsubnode (serviceid, nodeid, leaf, creationdate, modificationdate, persistitems, maxitems, accessmodel, publishermodel, creator)";
-    copy(dump, table, |dump| {
-        for jid in (0..accounts).map(|number| format!("{}@{DOMAIN}", name(number))) {
-            for (node, _) in &items {
-                writeln!(
-                    dump,
-                    "{jid}\t{node}\t1\t00{TIME}\t00{TIME}\t1\t1\tpresence\tpublishers\t{jid}"
-                )?;
-            }
-        }
-        Ok(())
-    })?;
-    let table = "ofpubsubitem (serviceid, nodeid, id, jid, creationdate, payload)";
-    copy(dump, table, |dump| {
-        for jid in (0..accounts).map(|number| format!("{}@{DOMAIN}", name(number))) {
-            for (node, payload) in &items {
-                // Openfire stores the publisher's full JID. Without a resource the item would be
-                // private storage.
-                writeln!(
-                    dump,
-                    "{jid}\t{node}\tcurrent\t{jid}/phone\t00{TIME}\t{payload}"
-                )?;
-            }
         }
         Ok(())
     })

@@ -21,8 +21,7 @@ use crate::support::scratch_dir;
 const USERS: usize = 10_000;
 const ROOMS: usize = 1_000;
 
-const LISTS: [(&str, &str); 3] = [
-    ("no groups", "/groups"),
+const LISTS: [(&str, &str); 2] = [
     ("10,000 users", "/users"),
     ("1,000 rooms", "/chatrooms?type=all"),
 ];

@@ -106,6 +106,7 @@ fn list(dir: &Path, table: &mut Table) {
     let mut buffer = vec![0; 64 * 1024];
     let mut total = stream.read(&mut buffer).expect("an answer");
     let first = begin.elapsed();
+    assert!(buffer.starts_with(b"HTTP/1.1 200"), "the list was refused");
     loop {
         match stream.read(&mut buffer).expect("an answer") {
             0 => break,

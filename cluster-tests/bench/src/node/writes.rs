@@ -13,7 +13,7 @@ use crate::plan::Plan;
 use crate::support::scratch_dir;
 
 /// The numbers of concurrent connections.
-const CONNECTIONS: [usize; 3] = [1, 64, 256];
+pub(crate) const CONNECTIONS: [usize; 3] = [1, 64, 256];
 /// Accounts that are written to.
 const USERS: usize = 256;
 
@@ -41,12 +41,19 @@ pub(crate) fn prepare(node: &Node) {
     let one = |n| format!(r#"{{"username":"w{n}","password":"x"}}"#);
     let all: Vec<String> = (0..USERS).map(one).collect();
     create(node, &format!(r#"{{"users":[{}]}}"#, all.join(",")));
+    create_properties(node);
+}
+
+/// Creates the properties that [`property`] overwrites.
+pub(crate) fn create_properties(node: &Node) {
     for n in 0..USERS {
-        node.client().body(
-            "POST",
-            "/system/properties",
-            &format!(r#"{{"key":"bench.p{n}","value":"none"}}"#),
-        );
+        node.client()
+            .body(
+                "POST",
+                "/system/properties",
+                &format!(r#"{{"key":"bench.p{n}","value":"none"}}"#),
+            )
+            .assert_status(201);
     }
 }
 

@@ -1,11 +1,11 @@
 //! A cluster on one machine.
 
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
-use cluster_tests::node::{Node, serve};
+use cluster_tests::node::{Node, binary, serve_with_binary};
+use cluster_tests::ports::free_address;
 use cluster_tests::rest::Client;
 use measurement::usage::Usage;
 use serde_json::Value;
@@ -19,27 +19,12 @@ const VOTERS_MAX: usize = 5;
 
 /// The nodes of a Hearth cluster.
 pub(crate) struct BenchCluster {
+    program: PathBuf,
     addresses: Vec<String>,
     config: PathBuf,
     data: Vec<PathBuf>,
     /// The nodes; `None` where one has been killed.
     pub nodes: Vec<Option<Node>>,
-}
-
-/// An address that is free for now.
-pub(crate) fn free_address() -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    listener.local_addr().expect("its address").to_string()
-}
-
-/// Distinct addresses that are free for now.
-fn free_addresses(count: usize) -> Vec<String> {
-    let bind = |_| TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let listeners: Vec<TcpListener> = (0..count).map(bind).collect();
-    listeners
-        .iter()
-        .map(|listener| listener.local_addr().expect("its address").to_string())
-        .collect()
 }
 
 /// Polls until `poll` returns a value.
@@ -65,20 +50,21 @@ impl BenchCluster {
 
     /// Starts `size` nodes with their data in `dir`. Leadership moves to the senior member quickly.
     pub(crate) fn with_size(dir: &Path, size: usize) -> Self {
-        Self::with_config(dir, size, "")
+        Self::with_binary(binary(), dir, size)
     }
 
-    /// Like [`BenchCluster::with_size`], with further sections in the configuration file.
-    pub(crate) fn with_config(dir: &Path, size: usize, sections: &str) -> Self {
-        let addresses = free_addresses(size);
+    /// Like [`BenchCluster::with_size`], with this binary.
+    pub(crate) fn with_binary(program: PathBuf, dir: &Path, size: usize) -> Self {
+        let addresses = (0..size).map(|_| free_address()).collect();
         let config = dir.join("cluster.toml");
         std::fs::write(
             &config,
-            format!("[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n{sections}"),
+            "[cluster]\ntransfer_after_ms = 500\n[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n",
         )
         .expect("a configuration file");
         let data = (0..size).map(|n| dir.join(format!("node{n}"))).collect();
         let mut cluster = Self {
+            program,
             addresses,
             config,
             data,
@@ -114,8 +100,10 @@ impl BenchCluster {
     }
 
     fn command(&self, n: usize) -> Command {
-        let mut command = serve(&self.data[n]);
+        let mut command = serve_with_binary(&self.program, &self.data[n], &free_address());
         command.args([
+            "--files-listen",
+            &free_address(),
             "--cluster-listen",
             &self.addresses[n],
             "--cluster-seeds",
@@ -188,10 +176,14 @@ impl BenchCluster {
         self.nodes[index].as_ref().expect("a node that runs")
     }
 
+    /// The sum over the running nodes.
+    pub(crate) fn usage(&self) -> Usage {
+        self.running().map(|node| Usage::of(node.pid())).sum()
+    }
+
     /// Waits until the nodes have finished their background work, such as compaction.
     pub(crate) fn await_idle(&self) {
-        let cpu =
-            || Duration::from_micros(self.running().map(|node| Usage::of(node.pid()).cpu).sum());
+        let cpu = || Duration::from_micros(self.usage().cpu);
         wait_for("idle nodes", || {
             let (before, interval) = (cpu(), Duration::from_secs(1));
             std::thread::sleep(interval);
@@ -219,12 +211,9 @@ impl BenchCluster {
         }
     }
 
-    /// Starts a node again on these cores, and waits until it has caught up.
-    pub(crate) fn restart(&mut self, index: usize, cores: &str) {
-        self.nodes[index] = Some(Node::spawn(
-            pinned_command(cores, &self.command(index)),
-            &self.data[index],
-        ));
+    /// Starts a node again, and waits until it has caught up.
+    pub(crate) fn restart(&mut self, index: usize) {
+        self.nodes[index] = Some(Node::spawn(self.command(index), &self.data[index]));
         self.await_all();
     }
 
@@ -242,48 +231,6 @@ impl BenchCluster {
             (up == self.nodes.len()).then_some(())
         });
     }
-}
-
-/// All cores of this machine, as taskset(1) names them.
-pub(crate) fn all_cores() -> String {
-    format!(
-        "0-{}",
-        std::thread::available_parallelism().map_or(1, usize::from) - 1
-    )
-}
-
-/// Pins this process and all running nodes to these cores.
-pub(crate) fn pin_to_cores(cores: &str, three: &BenchCluster) {
-    for pid in three.running().map(Node::pid).chain([std::process::id()]) {
-        let kept = Command::new("taskset")
-            .args(["-a", "-c", "-p", cores, &pid.to_string()])
-            .stdout(Stdio::null())
-            .status();
-        assert!(
-            kept.is_ok_and(|status| status.success()),
-            "cannot pin a process to cores {cores}"
-        );
-    }
-}
-
-/// The same command, on these cores.
-fn pinned_command(cores: &str, command: &Command) -> Command {
-    let mut there = Command::new("taskset");
-    there
-        .args(["-c", cores])
-        .arg(command.get_program())
-        .args(command.get_args());
-    for (key, value) in command.get_envs() {
-        match value {
-            Some(value) => there.env(key, value),
-            None => there.env_remove(key),
-        };
-    }
-    there
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped());
-    there
 }
 
 fn own_id(node: &Node) -> Option<u64> {

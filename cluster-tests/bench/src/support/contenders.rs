@@ -59,32 +59,6 @@ pub(crate) fn prosody(room: &Path, node: &Path, accounts: usize) -> Option<(Cont
     start_prosody(room, node)
 }
 
-/// Like [`prosody`], but it serves only BOSH, over plain HTTP.
-pub(crate) fn prosody_with_bosh(room: &Path, accounts: usize) -> Option<Contender> {
-    write_prosody_accounts(room, accounts);
-    let address: SocketAddr = free_address().parse().expect("an address");
-    let (room, port) = (room.display().to_string(), address.port());
-    let config = format!(
-        r#"run_as_root = true
-data_path = "{room}"
-certificates = "{room}"
-c2s_ports = {{}}
-http_interfaces = {{ "127.0.0.1" }}
-http_ports = {{ {port} }}
-https_ports = {{}}
-http_default_host = "example.org"
-consider_bosh_secure = true
-modules_enabled = {{ "roster", "saslauth", "disco", "offline", "mam", "bosh" }}
-modules_disabled = {{ "s2s" }}
-authentication = "internal_hashed"
-storage = "internal"
-log = {{ error = "*console" }}
-VirtualHost "example.org"
-"#
-    );
-    spawn_prosody(&room, &config, address)
-}
-
 fn write_prosody_accounts(room: &Path, accounts: usize) {
     let data = room.join("example%2eorg/accounts");
     fs::create_dir_all(&data).expect("a directory");

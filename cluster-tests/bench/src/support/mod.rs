@@ -2,7 +2,6 @@
 
 pub(crate) mod cluster;
 pub(crate) mod contenders;
-pub(crate) mod slapd;
 pub(crate) mod xmpp;
 
 use std::path::PathBuf;

@@ -149,7 +149,11 @@ fn costs(measured: &MeasuredServer, messages: usize) -> Costs {
         // The others stay connected, or the room would reuse their memory.
         let others = clients.split_off(LARGE_ROOM);
         let occupant = occupants(measured, clients).await;
-        drop(others);
+        for mut client in others {
+            let ping = "<iq type='get' id='still-open'><ping xmlns='urn:xmpp:ping'/></iq>";
+            let answer = client.request(ping, "still-open").await;
+            answer.expect("an idle session stays open");
+        }
         let (text, state) = (
             measure_messages(measured, Kind::Text, messages).await,
             measure_messages(measured, Kind::ChatState, messages).await,
@@ -228,7 +232,7 @@ pub(crate) fn measure_latency(table: &mut Table) {
     let servers: Vec<_> = (0..3)
         .map(|index| MeasuredServer::node(three.node(index)).server)
         .collect();
-    for rate in [500, 1000, 2000, 4000] {
+    for rate in [500, 2000, 4000] {
         let mut latencies = runtime().block_on(at_rate(&servers, rate));
         latencies.sort_unstable();
         let at = |part: usize| latencies.get(latencies.len() * part / 100).copied();

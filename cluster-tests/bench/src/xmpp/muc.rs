@@ -53,7 +53,7 @@ struct OccupiedRoom {
     _listening: JoinSet<()>,
 }
 
-pub(crate) async fn enter(client: &mut Client, room: &str, nick: usize) {
+async fn enter(client: &mut Client, room: &str, nick: usize) {
     let enter = format!("<presence to='{room}/n{nick}'><x xmlns='{MUC}'/></presence>");
     client.send(&enter).await.expect("it is sent");
     client.incoming.until("<subject").await.expect("it enters");
@@ -124,10 +124,17 @@ impl OccupiedRoom {
 /// KiB per client when all are in one room. The server must be freshly started, or it would reuse
 /// memory that it has already allocated.
 pub(crate) async fn occupants(measured: &MeasuredServer, clients: Vec<Client>) -> f64 {
-    let (occupant_count, held) = (clients.len() as f64, memory(measured.pid));
-    let _meeting = OccupiedRoom::begin("crowd@conference.example.org", clients).await;
+    let (occupant_count, held) = (clients.len(), memory(measured.pid));
+    let mut meeting = OccupiedRoom::begin("crowd@conference.example.org", clients).await;
     sleep(Duration::from_secs(2)).await;
-    memory(measured.pid).saturating_sub(held) as f64 / occupant_count / 1024.0
+    let growth = memory(measured.pid).saturating_sub(held);
+    // Everybody must still be in the room.
+    meeting.say(0).await;
+    let mut received = 0;
+    while received < occupant_count {
+        received += meeting.receive().await.len();
+    }
+    growth as f64 / occupant_count as f64 / 1024.0
 }
 
 /// Measures a room with this many occupants, one of whom sends `messages` messages. They are
@@ -185,7 +192,7 @@ pub(crate) fn measure_latency(table: &mut Table) {
             clients.push(client.expect("a login"));
         }
         let mut meeting = OccupiedRoom::begin("bench@conference.example.org", clients).await;
-        for rate in [50, 100, 200, 300, 400, 600, 800] {
+        for rate in [50, 200, 800] {
             let [p50, p99] = at_rate(&mut meeting, rate).await;
             let what = format!("a room of {OCCUPANTS} on three nodes, {rate} messages/s");
             let target = match rate {

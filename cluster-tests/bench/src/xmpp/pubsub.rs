@@ -110,6 +110,11 @@ async fn publish(client: &mut Client, to: &str, node: &str, number: usize) {
 async fn count_received(incoming: &mut Incoming, mark: &str) -> usize {
     let mut count = 0;
     loop {
+        assert!(
+            find(&incoming.read, "<error").is_none(),
+            "a request failed: {}",
+            String::from_utf8_lossy(&incoming.read)
+        );
         while let Some(at) = find(&incoming.read, mark) {
             incoming.read.drain(..at + mark.len());
             count += 1;

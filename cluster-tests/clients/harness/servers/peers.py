@@ -162,13 +162,10 @@ class Hearth(Server):
 
 
 class ThirdParty(Server):
-    """A server of one process, whose accounts are created by in-band registration (XEP-0077).
+    """A server of one process, whose accounts are created by in-band registration (XEP-0077)."""
 
-    The users in `everybody` are in one shared group."""
-
-    def __init__(self, internet, domain, everybody=(), **options):
+    def __init__(self, internet, domain, **options):
         super().__init__(internet, domain, **options)
-        self.everybody = everybody
         self.folder, self.process = internet.directory(domain), None
         (self.address,), (self.port, self.component_port) = self.addresses, free_ports(2)
 
@@ -215,8 +212,6 @@ class Prosody(ThirdParty):
     def start(self):
         modules = ["disco", "roster", "saslauth", "tls", "ping", "register", "blocklist", "carbons", "mam", "pep", "smacks", "vcard_legacy"]
         modules += ["dialback"] if self.dialback else []
-        modules += ["groups"] if self.everybody else []
-        (self.folder / "groups.txt").write_text("[Everybody]\n" + "".join(f"{name}@{self.domain}\n" for name in self.everybody))
         (self.folder / "prosody.cfg.lua").write_text(f"""
             run_as_root = true
             data_path = "{self.folder}"
@@ -236,7 +231,6 @@ class Prosody(ThirdParty):
             ssl = {{ cafile = "{self.internet.ca}", certificate = "{self.certificate.cert}", key = "{self.certificate.key}" }}
             authentication = "internal_plain"
             allow_registration = true
-            groups_file = "{self.folder}/groups.txt"
             modules_enabled = {{ {", ".join(f'"{name}"' for name in modules)} }}
             VirtualHost "{self.domain}"
             Component "conference.{self.domain}" "muc"
@@ -289,12 +283,9 @@ class Ejabberd(ThirdParty):
               mod_roster: {{}}
               mod_vcard: {{}}
               {"mod_s2s_dialback: {}" if self.dialback else ""}
-              {"mod_shared_roster: {}" if self.everybody else ""}
         """)
-        options = '[{label, <<"Everybody">>}, {all_users, true}, {displayed_groups, [<<"all">>]}]'
-        group = ["-eval", f'mod_shared_roster:create_group(<<"{self.domain}">>, <<"all">>, {options})'] if self.everybody else []
         self.run(
-            *[*ERLANG, "-mnesia", "dir", f'"{self.folder}"', "-s", "ejabberd", *group],
+            *[*ERLANG, "-mnesia", "dir", f'"{self.folder}"', "-s", "ejabberd"],
             ERL_LIBS=str(self.libraries.parent),
             EJABBERD_CONFIG_PATH=str(config),
             EJABBERD_LOG_PATH=str(self.folder / "ejabberd.log"),

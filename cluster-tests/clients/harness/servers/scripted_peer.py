@@ -6,7 +6,6 @@ import re
 import socket
 import ssl
 import threading
-import time
 
 from harness.node import DOMAIN
 from harness.servers.internet import BOTH_USAGES, STARTTLS_PORT
@@ -82,13 +81,6 @@ class Incoming(ServerStream):
         addresses = f"from='{self.header['to']}' to='{self.header['from']}'"
         self.send(f"<stream:stream {NAMESPACES} {addresses} id='{self.id}' version='1.0'><stream:features>{features}</stream:features>")
 
-    def read(self):
-        before = len(self.seen)
-        came = super().read()
-        if rate := self.peer.bytes_per_s:
-            time.sleep(max(0, len(self.seen) - before) / rate)
-        return came
-
     def negotiate(self):
         peer = self.peer
         try:
@@ -151,8 +143,6 @@ class ScriptedPeer(Inbox, contextlib.AbstractContextManager):
     limit = None
     # It ends the stream at a stanza that contains this text.
     rejects = None
-    # How fast it reads.
-    bytes_per_s = None
 
     def __init__(self, hearth, listens=True, address=None, srv="xmpp-server", usage=BOTH_USAGES, **behaviour):
         super().__init__()
