@@ -1,33 +1,30 @@
 """Runs the shell examples in README.md and docs/ against a node, page by page, as a user at a terminal would.
 
-An example must either succeed or be listed in NOT_RUN. Exit statuses and OUTCOMES are checked, not the output that a page shows."""
+An example must either succeed or be listed in NOT_RUN. Exit statuses and OUTCOMES are checked, not the output that a page shows.
+test_procedures.py runs the pages that start and stop nodes or restore data, and also compares their output."""
 
 import functools
 import gzip
 import os
-import pathlib
 import re
-import select
 import shlex
 import shutil
-import signal
 import subprocess
-import termios
 import time
 
 import pytest
 
 from harness import openfire
+from harness.manual import BLOCK, PAGES, PROCEDURES, examples_in
 from harness.node import PASSWORD, Node
 from harness.paths import ROOT
 from harness.rest import create_user
+from harness.terminal import Terminal, install_hearth, under
 from harness.uploads import LISTENER
 from harness.waiting import TIMEOUT
 from harness.xmpp.client import Raw
 from harness.xmpp.device import Device
 
-PAGES = {str(page.relative_to(ROOT)): page.read_text("utf-8") for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]}
-BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 # tests/rest/documentation.rs runs the curl blocks of these pages, and also compares their output.
 CURL_PAGES = ("README.md", *(f"docs/guides/{name}.md" for name in ("api", "api-keys", "api-writes", "api-lists", "jobs", "change-feed")))
 
@@ -51,9 +48,14 @@ NOT_RUN = {
     "hearth serve": ("listens on the default ports", "tests/deploy/service.rs"),
     r"HEARTH_API_SECRET=\S+ hearth serve .*--restore-access": ("listens on the default ports", "tests/rest/requests.rs"),
     "hearth certificate (set|delete)|certbot|lego": ("needs a certificate for the domain", "clients/auth/test_tls.py"),
-    "hearth directory check": ("needs an LDAP server", "clients/directory/test_directory_identity.py"),
+    "hearth directory (check|sync)": ("needs an LDAP server", "clients/directory/test_directory_identity.py"),
+    "make cluster|pkill -9 -f data/cluster/": ("needs a cluster on the default ports", None),
+    "hearth room message delete": ("needs the id of a message", None),
     "hearth oidc check": ("needs an OpenID Connect provider", "clients/auth/test_oidc.py"),
     "hearth federation check": ("needs another server", "clients/federation/test_federation_operation.py"),
+    "hearth message (edit|retract) helpdesk": ("needs the id of a message", None),
+    "hearth watch": ("runs until it is stopped", None),
+    "pg_dump": ("needs Openfire's database", None),
     "hearth webhook take-over": ("needs the id of a webhook", "clients/api/test_ownership.py"),
     "install -d -o 10001|docker": ("needs a Docker engine", None),
     "hearth cluster test-notification": ("needs recipients", "clients/operations/test_incidents.py"),
@@ -62,17 +64,18 @@ NOT_RUN = {
     "hearth cluster (drain|remove)": ("needs several nodes", "tests/cluster/timing/operations.rs"),
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),
 }
-# The programs that an example may start. `pass` and `ssh` are the stand-ins below.
-PROGRAMS = {"hearth", "curl", "age-keygen", "xargs", "export", "pass", "ssh"}
-PRELUDE = """set -e -o pipefail
+# The programs that an example may start. `pass` is the stand-in below.
+PROGRAMS = {"hearth", "curl", "grep", "xargs", "export", "pass"}
+PRELUDE = """
 pass() { echo password-from-pass; }
-ssh() { sh -c "$2"; }
 curl() { command curl --fail "$@"; }
 """
 FILES = {
     "new-password": "password-from-a-file\n",
     "invoice.pdf": "%PDF-1.7\n",
     "secret": "secret-from-a-file-0123\n",
+    "groups.ndjson": "".join(block for language, block in BLOCK.findall(PAGES["docs/guides/jobs.md"]) if language == "json"),
+    "mira-vcard.xml": '<vCard xmlns="vcard-temp"><FN>Mira Holt</FN></vCard>',
     "people.csv": "Login;Name;E-Mail;Department\nmaren;Maren Vogt;;Sales\nmira;Mira Hölt;mira@mail.example;Night Shift\n",
 }
 DIRECTORIES = ("backup", "etc/hearth", "usr/share/bash-completion/completions", "usr/share/zsh/site-functions", "usr/share/fish/vendor_completions.d")
@@ -86,10 +89,7 @@ def examples(page):
         # These lines come from --help, whose examples are checked in src/hearth/cli/tests.rs.
         if language == "text" and page == "docs/reference/commands.md":
             continue
-        # In a block of any other kind, a line that starts like an example is one.
-        prompt = {"console": "[$#] ", "sh": "", "bash": ""}.get(language, r"(?:\$ )?(?=hearth |curl )")
-        for command in re.findall(rf"^ *{prompt}(\S.*)", block.replace("\\\n", ""), re.MULTILINE):
-            yield re.sub(r"\s+# .*", "", command)
+        yield from (example.command for example in examples_in(language, block))
 
 
 def runnable(page):
@@ -112,7 +112,7 @@ def simple_commands(command):
 def localize(command, node, home):
     """Points an example's hosts at the node and its paths into `home`, and fills in its placeholders."""
     address = node.url.removeprefix("http://")
-    command = re.sub(r"(?<=[\s=@<>])/(?!dev/null)", f"{home}/", command)
+    command = under(home, command)
     command = re.sub(rf"{re.escape(str(home))}(/var/lib/hearth|/tmp/trial)\b", str(node.data), command)
     # jabber.org only occurs in XML namespaces.
     in_url = r"(?<=://)(?!jabber\.org/protocol/)[\w.:-]+"
@@ -121,32 +121,13 @@ def localize(command, node, home):
     command = re.sub(r"(?<=--expires )\d{4}(?=-)", str(time.gmtime().tm_year + 1), command)  # a past date would be refused
     if command.startswith(("hearth context", "curl")):
         command = command.replace("https://", "http://")
-    return command.replace("correct-horse", PASSWORD).replace("age1…", "$(age-keygen -y backup-key.txt)")
+    return command.replace("correct-horse", PASSWORD)
 
 
 def run_on_terminal(script, node, home):
     """Runs a script, confirming its question and typing the password whenever echo is off. Returns its status and output."""
-    environment = {"PATH": f"{home}/bin:{os.environ['PATH']}", "HOME": str(home), "HEARTH_DATA_DIR": str(node.data)}
-    keyboard, terminal = os.openpty()
-    os.write(keyboard, b"y\n")
-    streams = {"stdin": terminal, "stdout": terminal, "stderr": terminal}
-    shell = subprocess.Popen(["bash", "-c", PRELUDE + script], cwd=home, env=environment, start_new_session=True, **streams)
-    output, deadline = b"", time.monotonic() + TIMEOUT
-    try:
-        while time.monotonic() < deadline:
-            exited = shell.poll() is not None
-            if select.select([keyboard], [], [], 0 if exited else 0.02)[0]:
-                output += os.read(keyboard, 65536)
-            elif exited:
-                break
-            elif not termios.tcgetattr(terminal)[3] & termios.ECHO:
-                os.write(keyboard, f"{PASSWORD}\n".encode())
-    finally:
-        if shell.poll() is None:
-            os.killpg(shell.pid, signal.SIGKILL)
-        os.close(keyboard)
-        os.close(terminal)
-    return shell.wait(), output.decode(errors="replace")
+    with Terminal(PRELUDE + script, home, {"HEARTH_DATA_DIR": str(node.data)}, typed=b"y\n") as terminal:
+        return terminal.wait(), terminal.screen
 
 
 def prepare_users(node, home):
@@ -190,6 +171,18 @@ def prepare_tobias(node, home):
     create_user(node, "tobias")
 
 
+def prepare_vcard(node, home):
+    assert node.api("PUT", "/users/mira/vcard", data=FILES["mira-vcard.xml"], headers={"Content-Type": "application/xml"}).ok
+
+
+def prepare_portal_key(node, home):
+    assert node.api("POST", "/keys", own=True, json={"name": "portal", "scopes": ["users:read"], "expires": None}).ok
+
+
+def prepare_tea_room(node, home):
+    assert node.api("POST", "/chatrooms", json={"roomName": "tea", "persistent": True, "logEnabled": True}).ok
+
+
 def prepare_chat(node, home):
     for user in ("ann", "helpdesk"):
         create_user(node, user)
@@ -208,15 +201,24 @@ def prepare_school(node, home):
 SETUP = {
     "docs/guides/administrators.md": [prepare_mira, prepare_tobias],
     "docs/guides/chat-history.md": [prepare_chat],
+    "docs/guides/client-authentication.md": [prepare_mira],
+    "docs/guides/contacts.md": [prepare_mira, prepare_tobias],
+    "docs/guides/dumps.md": [prepare_dump],
     "docs/guides/login-tokens.md": [prepare_chat],
     "docs/guides/message-feed.md": [prepare_chat],
     "docs/guides/personal-data.md": [prepare_mira, prepare_tobias],
-    "docs/guides/profiles.md": [prepare_mira, prepare_users],
+    "docs/guides/profiles.md": [prepare_mira, prepare_users, prepare_vcard],
     "docs/guides/bookmarks.md": [prepare_school],
     "docs/guides/communication-rules.md": [prepare_school],
     "docs/operations/files.md": [prepare_backup],
-    "docs/operations/undelete.md": [prepare_school, prepare_backup],
     "docs/guides/migration.md": [prepare_dump],
+    "docs/guides/migration-data.md": [prepare_dump],
+    "docs/guides/migration-repeat.md": [prepare_dump],
+    "docs/guides/migration-settings.md": [prepare_dump],
+    "docs/guides/recording.md": [prepare_chat],
+    "docs/guides/retraction.md": [prepare_tea_room],
+    "docs/guides/revoking-access.md": [prepare_mira, prepare_portal_key],
+    "docs/guides/rooms.md": [prepare_mira, prepare_tobias],
     "docs/guides/push.md": [prepare_mira],
     "docs/operations/quotas.md": [prepare_mira],
     "docs/guides/sso.md": [prepare_mira],
@@ -225,13 +227,13 @@ SETUP = {
 }
 # These pages change accounts or access, so each gets its own node. The others share one.
 ISOLATED = {
-    "docs/getting-started/first-start.md",
     "docs/getting-started/tutorial.md",
     "docs/operations/troubleshooting.md",
-    "docs/operations/undelete.md",
     *(f"docs/guides/{name}.md" for name in ("administrators", "api-keys", "csv-import", "personal-data", "profiles", "users")),
     *(f"docs/guides/{name}.md" for name in ("chat", "chat-history", "login-tokens", "message-feed")),
+    *(f"docs/guides/{name}.md" for name in ("client-authentication", "contacts", "files-and-calls")),
     *(f"docs/guides/{name}.md" for name in ("command-line", "communication-rules", "ldap", "migration", "push", "sso")),
+    *(f"docs/guides/{name}.md" for name in ("migration-repeat", "recording", "retraction", "revoking-access", "rooms")),
 }
 
 
@@ -273,11 +275,11 @@ def own_node():
 @pytest.fixture
 def home(tmp_path):
     """The working directory, which also stands in for the root directory."""
-    for directory in ("bin", *DIRECTORIES):
+    for directory in DIRECTORIES:
         (tmp_path / directory).mkdir(parents=True)
     for name, text in FILES.items():
         (tmp_path / name).write_text(text, "utf-8")
-    (tmp_path / "bin/hearth").symlink_to(pathlib.Path(os.environ["HEARTH_BIN"]).resolve())
+    install_hearth(tmp_path)
     return tmp_path
 
 
@@ -286,11 +288,11 @@ def programs_of(page):
 
 
 def with_needs(page):
-    marks = [pytest.mark.needs(need) for program, need in (("curl", "curl"), ("age-keygen", "age")) if program in programs_of(page)]
+    marks = [pytest.mark.needs("curl")] if "curl" in programs_of(page) else []
     return pytest.param(page, marks=marks)
 
 
-@pytest.mark.parametrize("page", [with_needs(page) for page in PAGES if runnable(page)])
+@pytest.mark.parametrize("page", [with_needs(page) for page in PAGES if runnable(page) and page not in PROCEDURES.values()])
 def test_the_examples_of_a_page_succeed(page, home, request):
     commands, programs = runnable(page), programs_of(page)
     assert programs <= PROGRAMS, f"add {programs - PROGRAMS} to PROGRAMS, or the example to NOT_RUN"
