@@ -18,6 +18,12 @@ def test_options_take_durations(node):
     stored = node.api("GET", "/keys/portal", own=True).json()
     assert before - 1 <= datetime.datetime.fromisoformat(stored["expires"]).timestamp() - 90 * 86400 <= time.time()
     assert stored["rate"]["seconds"] == 120
+    cli_output(node, "key", "edit", "portal", "--requests=98")
+    assert node.api("GET", "/keys/portal", own=True).json()["rate"] == {"requests": 98, "seconds": 120}
+    refused = run_cli(node, "key", "edit", "portal", "--expires=1y")
+    assert refused.returncode == 2 and "90d" in refused.stderr
+    cli_output(node, "message", "search", "--start=7d", "--end=1h")
+    assert "ends before it starts" in run_cli(node, "message", "search", "--start=1h", "--end=7d").stderr
     assert run_cli(node, "key", "rotate", "portal", "--overlap=1x").returncode == 2
     cli_output(node, "key", "rotate", "portal", "--overlap=1h")
     caller = json.loads(run_cli(node, "whoami", "--json", environment={"HEARTH_API_SECRET": key}, check=True).stdout)

@@ -160,13 +160,15 @@ fn an_older_format_refuses_the_precondition() {
     let receiver = TcpListener::bind("127.0.0.1:0").unwrap();
     for resource in resources(&node, &receiver) {
         resource.edit(&resource.api, 0).ok();
-        let version = || resource.tag().split_once('.').unwrap().0.to_owned();
-        let before = version();
+        assert!(!resource.tag().contains('.'), "{}", resource.path);
+        let audit_log = || node.openfire().get("/logs/security").ok();
+        let before = audit_log();
         let error = resource
             .edit(&resource.if_match(&resource.tag()), 1)
             .with_status(503);
         assert!(error.to_string().contains("format 5"), "{error}");
-        assert_eq!(version(), before, "{}", resource.path);
+        assert!(error.to_string().contains("If-Match"), "{error}");
+        assert_eq!(audit_log(), before, "{}", resource.path);
     }
 }
 
@@ -257,4 +259,68 @@ fn one_of_several_simultaneous_console_edits_is_saved() {
     });
     statuses.sort_unstable();
     assert_eq!(statuses, [303, 409, 409]);
+}
+
+#[test]
+fn a_users_version_covers_the_role_and_the_lockout_from_format_5() {
+    for format in [4, 5] {
+        let node = start(format);
+        let name = node.account();
+        let (rights, lockout) = (format!("/users/{name}/rights"), format!("/lockouts/{name}"));
+        for (api, method, path, body) in [
+            (node.api(), "PUT", &rights, json!({"administrator": true})),
+            (node.openfire(), "POST", &lockout, json!({})),
+            (node.api(), "DELETE", &rights, json!({})),
+            (node.openfire(), "DELETE", &lockout, json!({})),
+        ] {
+            let api = api.header("If-Match", &tag(&node.api(), &format!("/users/{name}")));
+            api.call(method, path, body.clone()).ok();
+            let again = api.call(method, path, body);
+            if format == 4 {
+                again.ok();
+            } else {
+                again.fails(STALE);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_tag_of_a_missing_certificate_allows_one_installation() {
+    let node = start(5);
+    let new = rcgen::generate_simple_self_signed([DOMAIN.to_owned()]).unwrap();
+    let body = json!({"chain": new.cert.pem(), "key": new.signing_key.serialize_pem()});
+    let api = node
+        .api()
+        .header("If-Match", &tag(&node.api(), "/certificate"));
+    api.put("/certificate", body.clone()).ok();
+    api.put("/certificate", body).fails(STALE);
+}
+
+#[test]
+fn the_console_shows_a_rule_before_replacing_it() {
+    let node = start(5);
+    let (api, mut browser) = (node.api(), node.console());
+    let path = "/federation/domains/peer.example";
+    api.put(path, json!({"policy": "push"})).ok();
+    for (status, policy) in [(409, "deny"), (303, "allow")] {
+        let typed = [("domain", "Peer.example"), ("policy", "allow")];
+        let question = browser.submit("federation", "set", &typed).text();
+        assert!(question.contains("The current rule is"), "{question}");
+        // Only the first time is this a change.
+        api.put(path, json!({"policy": "deny"})).ok();
+        let (to, hidden) = form(&question, "set");
+        let fields = Vec::from_iter(hidden.iter().map(|(name, value)| (&**name, &**value)));
+        assert_eq!(browser.send(&to, &fields).status, status);
+        assert_eq!(api.get(path).ok()["policy"], policy);
+    }
+
+    let id = api.post(RULES, rule(4711)).ok()["id"].to_string();
+    let (to, hidden) = form(&browser.page(&format!("rules?do=edit&rule={id}")), "edit");
+    api.call("PATCH", &format!("{RULES}/{id}"), rule(4712)).ok();
+    let typed = "action=deny&from-kind=guests&to-kind=anyone&position=1&description=mine";
+    let mut fields = Vec::from_iter(typed.split('&').filter_map(|field| field.split_once('=')));
+    fields.extend(hidden.iter().map(|(name, value)| (&**name, &**value)));
+    let conflict = browser.send(&to, &fields).text();
+    assert!(conflict.contains("description “4712”"), "{conflict}");
 }

@@ -8,6 +8,7 @@ use hearth_service::federation::{CheckedStep, LinkReport, POLICIES, link_reports
 use hearth_service::pagination::FieldType;
 use hearth_service::properties::FEDERATION_IS_OPEN;
 use hearth_service::users::lookup::SearchTerms;
+use hearth_state::Item;
 use hearth_state::federation::{LinkState, Policy, Rule};
 use maud::{Markup, html};
 use serde_json::Value;
@@ -16,6 +17,7 @@ use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::{PageError, Result};
 use crate::ui::confirm::Confirmation;
+use crate::ui::edit_conflict;
 use crate::ui::format::{count, id, number, time};
 use crate::ui::listing::{Fields, Listing, Row, search};
 
@@ -181,9 +183,10 @@ async fn rules(call: &Call) -> Markup {
 
 fn rule_fields(call: &Call) -> Markup {
     html! {
+        (edit_conflict::hidden_field(""))
         label for="domain" { "Domain" }
         input id="domain" name="domain" value=(call.form.get("domain")) required autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="domain-hint";
-        p.hint id="domain-hint" { "An existing rule for this domain is replaced." }
+        p.hint id="domain-hint" { "If the domain already has a rule, you are asked before it is replaced." }
         label for="policy" { "Policy" }
         select id="policy" name="policy" { @for (name, policy) in POLICIES {
             option value=(name) selected[call.form.get("policy") == name] { (policy_label(policy)) }
@@ -218,12 +221,43 @@ async fn set_rule(call: &Call) -> Result<FormOutcome> {
         policy,
         dialback: call.form.has("dialback"),
     };
+    let mut caller = call.caller();
+    // The service reports an invalid domain.
+    if let Ok(domain) = Domain::parse(domain) {
+        if let Some(old) = call.state.federation.rule(&domain)
+            && !call.is_confirmed()
+            && !call.was_applied()
+        {
+            return Ok(confirm_replacement(call, &domain, [old, &rule]));
+        }
+        caller = edit_conflict::unless_changed(call, Item::FederationRule(domain))?;
+    }
     let federation = &call.service().federation;
-    federation.set_rule(&call.caller(), domain, rule).await?;
+    federation.set_rule(&caller, domain, rule).await?;
     Ok(FormOutcome::flash(
         PAGE,
         format!("The rule for {domain} was saved."),
     ))
+}
+
+fn confirm_replacement(call: &Call, domain: &Domain, [old, new]: [&Rule; 2]) -> FormOutcome {
+    let describe = |rule: &Rule| html! { b { (policy_label(rule.policy)) } @if rule.dialback { " with dialback" } };
+    let version = edit_conflict::version(call, &Item::FederationRule(domain.clone()));
+    let mut fields = vec![
+        ("domain", domain.as_str()),
+        ("policy", policy_name(new.policy)),
+        (edit_conflict::VERSION_FIELD, version.as_str()),
+    ];
+    fields.extend(new.dialback.then_some(("dialback", "on")));
+    let question = Confirmation {
+        title: format!("Replace the rule for {domain}"),
+        consequences: html! { p { "The current rule is " (describe(old)) ". The new one is " (describe(new)) "." } },
+        form: (PAGE, "set"),
+        fields,
+        button: "Replace the rule",
+        cancel_url: PAGE.into(),
+    };
+    question.render(call)
 }
 
 async fn delete_rule(call: &Call) -> Result<FormOutcome> {

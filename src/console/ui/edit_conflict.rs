@@ -54,10 +54,10 @@ pub(crate) fn unless_changed(call: &Call, item: Item) -> Result<Caller> {
     if is_outdated(call, &item) && !call.was_applied() {
         return Err(Refusal::PreconditionFailed.into());
     }
-    let key = call.service().tag_key();
-    let tag = call.state.tag(&key, &item);
-    let precondition = Precondition::unchanged(key, item, tag);
-    if precondition.is_supported_in(&call.state) {
+    if item.is_supported_in(&call.state) {
+        let key = call.service().tag_key();
+        let tag = call.state.tag(&key, &item);
+        let precondition = Precondition::unchanged(key, item, tag);
         caller.condition = Some(Arc::new(Condition::new(precondition)));
     }
     Ok(caller)

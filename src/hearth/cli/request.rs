@@ -172,7 +172,7 @@ pub(crate) fn send(
             }
             _ => request.json(&value.into()),
         };
-        request.if_match = tag;
+        request.condition = tag.map(|tag| (header::IF_MATCH, tag));
     }
     shell.client.execute(&request).map_err(explain)
 }
@@ -435,8 +435,14 @@ pub(crate) fn current(
     matches: &ArgMatches,
     read: &Endpoint,
 ) -> Result<CurrentEntity, Failure> {
-    let response = shell.client.execute(&from_args(read, matches, &[])?)?;
-    let tag = response.header(header::ETAG);
+    let mut request = from_args(read, matches, &[])?;
+    // An empty tag matches nothing, and makes the node send the current one.
+    request.condition = Some((header::IF_NONE_MATCH, r#""""#.to_owned()));
+    let response = shell.client.execute(&request)?;
+    // Without a version before a dot, the cluster does not support `If-Match` for this object yet.
+    let tag = response
+        .header(header::ETAG)
+        .filter(|tag| tag.contains('.'));
     let mut value: JsonObject = response.json()?;
     value.remove("modificationDate"); // the server sets it
     Ok(CurrentEntity { value, tag })

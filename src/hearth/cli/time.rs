@@ -24,12 +24,31 @@ pub(crate) fn duration(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "expected a duration (90s, 10m, 12h, 7d) or a number of seconds".to_owned())
 }
 
-/// Turns a date, or a duration from now, into an RFC 3339 timestamp. The node judges any other text.
-pub(crate) fn expiry(text: &str) -> String {
+/// Parses a timestamp, a date or a duration from now into an RFC 3339 timestamp, and `never` into `None`.
+///
+/// # Errors
+/// The text is none of these.
+pub(crate) fn expiry(text: &str) -> Result<Option<String>, &'static str> {
+    if text == "never" {
+        return Ok(None);
+    }
+    if DateTime::parse_from_rfc3339(text).is_ok() {
+        return Ok(Some(text.to_owned()));
+    }
     let from_now = duration_seconds(text).map(|seconds| Timestamp::now().seconds() + seconds);
     let seconds = from_now.or_else(|| midnight(text));
-    let at = seconds.and_then(|seconds| DateTime::from_timestamp(seconds, 0));
-    at.map_or_else(|| text.to_owned(), |at| at.to_rfc3339())
+    let expected = "expected a duration (12h, 90d), a date (2027-03-01), a timestamp (2027-03-01T09:30:00Z) or never";
+    seconds.and_then(rfc3339).map(Some).ok_or(expected)
+}
+
+/// Turns an age such as `7d` into an RFC 3339 timestamp. Other text is left to the node, for which a date is a whole day.
+pub(crate) fn resolve_age(text: String) -> String {
+    let ago = |age| rfc3339(Timestamp::now().seconds() - age);
+    duration_seconds(&text).and_then(ago).unwrap_or(text)
+}
+
+fn rfc3339(seconds: i64) -> Option<String> {
+    DateTime::from_timestamp(seconds, 0).map(|at| at.to_rfc3339())
 }
 
 fn seconds_at(now: i64, text: &str) -> Option<i64> {
@@ -58,9 +77,12 @@ mod tests {
 
     #[test]
     fn an_expiry_can_be_a_date() {
-        assert_eq!(expiry("2030-03-01"), "2030-03-01T00:00:00+00:00");
-        for kept in ["2030-03-01T09:00:00.5+01:00", "90", "4000000000d"] {
-            assert_eq!(expiry(kept), kept);
+        let (midnight, exact) = ("2030-03-01T00:00:00+00:00", "2030-03-01T09:00:00.5+01:00");
+        assert_eq!(expiry("2030-03-01"), Ok(Some(midnight.into())));
+        assert_eq!(expiry(exact), Ok(Some(exact.into())));
+        assert_eq!(expiry("never"), Ok(None));
+        for bad in ["1y", "90", "4000000000d"] {
+            assert!(expiry(bad).is_err(), "{bad}");
         }
     }
 

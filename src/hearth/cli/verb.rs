@@ -56,7 +56,7 @@ pub(crate) enum BodySource {
 #[derive(Debug, Default)]
 pub(crate) struct CurrentEntity {
     pub value: JsonObject,
-    /// Its entity tag, if the node sends one.
+    /// Its entity tag, if the cluster can check it.
     pub tag: Option<String>,
 }
 

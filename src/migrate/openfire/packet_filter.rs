@@ -25,10 +25,10 @@ const NO_ADDRESS: &str =
     "is left out: its source or destination is neither user@domain nor *@domain in lower case";
 const NO_ACCOUNT: &str = "is left out: it names an account that does not exist";
 const SERVICE: &str = "is left out: Hearth's rules apply neither to the server and its services, nor to what rooms send";
-const NO_GROUP: &str = "has no effect, because its group does not exist: choose another with hearth rule update, or delete the rule";
+const NO_GROUP: &str = "has no effect, because its group does not exist: choose another with hearth rule edit, or delete the rule";
 const ALL_TYPES: &str = "applied to one type of packet, but covers every kind of contact in Hearth";
 const ANYONE: &str = "has anyone in place of Any Group, which Hearth lacks";
-const DISABLED: &str = "is imported disabled, because it is broader in Hearth and could allow what a later rule denied: review it, and enable it with hearth rule update";
+const DISABLED: &str = "is imported disabled, because it is broader in Hearth and could allow what a later rule denied: review it, and enable it with hearth rule edit";
 const SUBDOMAINS: &str = "also covers the subdomains of its domain in Hearth";
 const ROOMS: &str = "does not keep users out of this server's rooms, because anyone does not include them in Hearth: to do so, add a rule that denies the domain of the chat service";
 const PRESENCE: &str =

@@ -72,7 +72,7 @@ impl Openfire {
             self.report.record_loss(API_ENABLED, reason);
         }
         if self.has_setting(AUTOMATIC_RULES, ON) {
-            let reason = "Hearth creates no communication rules for new shared groups: add them with hearth rule add";
+            let reason = "Hearth creates no communication rules for new shared groups: add them with hearth rule create";
             self.report
                 .require_decision("automatic rules of the Packet Filter plugin", reason);
         }

@@ -61,8 +61,21 @@ impl PropertyFilter {
     }
 }
 
-pub(super) fn item(Path(user): Path<LocalUser>) -> Item {
-    Item::User(user.name)
+/// The user in the path as a versioned item, which depends on the store format.
+pub(super) struct VersionedUser(Item);
+
+impl Extract for VersionedUser {
+    const INPUTS: &[Input] = Path::<LocalUser>::INPUTS;
+
+    fn extract(call: &Call) -> Result<Self> {
+        let Path(user) = Path::<LocalUser>::extract(call)?;
+        let (state, domain) = (call.service.local(), call.service.domain());
+        Ok(Self(Item::account(&state, &user.name, domain)))
+    }
+}
+
+pub(super) fn item(VersionedUser(item): VersionedUser) -> Item {
+    item
 }
 
 /// List users.

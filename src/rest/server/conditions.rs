@@ -3,6 +3,9 @@
 //! An entity tag has two parts: the item's version, which writes are checked against when the Raft
 //! log is applied, and a digest of the body. Only clients that ask for tags get them, so that
 //! responses to all other clients stay compatible with Openfire's.
+//!
+//! The version and the dot after it are present only if a conditional write is possible. The
+//! command line relies on that.
 
 use std::sync::Arc;
 
@@ -24,6 +27,8 @@ use crate::request::{Call, Response};
 const TAGS_MAX: usize = 100;
 /// The size of the largest body that gets a tag, in bytes. It has to be buffered in memory.
 const TAGGED_MAX: usize = 1024 * 1024;
+/// The version of an item that can be read although nothing is stored, such as the certificate.
+const ABSENT: Tag = Tag([0; 12]);
 
 /// The tags that a header names, without quotes.
 #[derive(Debug, PartialEq, Eq)]
@@ -75,7 +80,7 @@ impl Conditions {
     /// Attaches the precondition to a write.
     ///
     /// # Errors
-    /// 400 if the path has no tag.
+    /// 400 if the path has no tag, and 503 if it has none in the current store format.
     pub(crate) fn guard(&self, call: &mut Call) -> Result<()> {
         if *self == Self::default() {
             return Ok(());
@@ -84,13 +89,26 @@ impl Conditions {
             let message = "Requests to this path cannot be conditional";
             return Err(ErrorKind::IllegalArgument.with(message, &call.path));
         };
-        let condition = Condition::new(Precondition {
-            item: item(call),
+        let item = item(call);
+        if let Some(item) = &item
+            && !item.is_supported_in(&call.service.local())
+        {
+            let message = "If-Match and If-None-Match need store format 5 for this resource: \
+                finish the upgrade, or send the request without them";
+            return Err(ErrorKind::Unavailable
+                .with(message, &call.path)
+                .retry_after(1));
+        }
+        let mut precondition = Precondition {
+            item,
             key: call.service.tag_key(),
             if_match: self.matches.as_ref().map(TagList::versions),
             if_none_match: self.none_matches.as_ref().map(TagList::versions),
-        });
-        call.caller.condition = Some(Arc::new(condition));
+        };
+        if precondition.if_match == Some(Tags::These(vec![ABSENT])) {
+            (precondition.if_match, precondition.if_none_match) = (None, Some(Tags::Any));
+        }
+        call.caller.condition = Some(Arc::new(Condition::new(precondition)));
         Ok(())
     }
 
@@ -103,7 +121,8 @@ impl Conditions {
             return Ok(None);
         };
         let state = call.state().await?;
-        let version = state.tag(&call.service.tag_key(), &item);
+        let tag = || state.tag(&call.service.tag_key(), &item).unwrap_or(ABSENT);
+        let version = item.is_supported_in(&state).then(tag);
         call.read = Some(state);
         Ok(version)
     }

@@ -45,12 +45,51 @@ pub enum Item {
     FederationRule(Domain),
     #[serde(serialize_with = "Since::<5>::unit")]
     Certificate,
+    /// A user with their lockout and administrator role, which other collections store.
+    #[serde(serialize_with = "Since::<5>::variant")]
+    Account((Localpart, Domain)),
 }
 
 impl Item {
+    /// [`Item::Account`], or only the user's record in a format that lacks it.
+    pub fn account(state: &State, name: &Localpart, domain: &Domain) -> Self {
+        let account = Self::Account((name.clone(), domain.clone()));
+        match account.is_supported_in(state) {
+            true => account,
+            false => Self::User(name.clone()),
+        }
+    }
+
+    /// Whether the format that the cluster writes can represent it in a log entry.
+    pub fn is_supported_in(&self, state: &State) -> bool {
+        encoding::encode(state.nodes.format(), self).is_ok()
+    }
+
+    /// The boolean lookups whose results the tag covers, in addition to the content.
+    fn flags(&self) -> Vec<Lookup> {
+        match self {
+            Self::Account((name, domain)) => vec![
+                Lookup::IsLocked(name.clone()),
+                Lookup::IsAdmin(BareJid::new(Some(name), domain)),
+            ],
+            _ => Vec::new(),
+        }
+    }
+
+    /// The results of [`Item::flags`] outside a transaction.
+    fn flags_in(&self, state: &State) -> Vec<bool> {
+        match self {
+            Self::Account((name, domain)) => vec![
+                state.lockouts.contains(name),
+                state.properties.is_admin(name, domain),
+            ],
+            _ => Vec::new(),
+        }
+    }
+
     pub fn collection(&self) -> CollectionId {
         match self {
-            Self::User(_) => CollectionId::Users,
+            Self::User(_) | Self::Account(_) => CollectionId::Users,
             Self::Group(_) | Self::Memberships(_) => CollectionId::Groups,
             Self::Roster(_) => CollectionId::Rosters,
             Self::Vcard(_) => CollectionId::Vcards,
@@ -129,19 +168,18 @@ impl Precondition {
         }
     }
 
-    /// Whether the format that the cluster writes can represent it in a log entry.
-    pub fn is_supported_in(&self, state: &State) -> bool {
-        encoding::encode(state.nodes.format(), self).is_ok()
+    pub(crate) fn lookups(&self) -> impl Iterator<Item = Lookup> {
+        let content = self.item.clone().map(Lookup::Content);
+        self.item.iter().flat_map(Item::flags).chain(content)
     }
 
-    pub fn lookup(&self) -> Option<Lookup> {
-        self.item.clone().map(Lookup::Content)
-    }
-
-    /// Whether it holds, given the result of its lookup.
+    /// Whether it holds, given the results of its lookups.
     pub(crate) fn holds(&self, reads: &ReadSet) -> bool {
-        let content = self.item.as_ref().and_then(|item| reads.content(item));
-        self.allows(content.map(|content| self.key.tag(content)))
+        self.allows(self.item.as_ref().and_then(|item| {
+            let mut content = reads.content(item)?.to_vec();
+            content.extend(item.flags().iter().map(|flag| u8::from(reads.is(flag))));
+            Some(self.key.tag(&content))
+        }))
     }
 
     /// Whether it holds in this state.
@@ -160,7 +198,8 @@ impl Precondition {
 impl State {
     /// The entity tag of an item, if it exists.
     pub fn tag(&self, key: &TagKey, item: &Item) -> Option<Tag> {
-        let content = formats::with_format(self.nodes.format(), || self.content(item));
-        Some(key.tag(&content?))
+        let mut content = formats::with_format(self.nodes.format(), || self.content(item))?;
+        content.extend(item.flags_in(self).into_iter().map(u8::from));
+        Some(key.tag(&content))
     }
 }

@@ -139,7 +139,7 @@ fn lookups(
     lookups.extend(authority.lookups(command, cx));
     lookups.extend(ldap_ownership::lookups(command));
     lookups.extend(cleanups::lookup(command));
-    lookups.extend(precondition.and_then(Precondition::lookup));
+    lookups.extend(precondition.into_iter().flat_map(Precondition::lookups));
     lookups.sort_unstable();
     lookups.dedup();
     lookups

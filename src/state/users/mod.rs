@@ -457,10 +457,12 @@ impl Collection for Users {
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         match item {
-            Item::User(name) => self.get(name).map(|user| match user.entry {
-                Some(_) => encoding::tag_content(&user.etag_content()),
-                None => encoding::tag_content(user),
-            }),
+            Item::User(name) | Item::Account((name, _)) => {
+                self.get(name).map(|user| match user.entry {
+                    Some(_) => encoding::tag_content(&user.etag_content()),
+                    None => encoding::tag_content(user),
+                })
+            }
             _ => None,
         }
     }

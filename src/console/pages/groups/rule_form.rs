@@ -58,8 +58,9 @@ pub(super) fn show(call: &Call) -> Result<PageContent> {
     };
     let current = match rule {
         Some(rule) => format!(
-            "{}, at position {position}",
-            describe(rule, call.service().domain())
+            "{}, at position {position}, with the description “{}”",
+            describe(rule, call.service().domain()),
+            rule.description
         ),
         None => count(len, "rule", "rules"),
     };

@@ -51,8 +51,8 @@ pub(crate) struct ApiRequest {
     /// The path, including the query string.
     pub path: String,
     pub body: Option<Body>,
-    /// The entity tag for `If-Match`.
-    pub if_match: Option<String>,
+    /// A conditional header, and its entity tag.
+    pub condition: Option<(HeaderName, String)>,
     /// Extra time allowed for the response, beyond the usual timeout.
     pub extra_time: Duration,
 }
@@ -85,7 +85,7 @@ impl ApiRequest {
             method,
             path: path.into(),
             body: None,
-            if_match: None,
+            condition: None,
             extra_time: Duration::ZERO,
         }
     }
@@ -247,8 +247,8 @@ impl Client {
         if let Some(key) = key {
             request = request.header(IDEMPOTENCY_KEY, key);
         }
-        if let Some(tag) = &api_request.if_match {
-            request = request.header(header::IF_MATCH, tag);
+        if let Some((name, tag)) = &api_request.condition {
+            request = request.header(name, tag);
         }
         let response = match &api_request.body {
             Some(body) => {

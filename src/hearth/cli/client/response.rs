@@ -44,6 +44,9 @@ impl ApiResponse {
             .map_or_else(|_| String::new(), |body| error_detail(&body));
         let hint = match status {
             401 => "; the API secret or the password is missing or wrong",
+            412 => {
+                "; someone else changed it at the same time, and your change was not saved: run the command again"
+            }
             // A node's own 503 has a message.
             503 if error_detail.is_empty() => LOAD_BALANCER_HINT,
             _ => "",

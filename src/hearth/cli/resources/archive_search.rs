@@ -5,6 +5,7 @@
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
+use clap::builder::{StringValueParser, TypedValueParser};
 use clap::{Arg, ArgMatches};
 use hearth_rest::handlers as api;
 use hearth_service::archive::compliance::{ReportWriter, STEP_MAX, SearchStep};
@@ -15,7 +16,7 @@ use crate::cli::progress::Ticker;
 use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, verb};
-use crate::cli::{Failure, Status, refusal};
+use crate::cli::{Failure, Status, refusal, time};
 
 pub(crate) static SEARCH: Verb = verb(
     "search",
@@ -25,8 +26,13 @@ pub(crate) static SEARCH: Verb = verb(
 .also(&[&api::archive_search::EXPORT])
 .only(&["/criteria"])
 .overrides(&[
-    ("/criteria/start", |arg| arg.value_name("TIME")),
-    ("/criteria/end", |arg| arg.value_name("TIME")),
+    ("/criteria/start", |arg| {
+        period_bound(arg)
+            .help("The start of the period: a day in UTC (2026-03-01), a timestamp or an age (7d)")
+    }),
+    ("/criteria/end", |arg| {
+        period_bound(arg).help("The end of the period, inclusive, in the same form")
+    }),
     ("/criteria/text", |arg| arg.value_name("WORDS")),
     ("/criteria/with", |arg| {
         arg.requires("/criteria/participants")
@@ -34,6 +40,11 @@ pub(crate) static SEARCH: Verb = verb(
 ])
 .more(arguments)
 .run(search);
+
+fn period_bound(arg: Arg) -> Arg {
+    arg.value_name("TIME")
+        .value_parser(StringValueParser::new().map(time::resolve_age))
+}
 
 fn arguments() -> Vec<Arg> {
     let one = |name: &'static str, value: &'static str, help: &'static str| {

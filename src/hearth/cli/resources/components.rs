@@ -9,7 +9,7 @@ use super::cluster::node_name;
 use crate::cli::arguments::secret_file;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Verb, verb};
-use crate::cli::{Failure, prompt, request};
+use crate::cli::{Failure, Status, prompt, refusal, request};
 
 const SECRET: &str = "/secret";
 
@@ -40,7 +40,8 @@ static VERBS: &[Verb] = &[
         .overrides(&[(SECRET, secret_file)])
         .prepare(prompt_for_secret),
     verb("edit", "Change a component", &api::components::UPDATE)
-        .overrides(&[(SECRET, secret_file)]),
+        .overrides(&[(SECRET, secret_file)])
+        .prepare(require_change),
     verb(
         "set-secret",
         "Change the secret of a component, and close its connection",
@@ -71,6 +72,14 @@ static VERBS: &[Verb] = &[
     .for_each()
     .care(ConfirmPolicy::Ask),
 ];
+
+fn require_change(_: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    if [SECRET, "/upload"].iter().any(|id| matches.contains_id(id)) {
+        return Ok(());
+    }
+    let text = "nothing to change: use --secret-file or --upload";
+    Err(refusal(Status::Usage, text))
+}
 
 fn prompt_for_secret(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
     if matches.contains_id(SECRET) {

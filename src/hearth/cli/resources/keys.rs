@@ -1,8 +1,8 @@
 //! `hearth key`: scoped API keys.
 
 use clap::ArgMatches;
-use clap::builder::ArgPredicate;
 use hearth_rest::handlers as api;
+use serde_json::{Value, json};
 
 use super::Resource;
 use super::permissions::{ADDRESSES, EXPIRES, SCOPES};
@@ -52,7 +52,7 @@ static VERBS: &[Verb] = &[
         ("/jwt/audience", |arg| arg.requires("/jwt/issuer")),
     ])
     .form(BodySource::Filled(r#"{"scopes": []}"#))
-    .prepare(require_expiry)
+    .prepare(|body, matches| require_expiry(matches).and_then(|()| default_window(body, matches)))
     .prints("key")
     .quiet("key"),
     verb(
@@ -62,6 +62,7 @@ static VERBS: &[Verb] = &[
     )
     .without(&["/name", "/account", "/jwt"])
     .overrides(&[SCOPES, EXPIRES, ADDRESSES, REQUESTS, WINDOW])
+    .prepare(default_window)
     .form(BodySource::Changed(current)),
     verb(
         "rotate",
@@ -76,6 +77,7 @@ static VERBS: &[Verb] = &[
     .prints("key")
     .quiet("key"),
     verb("delete", "Delete keys", &api::api_keys::DELETE)
+        .aliases(&["revoke"])
         .for_each()
         .care(ConfirmPolicy::Ask),
 ];
@@ -95,11 +97,18 @@ const REQUESTS: Override = ("/rate/requests", |arg| {
 const WINDOW: Override = ("/rate/seconds", |arg| {
     duration(arg)
         .requires(REQUESTS.0)
-        .default_value_if(REQUESTS.0, ArgPredicate::IsPresent, "60")
-        .help("Length of the rate limit window, such as 10s or 1m [default: 60]")
+        .help("Length of the rate limit window, such as 10s or 1m [default for a new limit: 1m]")
 });
 
-fn require_expiry(_: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+/// An existing rate limit keeps its window.
+fn default_window(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    if matches.contains_id(REQUESTS.0) && body.get("rate").is_none_or(Value::is_null) {
+        body.insert("rate".to_owned(), json!({ "seconds": 60 }));
+    }
+    Ok(())
+}
+
+fn require_expiry(matches: &ArgMatches) -> Result<(), Failure> {
     match matches.contains_id(EXPIRES.0) {
         true => Ok(()),
         false => Err("an expiry is required: use --expires TIME, or --expires never".into()),

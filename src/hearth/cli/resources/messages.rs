@@ -81,6 +81,8 @@ static VERBS: &[Verb] = &[
         "Print messages as they are sent",
         &api::feed::READ_MESSAGES,
     )
+    // It has no effect, because the command polls until it is stopped. Released scripts may pass it.
+    .overrides(&[("?wait", |arg| arg.hide(true))])
     .run(watch),
     verb(
         "announce",

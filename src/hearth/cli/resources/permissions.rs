@@ -1,7 +1,6 @@
 //! The `hearth user` commands that grant, revoke and list permissions. API keys share their
 //! options.
 
-use clap::builder::{StringValueParser, TypedValueParser};
 use hearth_rest::handlers as api;
 use serde_json::Value;
 
@@ -12,9 +11,8 @@ use crate::cli::verb::{Override, Verb, verb};
 pub(super) const SCOPES: Override = ("/scopes", |arg| comma_separated(arg, "SCOPE"));
 pub(super) const ADDRESSES: Override = ("/addresses", |arg| comma_separated(arg, "ADDRESS"));
 pub(super) const EXPIRES: Override = ("/expires", |arg| {
-    let expiry = |text: String| Value::from((text != "never").then(|| time::expiry(&text)));
     arg.value_name("TIME")
-        .value_parser(StringValueParser::new().map(expiry))
+        .value_parser(|text: &str| time::expiry(text).map(Value::from))
         .help("When it expires: in 12h or 90d, on 2027-03-01, at 2027-03-01T09:30:00Z, or never")
 });
 const ADMINISTRATOR: Override = ("/administrator", |arg| {

@@ -50,8 +50,8 @@ static VERBS: &[Verb] = &[
 
 /// The API cannot fetch a single roster item, so this searches the whole roster.
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    let request = request::from_args(&api::rosters::GET, matches, &[])?;
-    let list: Value = shell.client.execute(&request)?.json()?;
+    let CurrentEntity { value, tag } = request::current(shell, matches, &api::rosters::GET)?;
+    let list = Value::from(value);
     let jid = text(matches, "{rosterJid}").unwrap_or_default();
     let contacts = list["rosterItem"].as_array().into_iter().flatten();
     let found = contacts.into_iter().find(|contact| {
@@ -65,6 +65,6 @@ fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity
             .and_then(Value::as_object)
             .cloned()
             .ok_or_else(missing)?,
-        tag: None,
+        tag,
     })
 }

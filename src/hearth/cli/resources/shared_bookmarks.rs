@@ -7,7 +7,7 @@ use hearth_rest::handlers as api;
 use super::Resource;
 use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{ConfirmPolicy, Verb, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, verb};
 use crate::cli::{Failure, request};
 
 pub(crate) static SHARED_BOOKMARKS: Resource = Resource {
@@ -43,6 +43,16 @@ static VERBS: &[Verb] = &[
         &api::shared_bookmarks::SET,
     )
     .overrides(&[("/users", super::users::escaped_username)])
+    .run(set),
+    verb(
+        "edit",
+        "Change the shared bookmark of a room; omitted options keep their values",
+        &api::shared_bookmarks::SET,
+    )
+    .overrides(&[("/users", super::users::escaped_username)])
+    .form(BodySource::Changed(|shell, matches| {
+        request::current(shell, matches, &api::shared_bookmarks::GET)
+    }))
     .run(set),
     verb(
         "delete",

@@ -137,10 +137,8 @@ fn apply_flags(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failur
     Ok(())
 }
 
-/// Without its tag, because a cluster refuses `If-Match` for a webhook until it is at format 5.
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    let value = request::current(shell, matches, &api::webhooks::GET)?.value;
-    Ok(CurrentEntity { value, tag: None })
+    request::current(shell, matches, &api::webhooks::GET)
 }
 
 fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {

@@ -1,0 +1,97 @@
+"""Commands change the object and the node that you mean, and do not overwrite a concurrent change."""
+
+import contextlib
+import http.server
+import json
+import threading
+
+import pytest
+import requests
+
+from harness.cli import cli_output, run_cli
+from harness.node import Node
+from harness.rest import create_user
+
+
+@contextlib.contextmanager
+def proxy(node, intercept):
+    """The URL of a proxy for the node, which calls `intercept` with the method before it forwards a request."""
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def forward(self):
+            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            intercept(self.command)
+            response = requests.request(self.command, node.url + self.path, headers=dict(self.headers), data=body, timeout=30)
+            self.send_response(response.status_code)
+            self.send_header("Connection", "close")
+            self.send_header("ETag", response.headers.get("ETag", ""))
+            self.end_headers()
+            self.wfile.write(response.content)
+
+        do_GET = do_PUT = do_POST = do_DELETE = forward
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def race(node, command):
+    """Runs the command, and again with another value between its read and its write."""
+    with proxy(node, lambda method: method == "PUT" and cli_output(node, *f"{command}1".split())) as url:
+        return run_cli(None, *f"{command}2".split(), environment={"HEARTH_URL": url})
+
+
+@pytest.mark.parametrize("store_format", [4, 5])
+def test_an_edit_does_not_overwrite_a_concurrent_one(store_format):
+    node = Node(f"[cluster]\nformat = {store_format}\n[webhooks]\nallow = ['127.0.0.1']").serving()
+    create_user(node, "ann")
+    for command in (
+        "group create crew",
+        "room create tea",
+        "roster add ann bob@example.org",
+        "key create portal --scope=users:read --expires=never",
+        "bookmark set tea --everyone",
+    ):
+        cli_output(node, *command.split())
+    receiver = node.url.replace("http:", "https:")
+    webhook = json.loads(cli_output(node, "webhook", "create", receiver, "--types=users", "--json"))["id"]
+    for since, command in (
+        (1, "user edit ann --name="),
+        (1, "group edit crew --description="),
+        (1, "room edit tea --description="),
+        (1, "roster edit ann bob@example.org --nickname="),
+        (1, "key edit portal --requests="),
+        (5, "bookmark edit tea --name="),
+        (5, f"webhook edit {webhook} --receiver={receiver}/"),
+    ):
+        result = race(node, command)
+        expected = (6, True) if since <= store_format else (0, False)
+        assert (result.returncode, "run the command again" in result.stderr) == expected, (command, result.stderr)
+    assert node.api("GET", "/keys/portal", own=True).json()["rate"] == {"requests": 1, "seconds": 60}
+    assert node.api("GET", "/bookmarks/tea", own=True).json()["everyone"]
+    assert node.stop() == 0
+
+
+def test_an_edit_of_a_component_needs_an_option(node):
+    refused = run_cli(node, "component", "edit", "irc")
+    assert refused.returncode == 2 and "--upload" in refused.stderr
+
+
+def test_affiliations_are_set_in_the_named_service(node):
+    cli_output(node, "service", "create", "annex")
+    services = ["--service=conference", "--service=annex"]
+    for service in services:
+        cli_output(node, "room", "create", "hall", service)
+    cli_output(node, "room", "affiliation", "set", "hall", "outcasts", "bob@example.org", "--service=annex")
+    assert [cli_output(node, "room", "affiliation", "list", "hall", "outcasts", "-q", one) for one in services] == ["", "bob@example.org\n"]
+
+
+def test_a_drain_without_a_name_goes_to_the_first_url_without_a_probe(node):
+    first, second = [], []
+    with proxy(node, first.append) as one, proxy(node, second.append) as other:
+        for verb in ("drain", "undrain"):
+            run_cli(None, "cluster", verb, "--url", f"{one},{other}")
+    assert (first, second) == (["POST", "DELETE"], [])
