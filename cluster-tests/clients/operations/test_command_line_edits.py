@@ -39,13 +39,21 @@ def proxy(node, intercept):
 
 
 def race(node, command):
-    """Runs the command, and again with another value between its read and its write."""
-    with proxy(node, lambda method: method == "PUT" and cli_output(node, *f"{command}1".split())) as url:
-        return run_cli(None, *f"{command}2".split(), environment={"HEARTH_URL": url})
+    """Runs the command, and again with another value before its first write. Returns its result and the number of its writes."""
+    writes = []
+
+    def intercept(method):
+        if method == "PUT":
+            writes.append(method)
+            if len(writes) == 1:
+                cli_output(node, *f"{command}1".split())
+
+    with proxy(node, intercept) as url:
+        return run_cli(None, *f"{command}99".split(), environment={"HEARTH_URL": url}), len(writes)
 
 
 @pytest.mark.parametrize("store_format", [4, 5])
-def test_an_edit_does_not_overwrite_a_concurrent_one(store_format):
+def test_an_edit_is_applied_again_after_a_concurrent_one(store_format):
     node = Node(f"[cluster]\nformat = {store_format}\n[webhooks]\nallow = ['127.0.0.1']").serving()
     create_user(node, "ann")
     for command in (
@@ -67,12 +75,19 @@ def test_an_edit_does_not_overwrite_a_concurrent_one(store_format):
         (5, "bookmark edit tea --name="),
         (5, f"webhook edit {webhook} --receiver={receiver}/"),
     ):
-        result = race(node, command)
-        expected = (6, True) if since <= store_format else (0, False)
-        assert (result.returncode, "run the command again" in result.stderr) == expected, (command, result.stderr)
-    assert node.api("GET", "/keys/portal", own=True).json()["rate"] == {"requests": 1, "seconds": 60}
+        result, writes = race(node, command)
+        assert (result.returncode, writes) == (0, 2 if since <= store_format else 1), (command, result.stderr)
+    assert node.api("GET", "/keys/portal", own=True).json()["rate"] == {"requests": 99, "seconds": 60}
     assert node.api("GET", "/bookmarks/tea", own=True).json()["everyone"]
     assert node.stop() == 0
+
+
+def test_an_edit_with_a_secret_reports_a_conflict(node, tmp_path):
+    create_user(node, "ann")
+    for name in ("1", "99"):
+        (tmp_path / name).write_text(f"secret {name}")
+    result, writes = race(node, f"user password ann --password-file={tmp_path}/")
+    assert (result.returncode, writes) == (6, 1) and "run the command again" in result.stderr
 
 
 def test_an_edit_of_a_component_needs_an_option(node):

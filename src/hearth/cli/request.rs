@@ -32,6 +32,9 @@ const ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'~')
     .remove(b'@');
 
+/// How often an edit is applied again, after someone else has changed its object.
+const EDIT_RETRIES: usize = 20;
+
 pub(crate) fn run(
     shell: &CommandContext,
     verb: &Verb,
@@ -68,16 +71,13 @@ pub(crate) fn for_each(
     };
     for (at, name) in names.iter().enumerate() {
         if let Err(failure) = action(name) {
-            let status = failure
-                .downcast_ref::<Refusal>()
-                .map_or(Status::Failed, |one| one.status);
             let mut text = failure.to_string();
             for (label, others) in [(done, &names[..at]), ("not attempted", &names[at + 1..])] {
                 if !others.is_empty() {
                     text += &format!("; {label}: {}", others.join(", "));
                 }
             }
-            return Err(refusal(status, text));
+            return Err(refusal(status_of(&failure), text));
         }
         shell.done(verb.name, name);
     }
@@ -159,8 +159,22 @@ pub(crate) fn send(
     let explain = |failure| suggest_escape(failure, names);
     if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(FILE) {
         request.body = Some(Body::of(prompt::read(file)?));
-    } else {
+        return shell.client.execute(&request).map_err(explain);
+    }
+    let mut refused_tags = Vec::new();
+    loop {
         let CurrentEntity { value, tag } = body(shell, verb, matches).map_err(explain)?;
+        // A secret from a prompt or a pipe cannot be read again.
+        let is_file = |id: &clap::Id| matches.try_get_one::<PathBuf>(id.as_str()).is_ok();
+        let has_secret = value.contains_key("password")
+            || matches
+                .ids()
+                .any(|id| id.as_str().starts_with('/') && is_file(id));
+        // If the tag is unchanged, the conflict was not caused by another edit.
+        let may_repeat = tag.is_some()
+            && !has_secret
+            && refused_tags.last() != Some(&tag)
+            && refused_tags.len() < EDIT_RETRIES;
         request = match verb.endpoint.takes {
             RequestKind::Nothing => request,
             // `{}` would lack the required fields of an optional body.
@@ -172,9 +186,20 @@ pub(crate) fn send(
             }
             _ => request.json(&value.into()),
         };
-        request.condition = tag.map(|tag| (header::IF_MATCH, tag));
+        request.condition = tag.clone().map(|tag| (header::IF_MATCH, tag));
+        match shell.client.execute(&request) {
+            Err(failure) if may_repeat && status_of(&failure) == Status::Conflict => {
+                refused_tags.push(tag)
+            }
+            result => return result.map_err(explain),
+        }
     }
-    shell.client.execute(&request).map_err(explain)
+}
+
+fn status_of(failure: &Failure) -> Status {
+    failure
+        .downcast_ref::<Refusal>()
+        .map_or(Status::Failed, |one| one.status)
 }
 
 /// Adds the escaped spelling to an error about a username with `@`, which was taken for a JID.
