@@ -36,7 +36,7 @@ pub use definitions::nodes::{ClusterNode, ClusterNodes, Clustering};
 pub use definitions::occupants::{
     Occupant, Occupants, Participant, Participants, RoomMessage, RoomMessages,
 };
-pub use definitions::properties::{Properties, Property};
+pub use definitions::properties::{Properties, Property, UserProperties};
 pub use definitions::pubsub::{PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
 pub use definitions::quotas::{QuotaUsage, QuotaUsages};
 pub use definitions::rooms::{ChatRoom, ChatRooms, RoomResult, RoomResults};

@@ -10,8 +10,8 @@ use hearth_state::State;
 use hearth_state::users::User;
 
 use super::prelude::*;
-use super::users::{self, PropertyFilter, properties};
-use crate::entities::{Date, People, Person};
+use super::users::{self, PropertyFilter};
+use crate::entities::{Date, People, Person, UserProperties};
 
 #[derive(Parameters)]
 struct Search {
@@ -75,7 +75,7 @@ fn entity<'a>(
         username: Some(Cow::Borrowed(username)),
         name: Some(user.name.as_deref().unwrap_or_default().into()),
         email: user.email.as_deref().map(Cow::Borrowed),
-        properties: Some(properties(user)),
+        properties: Some(UserProperties::Stored(&user.properties)),
         locked: state.lockouts.contains(username),
         online: sessions.map(|all| all.is_online(username)),
         last_seen: last_active.map(|at| Date(at.millis())),

@@ -1,6 +1,8 @@
 //! Users.
 
 use std::borrow::Cow;
+use std::hint::black_box;
+use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
@@ -9,10 +11,12 @@ use hearth_service::users::Account;
 use hearth_state::users::User as Stored;
 
 use super::prelude::*;
-use crate::entities::{Entity, NewUsers, Property, Readable, User, Users};
+use crate::entities::{Entity, NewUsers, Property, Readable, User, UserProperties, Users};
 
 const CREATE_FAILED: &str = "Could not create new user";
 const UPDATE_FAILED: &str = "Could not update user";
+/// About as many accounts as fill one chunk of a list.
+const PREFETCH_USERS: usize = 192;
 
 /// One user or a list of them.
 impl Extract for Vec<Account> {
@@ -90,7 +94,12 @@ async fn list(
 ) -> Result<Listing<Users>> {
     let (state, search) = (call.state().await?, query.search.to_lowercase());
     Ok(listing::records(call.accept, move |after, chunk| {
-        chunk.fill(state.users.after(after), |name, user| {
+        let mut users = state.users.after(after).fuse();
+        let first: Vec<_> = users.by_ref().take(PREFETCH_USERS).collect();
+        if search.is_empty() {
+            prefetch(&first);
+        }
+        chunk.fill(first.into_iter().chain(users), |name, user| {
             let is_wanted = match property.property_key {
                 Some(_) => property.matches(user),
                 None => search.is_empty() || name.contains(&search),
@@ -234,7 +243,7 @@ fn creation_error(error: &ServiceError) -> Option<ApiError> {
 fn account(user: User<'_>) -> Account {
     let properties = user.properties.map(|properties| {
         let pair = |Property { key, value }| (key.map(Cow::into_owned), value.map(Cow::into_owned));
-        properties.into_iter().map(pair).collect()
+        properties.iter().map(pair).collect()
     });
     let password = user.password;
     Account {
@@ -253,15 +262,22 @@ fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> User<'a> {
         name: Some(user.name.as_deref().unwrap_or_default().into()),
         email: user.email.as_deref().map(Cow::Borrowed),
         password: None,
-        properties: Some(properties(user)),
+        properties: Some(UserProperties::Stored(&user.properties)),
     }
 }
 
-/// A user's custom properties.
-pub(super) fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
-    let property = |(key, value): &'a (String, String)| Property {
-        key: Some(key.into()),
-        value: Some(value.into()),
-    };
-    user.properties.iter().map(property).collect()
+/// Loads the strings of accounts into the CPU cache. They are scattered in memory, and these short
+/// loops overlap the cache misses, whereas the writer would wait for each in turn.
+fn prefetch(users: &[(&Localpart, &Arc<Stored>)]) {
+    let touch = |text: &str| black_box(text.bytes().next());
+    for (name, user) in users {
+        black_box((touch(name), user.name.is_some(), user.properties.len()));
+    }
+    for (_, user) in users {
+        black_box([&user.name, &user.email].map(|text| text.as_deref().map(touch)));
+        black_box(user.properties.first().map(|(key, _)| key.len()));
+    }
+    for (key, value) in users.iter().flat_map(|(_, user)| &user.properties) {
+        black_box((touch(key), touch(value)));
+    }
 }

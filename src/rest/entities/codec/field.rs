@@ -53,15 +53,10 @@ impl<T: Field> Field for Option<T> {
 impl<T: Item> Field for Vec<T> {
     const TYPE: FieldType = T::LIST_TYPE;
 
-    fn value(&self, key: Option<&str>) -> FieldValue<'_> {
-        let Some(key) = key else {
-            let texts = self
-                .iter()
-                .map(|item| item.item_field("", None).into_text());
-            return FieldValue::List(texts.collect());
-        };
-        let mut pairs = self.iter();
-        let pair = pairs.find(|pair| pair.item_field("key", None).into_text() == key);
-        pair.map_or(FieldValue::Null, |pair| pair.item_field("value", None))
+    fn value(&self, _: Option<&str>) -> FieldValue<'_> {
+        let texts = self
+            .iter()
+            .map(|item| item.item_field("", None).into_text());
+        FieldValue::List(texts.collect())
     }
 }

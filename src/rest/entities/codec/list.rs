@@ -1,6 +1,6 @@
 //! List fields of entities: their items, and the legacy list formats that are still accepted.
 
-use std::borrow::Cow;
+use std::borrow::{Borrow, Cow};
 
 use hearth_service::pagination::{FieldType, FieldValue};
 use serde_json::Value;
@@ -101,8 +101,7 @@ fn read_text(spec: &FieldSpec, node: &Node) -> Result<String, FieldError> {
 }
 
 impl<E: Entity> Item for E {
-    /// The only entities that are nested in the rows of a list are properties.
-    const LIST_TYPE: FieldType = FieldType::Properties;
+    const LIST_TYPE: FieldType = FieldType::Object;
 
     fn write_xml_item(&self, name: &str, fields: Selection, out: &mut XmlWriter) {
         self.write_xml_fields(name, fields, out);
@@ -141,25 +140,34 @@ impl<E: Entity> Item for E {
     }
 }
 
-fn write_xml<T: Item>(items: &[T], spec: &FieldSpec, out: &mut XmlWriter) {
+pub(crate) fn write_xml<T: Item>(
+    items: impl IntoIterator<Item: Borrow<T>>,
+    spec: &FieldSpec,
+    out: &mut XmlWriter,
+) {
     let wrapper = matches!(spec.form, Form::Wrapped(_));
     if wrapper {
         out.open(spec.name);
     }
-    items
-        .iter()
-        .for_each(|item| item.write_xml_item(spec.item(), Selection::ALL, out));
+    for item in items {
+        T::write_xml_item(item.borrow(), spec.item(), Selection::ALL, out);
+    }
     if wrapper {
         out.close(spec.name);
     }
 }
 
-fn write_json<T: Item>(items: &[T], spec: &FieldSpec, out: &mut JsonWriter) {
+#[inline]
+pub(crate) fn write_json<T: Item>(
+    items: impl IntoIterator<Item: Borrow<T>>,
+    spec: &FieldSpec,
+    out: &mut JsonWriter,
+) {
     out.key(spec.name);
     out.begin_list();
-    items
-        .iter()
-        .for_each(|item| item.write_json_item(Selection::ALL, out));
+    for item in items {
+        T::write_json_item(item.borrow(), Selection::ALL, out);
+    }
     out.end_list();
 }
 
@@ -167,13 +175,13 @@ fn write_json<T: Item>(items: &[T], spec: &FieldSpec, out: &mut JsonWriter) {
 impl<T: Item> Shape for Option<Vec<T>> {
     fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter) {
         if let Some(items) = self {
-            write_xml(items, spec, out);
+            write_xml::<T>(items, spec, out);
         }
     }
 
     fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
         if let Some(items) = self {
-            write_json(items, spec, out);
+            write_json::<T>(items, spec, out);
         }
     }
 
@@ -247,11 +255,11 @@ fn read_items<T: Item>(spec: &FieldSpec, items: &[Node]) -> Result<Vec<T>, Field
 /// A list that is always written. When reading, an absent list is empty.
 impl<T: Item> Shape for Vec<T> {
     fn write_xml(&self, spec: &FieldSpec, out: &mut XmlWriter) {
-        write_xml(self, spec, out);
+        write_xml::<T>(self, spec, out);
     }
 
     fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
-        write_json(self, spec, out);
+        write_json::<T>(self, spec, out);
     }
 
     fn read_xml(spec: &FieldSpec, parent: &Element) -> Result<Self, FieldError> {

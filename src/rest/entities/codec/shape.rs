@@ -53,6 +53,7 @@ impl<T: Scalar> Shape for Option<T> {
         }
     }
 
+    #[inline(always)]
     fn write_json(&self, spec: &FieldSpec, out: &mut JsonWriter) {
         if let Some(value) = self {
             out.key(spec.name);

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::properties::Property;
+use super::properties::UserProperties;
 use crate::entities::codec::date::Date;
 use crate::entities::codec::describe::{entity, list, readable};
 use crate::entities::codec::entity::{Readable, read_document, read_root, read_top, read_value};
@@ -23,7 +23,7 @@ entity! {
         /// The password. Write-only.
         password: Option<Secret> => element("password").unlisted(),
         /// Custom key-value pairs.
-        properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
+        properties: Option<UserProperties<'a>> => wrapped("properties", "property"),
     }
 }
 
@@ -45,7 +45,7 @@ entity! {
         /// An email address.
         email: Option<Cow<'a, str>> => element("email"),
         /// Custom key-value pairs.
-        properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
+        properties: Option<UserProperties<'a>> => wrapped("properties", "property"),
         /// Whether the user is locked out.
         locked: bool => element("locked"),
         /// Whether a client of the user is connected and available. Only callers with the scope

@@ -137,16 +137,16 @@ fn users(goldens: &mut Goldens) {
         ..named.clone()
     };
     let one = User {
-        properties: Some(vec![property("desk", Some("4B"))]),
+        properties: Some(UserProperties::Parsed(vec![property("desk", Some("4B"))])),
         ..bare.clone()
     };
     let full = User {
         password: Some("s3cr&t".into()),
-        properties: Some(vec![
+        properties: Some(UserProperties::Parsed(vec![
             property("desk", Some("4B")),
             property("note", None),
             property("x", Some(SPECIAL)),
-        ]),
+        ])),
         ..bare.clone()
     };
     goldens.read("UserEntity-empty", &User::default());
@@ -155,7 +155,7 @@ fn users(goldens: &mut Goldens) {
     goldens.read(
         "UserEntity-emptyprops",
         &User {
-            properties: Some(vec![]),
+            properties: Some(UserProperties::Parsed(vec![])),
             ..bare
         },
     );

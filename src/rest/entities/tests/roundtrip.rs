@@ -42,7 +42,7 @@ prop_compose! {
             name: name.map(Cow::Owned),
             email: email.map(Cow::Owned),
             password: password.map(Secret::from),
-            properties,
+            properties: properties.map(UserProperties::Parsed),
         }
     }
 }

@@ -20,23 +20,29 @@ impl JsonWriter {
         }
     }
 
+    #[inline]
     pub(crate) fn begin_object(&mut self) {
         self.begin('{');
     }
 
+    #[inline]
     pub(crate) fn end_object(&mut self) {
         self.end('}');
     }
 
+    #[inline]
     pub(crate) fn begin_list(&mut self) {
         self.begin('[');
     }
 
+    #[inline]
     pub(crate) fn end_list(&mut self) {
         self.end(']');
     }
 
-    /// Writes a key, which must need no escapes; its value follows.
+    /// Writes a key, which must need no escapes; its value follows. Inlining turns the copy of the
+    /// constant into a few stores.
+    #[inline(always)]
     pub fn key(&mut self, key: &'static str) {
         self.separate();
         self.out.push('"');
@@ -97,17 +103,20 @@ impl JsonWriter {
         std::mem::replace(&mut self.out, next).into_bytes()
     }
 
+    #[inline]
     fn begin(&mut self, bracket: char) {
         self.separate();
         self.out.push(bracket);
         self.comma = false;
     }
 
+    #[inline]
     fn end(&mut self, bracket: char) {
         self.out.push(bracket);
         self.comma = true;
     }
 
+    #[inline]
     fn separate(&mut self) {
         if self.comma {
             self.out.push(',');
