@@ -11,7 +11,7 @@ use super::mailboxes::Mailboxes;
 use super::pending_batch::{Next, PendingBatch};
 use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError};
-use super::updates::{Subscriber, Update, Updates};
+use super::updates::{LastUpdate, Subscriber, Update, UpdateFilter, Updates};
 
 /// The published state, for readers.
 pub type Views = Arc<ArcSwap<State>>;
@@ -22,6 +22,7 @@ pub(crate) struct ApplyContext {
     mailboxes: Mailboxes,
     /// The lock also serializes batches, snapshots and health checks.
     subscriber: Mutex<Subscriber>,
+    pub last_update: LastUpdate,
     pub views: Views,
     pub pinned_snapshots: PinnedSnapshots,
 }
@@ -31,6 +32,7 @@ impl ApplyContext {
         Self {
             mailboxes,
             subscriber: Mutex::default(),
+            last_update: LastUpdate::default(),
             views: Views::default(),
             pinned_snapshots: PinnedSnapshots::default(),
         }
@@ -50,11 +52,23 @@ impl ApplyContext {
         let upto = unapplied.first().map_or(upto, |(index, _)| index - 1);
         observer.applied(std::mem::take(&mut batch.applied), unapplied);
         let state = Arc::new(self.state(&batch, upto).await?);
+        let (before, events) = (self.views.load_full(), std::mem::take(&mut batch.events));
+        let is_needed = subscriber.needs(&before, &state, &events);
+        if is_needed {
+            self.last_update.set(upto);
+        }
         self.views.store(Arc::clone(&state));
         self.pinned_snapshots.prune(upto);
-        let events = std::mem::take(&mut batch.events);
-        subscriber.wait_for_room(batch.output_bytes).await;
-        subscriber.send(Update::Applied { events, state }).await;
+        if is_needed {
+            subscriber.wait_for_room(batch.output_bytes).await;
+            subscriber
+                .send(Update::Applied {
+                    events,
+                    before,
+                    state,
+                })
+                .await;
+        }
         Ok(observer.published())
     }
 
@@ -104,14 +118,19 @@ impl ApplyContext {
         let mut subscriber = self.subscriber.lock().await;
         self.mailboxes.replace(&state).await?;
         let state = Arc::new(state);
+        self.last_update.set(state.index);
         self.views.store(Arc::clone(&state));
         subscriber.send(Update::Replaced(state)).await;
         Ok(())
     }
 
     /// See [`super::Actors::subscribe`].
-    pub(crate) async fn subscribe(&self) -> (Arc<State>, Updates) {
+    pub(crate) async fn subscribe(&self, filter: UpdateFilter) -> (Arc<State>, Updates) {
         let mut subscriber = self.subscriber.lock().await;
-        (self.views.load_full(), subscriber.subscribe())
+        let updates = Updates {
+            queue: subscriber.subscribe(filter),
+            last: self.last_update.clone(),
+        };
+        (self.views.load_full(), updates)
     }
 }

@@ -19,7 +19,7 @@ use super::apply::{ApplyContext, Views};
 use super::mailboxes::Mailboxes;
 use super::pinned_snapshots::PinnedSnapshots;
 use super::replica::{BatchObserver, FatalError, FrozenState, Replica};
-use super::updates::Updates;
+use super::updates::{UpdateFilter, Updates};
 
 /// All actors of this node. Dropping it stops them.
 #[derive(Debug)]
@@ -67,12 +67,12 @@ impl Actors {
         self.context.pinned_snapshots.clone()
     }
 
-    /// Returns the current state and all later updates. There is only one subscriber: subscribing
-    /// ends the previous subscription.
+    /// Returns the current state and the later updates that pass `filter`. There is only one
+    /// subscriber: subscribing ends the previous subscription.
     ///
     /// A log entry's updates are sent before its proposer gets a response.
-    pub async fn subscribe(&self) -> (Arc<State>, Updates) {
-        self.context.subscribe().await
+    pub async fn subscribe(&self, filter: UpdateFilter) -> (Arc<State>, Updates) {
+        self.context.subscribe(filter).await
     }
 
     /// Health check that queues behind log entries. The node is unhealthy if it does not return.
@@ -156,6 +156,12 @@ impl Replica for Actors {
 
     fn table_keys(&self, table: Table) -> Range<u64> {
         self.context.views.load().table_keys(table)
+    }
+
+    fn has_urgent_entries(&self, first: u64) -> bool {
+        // Releases before format 5 do not ask for a delayed commit when a relayed stanza needs it.
+        let may_delay = self.context.views.load().rules().hands_over_positions();
+        self.context.last_update.index() >= first || !may_delay
     }
 
     fn freeze(&self) -> Arc<State> {

@@ -35,4 +35,4 @@ pub use apply::Views;
 pub use handle::Actors;
 pub use pinned_snapshots::PinnedSnapshots;
 pub use replica::{Applied, BatchObserver, FatalError, FrozenState, Replica};
-pub use updates::{Update, Updates};
+pub use updates::{LastUpdate, Update, UpdateFilter, Updates};

@@ -80,6 +80,11 @@ pub trait Replica: Send + Sync + 'static {
     /// The range of keys in a table that the state refers to.
     fn table_keys(&self, table: Table) -> Range<u64>;
 
+    /// Whether other nodes should apply any of the applied entries from index `first` on without delay.
+    fn has_urgent_entries(&self, _first: u64) -> bool {
+        true
+    }
+
     /// The state that readers see.
     fn freeze(&self) -> Self::FrozenState;
 

@@ -44,7 +44,7 @@ async fn apply(actors: &Actors, first: u64, proposals: &[Proposal]) -> Vec<Appli
 }
 
 async fn events(updates: &mut Updates) -> Vec<(u64, Event)> {
-    match updates.recv().await {
+    match updates.queue.recv().await {
         Some(Update::Applied { events, .. }) => events,
         other => panic!("{other:?}"),
     }
@@ -64,7 +64,7 @@ fn actors_and_plain_collections_give_the_same_state() {
             },
         );
         let (actors, mut plain) = (Actors::start().unwrap(), State::default());
-        let (_, mut updates) = runtime.block_on(actors.subscribe());
+        let (_, mut updates) = runtime.block_on(actors.subscribe(|_, _, _| true));
         for batch in proposals.chunks(7) {
             let first = plain.index + 1;
             let applied = runtime.block_on(apply(&actors, first, batch));
@@ -148,10 +148,10 @@ fn later_entries_of_a_batch_see_the_appends_of_earlier_ones() {
 fn the_subscriber_gets_events_before_the_proposer_gets_a_response() {
     runtime().block_on(async {
         let actors = Actors::start().unwrap();
-        let (state, mut updates) = actors.subscribe().await;
+        let (state, mut updates) = actors.subscribe(|_, _, _| true).await;
         assert_eq!(state.index, 0);
         apply(&actors, 5, &[create("ann")]).await;
-        let Ok(Update::Applied { events, .. }) = updates.try_recv() else {
+        let Ok(Update::Applied { events, .. }) = updates.queue.try_recv() else {
             panic!("no events");
         };
         assert_eq!(events, [(5, Event::UserCreated(name("ann")))]);
@@ -162,7 +162,7 @@ fn the_subscriber_gets_events_before_the_proposer_gets_a_response() {
 fn applying_waits_for_a_slow_subscriber() {
     runtime().block_on(async {
         let actors = Actors::start().unwrap();
-        let (_, mut updates) = actors.subscribe().await;
+        let (_, mut updates) = actors.subscribe(|_, _, _| true).await;
         let writer = async {
             for index in 1..=100 {
                 let mut proposal = create(&format!("u{index}"));
@@ -183,12 +183,12 @@ fn applying_waits_for_a_slow_subscriber() {
 fn a_subscriber_learns_that_a_snapshot_has_replaced_the_state() {
     runtime().block_on(async {
         let actors = Actors::start().unwrap();
-        let (_, mut updates) = actors.subscribe().await;
+        let (_, mut updates) = actors.subscribe(|_, _, _| true).await;
         let mut state = State::default();
         state.apply(1, create("ann").into());
         let records: Vec<_> = state.records().map(Ok).collect();
         actors.restore(9, records.into_iter()).await.unwrap();
-        let Some(Update::Replaced(replaced)) = updates.recv().await else {
+        let Some(Update::Replaced(replaced)) = updates.queue.recv().await else {
             panic!("no update for the snapshot");
         };
         assert_eq!((replaced.index, replaced.users.contains("ann")), (9, true));
@@ -212,10 +212,40 @@ fn a_subscriber_learns_that_a_snapshot_has_replaced_the_state() {
 fn a_second_subscriber_ends_the_updates_of_the_first() {
     runtime().block_on(async {
         let actors = Actors::start().unwrap();
-        let (_, mut first) = actors.subscribe().await;
-        let (_, mut second) = actors.subscribe().await;
+        let (_, mut first) = actors.subscribe(|_, _, _| true).await;
+        let (_, mut second) = actors.subscribe(|_, _, _| true).await;
         apply(&actors, 1, &[create("ann")]).await;
-        assert!(first.recv().await.is_none());
+        assert!(first.queue.recv().await.is_none());
         assert_eq!(events(&mut second).await.len(), 1);
+    });
+}
+
+#[test]
+fn a_filtered_batch_is_published_without_an_update() {
+    runtime().block_on(async {
+        let actors = Actors::start().unwrap();
+        let (_, mut updates) = actors.subscribe(|_, after, _| after.index == 3).await;
+        let anonymous = |proposal| {
+            [Proposal {
+                id: None,
+                ..proposal
+            }]
+        };
+        apply(&actors, 1, &anonymous(create("ann"))).await;
+        assert!(
+            actors.has_urgent_entries(1),
+            "older releases may be members"
+        );
+        let raise = nodes::Command::RaiseFormat(formats::NEWEST);
+        apply(&actors, 2, &anonymous(arbitrary::command(raise.into()))).await;
+        assert_eq!((actors.views().load().index, updates.last.index()), (2, 0));
+        assert!(updates.queue.is_empty() && !actors.has_urgent_entries(2));
+
+        apply(&actors, 3, &anonymous(create("bob"))).await;
+        let Ok(Update::Applied { before, state, .. }) = updates.queue.try_recv() else {
+            panic!("no update");
+        };
+        assert_eq!((before.index, state.index, updates.last.index()), (2, 3, 3));
+        assert!(actors.has_urgent_entries(3));
     });
 }

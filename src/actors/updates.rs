@@ -5,6 +5,7 @@
 //! proposal of its own, which would deadlock.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use hearth_state::{Event, State};
 use tokio::sync::mpsc;
@@ -20,6 +21,8 @@ pub enum Update {
     Applied {
         /// The events, each with its log index. Most entries cause none.
         events: Vec<(u64, Event)>,
+        /// The state before the first of these entries.
+        before: Arc<State>,
         /// The state after the last of these entries. The published one may be newer.
         state: Arc<State>,
     },
@@ -27,33 +30,64 @@ pub enum Update {
     Replaced(Arc<State>),
 }
 
-pub type Updates = mpsc::Receiver<Update>;
+/// Whether the subscriber needs a batch, given the states before and after it, and its events.
+pub type UpdateFilter = fn(&State, &State, &[(u64, Event)]) -> bool;
+
+/// The subscriber's end of the queue.
+#[derive(Debug)]
+pub struct Updates {
+    pub queue: mpsc::Receiver<Update>,
+    pub last: LastUpdate,
+}
+
+/// The log index of the newest update. It is set before readers see the state of that update, so a
+/// subscriber that has reached it has missed nothing that they saw. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub struct LastUpdate(Arc<AtomicU64>);
+
+impl LastUpdate {
+    pub fn index(&self) -> u64 {
+        self.0.load(Ordering::SeqCst)
+    }
+
+    pub(crate) fn set(&self, index: u64) {
+        self.0.store(index, Ordering::SeqCst);
+    }
+}
 
 /// The sending end of the queue. Without a subscriber, updates are dropped.
 #[derive(Debug, Default)]
-pub(crate) struct Subscriber(Option<mpsc::Sender<Update>>);
+pub(crate) struct Subscriber {
+    queue: Option<mpsc::Sender<Update>>,
+    filter: Option<UpdateFilter>,
+}
 
 impl Subscriber {
     /// Starts a new queue. The previous one closes once it is drained.
-    pub(crate) fn subscribe(&mut self) -> Updates {
+    pub(crate) fn subscribe(&mut self, filter: UpdateFilter) -> mpsc::Receiver<Update> {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
-        self.0 = Some(sender);
+        self.queue = Some(sender);
+        self.filter = Some(filter);
         receiver
+    }
+
+    pub(crate) fn needs(&self, before: &State, after: &State, events: &[(u64, Event)]) -> bool {
+        self.filter.is_none_or(|needs| needs(before, after, events))
     }
 
     /// Call it before sending an update of this size.
     pub(crate) async fn wait_for_room(&self, bytes: usize) {
-        if let Some(sender) = self.0.as_ref().filter(|_| bytes > LARGE_UPDATE_BYTES) {
+        if let Some(sender) = self.queue.as_ref().filter(|_| bytes > LARGE_UPDATE_BYTES) {
             let _ = sender.reserve_many(QUEUE_CAPACITY).await; // `send` notices a closed queue
         }
     }
 
     /// Waits until there is room.
     pub(crate) async fn send(&mut self, update: Update) {
-        if let Some(sender) = &self.0
+        if let Some(sender) = &self.queue
             && sender.send(update).await.is_err()
         {
-            self.0 = None;
+            self.queue = None;
         }
     }
 }

@@ -31,10 +31,10 @@ pub struct RaftReading {
 impl Gauges {
     /// Also starts counting leader changes until the node stops. Must be called on a tokio runtime.
     pub fn start(node: Node) -> Self {
-        let mut server_metrics = node.raft().server_metrics();
+        let (mut changes, server_metrics) = (node.role_changes(), node.raft().server_metrics());
         tokio::spawn(async move {
             let mut leader = server_metrics.borrow_watched().current_leader;
-            while server_metrics.changed().await.is_ok() {
+            while changes.changed().await.is_ok() {
                 let known =
                     std::mem::replace(&mut leader, server_metrics.borrow_watched().current_leader);
                 LEADER_CHANGES.add(u64::from(known != leader));

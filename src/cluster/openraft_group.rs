@@ -22,7 +22,7 @@ use uuid::Uuid;
 use super::lease::MajorityLease;
 use super::raft_group::{
     GroupMember, HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient,
-    RaftMember, RaftStatus, call_error, hang_if_stopped, unnamed,
+    RaftMember, RaftStatus, call_error, hang_if_stopped, request_read_index, unnamed,
 };
 use super::read_index::followed_term;
 use super::rpc::batching::CoalescedQuery;
@@ -44,7 +44,8 @@ pub struct OpenraftGroup {
     peer_client: Option<PeerClient>,
     lease: MajorityLease,
     read_index_rounds: CoalescedQuery<Result<u64, RaftCallError>>,
-
+    /// See [`Self::catch_up_to`].
+    commit_requests: CoalescedQuery<Result<u64, RaftCallError>>,
     hosts: Hosts,
     /// When this node started, on the [`uptime`] clock.
     started_at: Duration,
@@ -63,6 +64,7 @@ impl OpenraftGroup {
             runtime: Handle::current(),
             peer_client: None,
             lease: MajorityLease::unlimited(),
+            commit_requests: CoalescedQuery::default(),
             read_index_rounds: CoalescedQuery::default(),
             hosts: Hosts::default(),
             started_at: uptime(),
@@ -76,6 +78,7 @@ impl OpenraftGroup {
             runtime: Handle::current(),
             peer_client: Some(peer_client),
             lease: MajorityLease::awaiting_first_contact(),
+            commit_requests: CoalescedQuery::default(),
             read_index_rounds: CoalescedQuery::default(),
             hosts: Hosts::default(),
             started_at: uptime(),
@@ -120,10 +123,19 @@ impl OpenraftGroup {
 
     /// Waits until `leader` is no longer the known leader, so that an RPC to it can be abandoned.
     async fn leader_changed(&self, leader: NodeId) {
-        let mut metrics = self.node.raft().server_metrics();
-        while metrics.borrow_watched().current_leader == Some(leader) {
-            hang_if_stopped(metrics.changed().await).await;
+        self.wait_for_leader(|current, _| current != Some(leader))
+            .await;
+    }
+
+    /// Waits until this node has applied an entry that another node has applied. The leader may be
+    /// delaying its commit index, which a request for a read index ends.
+    pub(crate) async fn catch_up_to(&self, index: u64) {
+        let committed = self.node.raft().metrics().borrow_watched().local_committed;
+        if committed.is_none_or(|id| id.index < index) {
+            // The query runs although nobody awaits its result.
+            drop(self.commit_requests.join(self, request_read_index));
         }
+        self.wait_applied(index).await;
     }
 
     async fn confirm_leadership(self) -> Result<u64, RaftCallError> {
@@ -163,12 +175,8 @@ impl RaftClient for OpenraftGroup {
     }
 
     async fn backoff(&self) {
-        let (before, mut metrics) = (self.leader(), self.node.raft().server_metrics());
-        let changed = async {
-            while metrics.borrow_watched().current_leader == before {
-                hang_if_stopped(metrics.changed().await).await;
-            }
-        };
+        let before = self.leader();
+        let changed = self.wait_for_leader(|current, _| current != before);
         let _ = timeout(MAX_BACKOFF, changed).await;
     }
 
@@ -447,7 +455,7 @@ impl RaftCandidate for OpenraftGroup {
     }
 
     async fn wait_for_leader(&self, condition: impl Fn(Option<NodeId>, u64) -> bool + Send) {
-        let mut changes = self.node.raft().server_metrics();
+        let mut changes = self.node.role_changes();
         while !condition(self.leader(), self.term()) {
             hang_if_stopped(changes.changed().await).await;
         }

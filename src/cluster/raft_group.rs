@@ -266,6 +266,14 @@ pub(crate) async fn confirmed_read_index(group: &impl RaftClient) -> Option<u64>
     group.read_index().await.ok()
 }
 
+/// Asks the leader for a read index, if that is another node.
+pub(crate) async fn request_read_index<G: RaftClient>(group: G) -> Result<u64, RaftCallError> {
+    match group.leader() {
+        Some(leader) if leader != group.me() => group.read_index_at(leader).await,
+        _ => Err(RaftCallError::Retry),
+    }
+}
+
 /// Never completes if Raft has stopped, so that callers waiting for a change do not busy-loop.
 pub(crate) async fn hang_if_stopped<E>(changed: Result<(), E>) {
     if changed.is_err() {

@@ -215,7 +215,7 @@ impl Relay {
 
     /// Delivers parcels locally, once this node has applied the log as far as their sender.
     pub(crate) async fn accept(&self, from: NodeId, parcels: Parcels) {
-        self.group.wait_applied(parcels.applied).await;
+        self.group.catch_up_to(parcels.applied).await;
         let Some(from) = self.group.address_of(from) else {
             return; // removed from the cluster meanwhile
         };

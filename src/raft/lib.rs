@@ -18,6 +18,7 @@
 //! compaction, retention     when to take a snapshot, and how much log to keep after it
 //! network, server           Raft RPCs to and from other nodes
 //! address, peer_addresses   the addresses of the members
+//! role_changes              signals a new leader, vote or membership
 //! election_hints            hints from vote requests that an election may be needed
 //! storage, upkeep           migration and compaction; flushes and snapshots in the background
 //! scrub, repair, transfer   find damaged records; replace them; store those that come with a snapshot
@@ -54,6 +55,7 @@ mod progress;
 mod recovery;
 mod repair;
 mod retention;
+mod role_changes;
 mod scrub;
 mod server;
 mod set_aside;
@@ -76,6 +78,7 @@ pub use hearth_store::engine::{Engine, report_sled_panic};
 pub use hearth_store::segments::Damage;
 pub use identity::Identity;
 pub use known_gaps::suspect_at_start;
+pub use network::CommitDemand;
 pub(crate) use node::RaftNode;
 pub use peer_addresses::PeerAddresses;
 pub use recovery::{Salvage, StoppedNode, salvage};

@@ -28,6 +28,7 @@ use super::crash_loop::ApplyTracker;
 use super::divergence_guard::DivergenceGuard;
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
+use super::network::CommitDemand;
 use super::peer_addresses::PeerAddresses;
 use super::progress::ApplyProgress;
 use super::snapshot::SnapshotStore;
@@ -63,6 +64,8 @@ pub(super) struct Inner<R: Replica> {
     pub expired: ExpiredRanges,
     pub payloads: watch::Sender<UsedPayloads>,
     pub progress: ApplyProgress,
+    pub commit_demand: CommitDemand,
+    pub role_changes: watch::Receiver<()>,
     pub election_hints: ElectionHints,
     pub peer_addresses: PeerAddresses,
     pub identity: Identity,
@@ -142,6 +145,18 @@ impl<R: Replica> RaftNode<R> {
         &self.inner.progress
     }
 
+    pub fn commit_demand(&self) -> &CommitDemand {
+        &self.inner.commit_demand
+    }
+
+    /// Signals later changes of the leader, the vote, this node's role and the membership, and closes
+    /// when the node stops. Call it before reading those from openraft's metrics.
+    pub fn role_changes(&self) -> watch::Receiver<()> {
+        let mut changes = self.inner.role_changes.clone();
+        changes.mark_unchanged();
+        changes
+    }
+
     pub fn election_hints(&self) -> &ElectionHints {
         &self.inner.election_hints
     }
@@ -166,15 +181,13 @@ impl<R: Replica> RaftNode<R> {
     /// diverged, and returns the reason. Also returns when the node is closed.
     pub async fn stopped(&self) -> String {
         let metrics = self.inner.raft.metrics();
-        // Watch the server metrics, which rarely change; the others change with every entry. Both
-        // channels close when the node stops.
-        let mut server_metrics = self.inner.raft.server_metrics();
+        let mut changes = self.role_changes();
         loop {
             if let Err(fatal) = &metrics.borrow_watched().running_state {
                 let diverged = self.inner.divergence.reason();
                 return diverged.unwrap_or_else(|| fatal.to_string());
             }
-            if server_metrics.changed().await.is_err() {
+            if changes.changed().await.is_err() {
                 return self.fatal_error_or("the node has stopped".to_owned());
             }
         }

@@ -38,10 +38,11 @@ use super::election_hints::ElectionHints;
 use super::identity::Identity;
 use super::known_gaps::checked_tables;
 use super::log_store::{LogStore, META_IDENTITY};
-use super::network::Network;
+use super::network::{CommitDemand, Network};
 use super::node::{Inner, Raft, RaftNode, Running};
 use super::peer_addresses::{PeerAddresses, member_addresses};
 use super::progress::ApplyProgress;
+use super::role_changes;
 use super::state_machine::{Dependencies, StateMachine};
 use super::types::{LogId, NodeId};
 
@@ -91,6 +92,7 @@ impl StartMode {
                 deps.checked.clone(),
                 deps.expired.retracted.subscribe(),
                 addresses,
+                deps.commit_demand.clone(),
             ),
         }
     }
@@ -207,6 +209,7 @@ async fn start<R: Replica>(
         snapshots: Arc::new(snapshots),
         growth: Arc::clone(&growth),
         progress: ApplyProgress::default(),
+        commit_demand: CommitDemand::default(),
         expired: ExpiredRanges::default(),
         payloads: watch::Sender::default(),
     };
@@ -233,10 +236,15 @@ async fn start<R: Replica>(
     )
     .await
     .map_err(|e| OpenError::Raft(e.to_string()))?;
+    let role_changes = role_changes::watch(raft.server_metrics());
     let tasks = vec![
         tokio::spawn(take_snapshots(raft.clone(), Arc::clone(&growth))),
         tokio::spawn(purge_log(raft.clone(), Arc::clone(&growth))),
-        tokio::spawn(follow_membership(raft.clone(), peer_addresses.clone())),
+        tokio::spawn(follow_membership(
+            raft.clone(),
+            role_changes.clone(),
+            peer_addresses.clone(),
+        )),
     ];
     let (metrics, me) = (raft.server_metrics(), identity.node_id);
     let workers = Workers::new(move || metrics.borrow_watched().current_leader == Some(me));
@@ -255,6 +263,8 @@ async fn start<R: Replica>(
         files,
         snapshots: deps.snapshots,
         progress: deps.progress,
+        commit_demand: deps.commit_demand,
+        role_changes,
         election_hints: ElectionHints::default(),
         peer_addresses,
         identity,
@@ -383,12 +393,16 @@ async fn purge_log<R: Replica>(raft: Raft<R>, growth: Arc<LogGrowth>) {
 }
 
 /// Keeps the addresses of the members up to date.
-async fn follow_membership<R: Replica>(raft: Raft<R>, peer_addresses: PeerAddresses) {
-    let mut metrics = raft.server_metrics();
+async fn follow_membership<R: Replica>(
+    raft: Raft<R>,
+    mut changes: watch::Receiver<()>,
+    peer_addresses: PeerAddresses,
+) {
+    let metrics = raft.server_metrics();
     loop {
         let members = member_addresses(metrics.borrow_watched().membership_config.nodes());
         peer_addresses.set_members(members);
-        if metrics.changed().await.is_err() {
+        if changes.changed().await.is_err() {
             return;
         }
     }

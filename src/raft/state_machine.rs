@@ -29,6 +29,7 @@ use tokio::sync::watch;
 use super::compaction::{LogGrowth, LogSize};
 use super::crash_loop::ApplyTracker;
 use super::log_store::LogStore;
+use super::network::CommitDemand;
 use super::progress::ApplyProgress;
 use super::snapshot::{SnapshotFile, SnapshotStore, StoredSnapshot};
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
@@ -54,6 +55,7 @@ pub struct Dependencies<R> {
     pub snapshots: Arc<SnapshotStore>,
     pub growth: Arc<LogGrowth>,
     pub progress: ApplyProgress,
+    pub commit_demand: CommitDemand,
     pub expired: ExpiredRanges,
     /// The payloads that this node's newest snapshot refers to.
     pub payloads: watch::Sender<UsedPayloads>,
@@ -70,6 +72,7 @@ impl<R> Clone for Dependencies<R> {
             snapshots: Arc::clone(&self.snapshots),
             growth: Arc::clone(&self.growth),
             progress: self.progress.clone(),
+            commit_demand: self.commit_demand.clone(),
             expired: self.expired.clone(),
             payloads: self.payloads.clone(),
         }
@@ -234,6 +237,9 @@ impl<R: Replica> StateMachine<R> {
             rest,
             ..
         } = applied.await.map_err(log_fatal)?;
+        if self.deps.replica.has_urgent_entries(first) {
+            self.deps.commit_demand.record_for_all();
+        }
         APPLY_TIME.record_duration(started.elapsed());
         *total += table_bytes as u64;
         APPLY_ENTRIES.record(rest.indexes.start() - first);

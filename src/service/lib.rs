@@ -107,7 +107,7 @@ pub use caller::{Caller, Condition, IdempotencyKey, NamedKey, Operator};
 pub use date_time::DateTime;
 pub use devices::KnownToken;
 pub use error::{Invalid, ServiceError};
-pub use hearth_actors::{Update, Updates};
+pub use hearth_actors::{LastUpdate, Update, Updates};
 pub use login_throttle::SECRET_HOLDER;
 pub use service::Service;
 pub use sessions::connections::Connection;

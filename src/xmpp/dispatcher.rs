@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use hearth_service::properties::FEDERATION_IS_OPEN;
 use hearth_service::{Update, Updates};
 use hearth_state::sessions::{EndReason, Session};
 use hearth_state::{Event, State};
@@ -25,6 +26,22 @@ use crate::{blocking, components, message, presence, roster};
 /// After this many events, the clients on the same thread get a turn to write what was queued for them.
 const EVENTS_PER_TURN: usize = 128;
 
+/// Whether the dispatcher has work for a batch of log entries. It does not get the other batches, so
+/// this must cover everything that it reads from the state without an event.
+pub fn needs_dispatch(before: &State, after: &State, events: &[(u64, Event)]) -> bool {
+    let link_owner = |state: &State| state.link_owner().map(|owner| owner.incarnation);
+    let has_work = |(_, event): &(u64, Event)| match event {
+        Event::UserCreated(_) => false,
+        Event::PropertyChanged(_) => {
+            FEDERATION_IS_OPEN.get(before) != FEDERATION_IS_OPEN.get(after)
+        }
+        _ => true,
+    };
+    events.iter().any(has_work)
+        || link_owner(before) != link_owner(after)
+        || before.pubsub.payloads().end != after.pubsub.payloads().end
+}
+
 /// Dispatches events until the node stops.
 pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
     let state = server.service.local();
@@ -34,10 +51,14 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
         .lock()
         .set_next(state.pubsub.payloads().end);
     server.node.set_dispatched(state.index);
-    let mut before = state;
-    while let Some(update) = updates.recv().await {
+    drop(state);
+    while let Some(update) = updates.queue.recv().await {
         match update {
-            Update::Applied { events, state } => {
+            Update::Applied {
+                events,
+                before,
+                state,
+            } => {
                 dispatch_events(&server, &before, &state, &events).await;
                 server
                     .pubsub
@@ -45,7 +66,6 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
                     .lock()
                     .set_next(state.pubsub.payloads().end);
                 server.node.set_dispatched(state.index);
-                before = state;
             }
             Update::Replaced(state) => {
                 tracing::warn!(
@@ -61,7 +81,6 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
                 server.router.components.wake_all();
                 server.federation.follow_link_owner(&state);
                 server.node.set_dispatched(state.index);
-                before = state;
             }
         }
     }

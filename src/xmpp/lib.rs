@@ -117,4 +117,5 @@ mod sm;
 mod stanza_error;
 mod vcard;
 
+pub use dispatcher::needs_dispatch;
 pub use listeners::{ListenError, Listeners, Xmpp, XmppError};

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hearth_service::Service;
+use hearth_service::{LastUpdate, Service};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
@@ -14,15 +14,17 @@ pub(crate) struct LocalNode {
     is_stopping: watch::Sender<bool>,
     /// The log index up to which events have been dispatched to this node's clients.
     dispatched: watch::Sender<u64>,
+    last_update: LastUpdate,
 }
 
 impl LocalNode {
-    pub(crate) fn new(service: &Arc<Service>, runtime: Handle) -> Self {
+    pub(crate) fn new(service: &Arc<Service>, runtime: Handle, last_update: LastUpdate) -> Self {
         Self {
             service: Arc::clone(service),
             runtime,
             is_stopping: watch::Sender::new(false),
             dispatched: watch::Sender::new(0),
+            last_update,
         }
     }
 
@@ -38,7 +40,8 @@ impl LocalNode {
     /// Waits until everything that this node has applied has been dispatched, so that no response
     /// overtakes an earlier event.
     pub(crate) async fn wait_until_dispatched(&self) {
-        let index = self.service.local().index;
+        // The dispatcher does not get the entries after the last update.
+        let index = self.service.local().index.min(self.last_update.index());
         let mut dispatched = self.dispatched.subscribe();
         // The sender lives as long as the server.
         let _ = dispatched.wait_for(|dispatched| *dispatched >= index).await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hearth_service::Service;
+use hearth_service::{LastUpdate, Service};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
@@ -43,8 +43,9 @@ impl Server {
         service: Arc<Service>,
         connector: Option<Connector>,
         runtime: Handle,
+        last_update: LastUpdate,
     ) -> Self {
-        let node = Arc::new(LocalNode::new(&service, runtime));
+        let node = Arc::new(LocalNode::new(&service, runtime, last_update));
         let router = Arc::new(Router::new(&service, &node, connector.is_some()));
         let pubsub = Arc::new(Notifier::new(&router));
         let config = &service.config().xmpp;

@@ -7,7 +7,7 @@ use hearth_actors::Views;
 use hearth_base::telemetry::trace::{self, Phase};
 use hearth_state::State;
 
-use crate::raft_group::{RaftCallError, RaftClient};
+use crate::raft_group::{RaftCallError, RaftClient, request_read_index};
 use crate::rpc::batching::CoalescedQuery;
 use crate::{OpenraftGroup, Unavailable};
 
@@ -72,12 +72,5 @@ impl<G: RaftClient> Reads<G> {
         }
         let round = self.rounds.join(&self.group, request_read_index);
         round.await.unwrap_or(Err(RaftCallError::Retry))
-    }
-}
-
-async fn request_read_index<G: RaftClient>(group: G) -> Result<u64, RaftCallError> {
-    match group.leader() {
-        Some(leader) if leader != group.me() => group.read_index_at(leader).await,
-        _ => Err(RaftCallError::Retry),
     }
 }

@@ -32,7 +32,7 @@ const PING_INTERVAL: Duration = Duration::from_millis(100);
 /// The ping timeout is counted in steps of this length. If this process is itself paused, only one
 /// step elapses, so it does not blame the leader.
 const TIMEOUT_STEP: Duration = Duration::from_millis(100);
-const TIMEOUT_STEPS: u128 = 7;
+const TIMEOUT_STEPS: u128 = 6;
 /// A call on a new connection takes three round trips: TCP, TLS and the call itself.
 const ROUND_TRIPS_PER_CALL: u32 = 3;
 /// A latency warning is logged after this many consecutive pings above [`MAX_ROUND_TRIP`].
@@ -190,8 +190,14 @@ impl<G: RaftCandidate> FastFailover<G> {
         work: impl Future<Output = T> + Send,
     ) -> Option<T> {
         let mut work = pin!(work);
-        for _ in 0..TIMEOUT_STEPS + allowance.as_millis() / TIMEOUT_STEP.as_millis() {
-            let done = self.group.within(TIMEOUT_STEP, &mut work).await;
+        for step in 0..TIMEOUT_STEPS + allowance.as_millis() / TIMEOUT_STEP.as_millis() {
+            // The first step includes the leader's delay, so that no timer fires for a healthy leader.
+            let delay = if step == 0 {
+                PING_INTERVAL
+            } else {
+                Duration::ZERO
+            };
+            let done = self.group.within(delay + TIMEOUT_STEP, &mut work).await;
             if done.is_some() {
                 return done;
             }

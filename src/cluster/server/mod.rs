@@ -208,10 +208,11 @@ impl Calls for ClusterService {
         &self,
         request: Request<Streaming<Proposals>>,
     ) -> RpcResult<Self::ProposeStream> {
-        let (cluster, _) = self.for_member(&request)?;
+        let (cluster, from) = self.for_member(&request)?;
         let (responses, outgoing) = mpsc::channel(RESPONSE_QUEUE_CAPACITY);
         tokio::spawn(serve_proposals(
             cluster.group.clone(),
+            from,
             request.into_inner(),
             responses,
         ));
@@ -224,6 +225,7 @@ impl Calls for ClusterService {
         let (cluster, from) = self.for_member(&request)?;
         let (group, term) = (&cluster.group, request.get_ref().term);
         let index = index_for_follower(group, group.node().raft(), from, term).await;
+        group.node().commit_demand().record(from);
         Ok(Response::new(ReadIndexResponse { index }))
     }
 
@@ -453,10 +455,13 @@ async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> b
 /// in flight.
 async fn serve_proposals(
     group: OpenraftGroup,
+    from: NodeId,
     mut incoming: Streaming<Proposals>,
     responses: mpsc::Sender<Answers>,
 ) {
     while let Ok(Some(message)) = incoming.message().await {
+        let demand = group.node().commit_demand().clone();
+        demand.record(from);
         let received = hearth_base::telemetry::trace::now();
         let (tickets, payloads): (Vec<Ticket>, Vec<Payload>) = message
             .proposals
@@ -484,6 +489,7 @@ async fn serve_proposals(
         tokio::spawn(async move {
             let mut batches = written.ready_chunks(MAX_BATCH_SIZE);
             while let Some(batch) = batches.next().await {
+                demand.record(from); // a slow write outlasts the first demand
                 if responses.send(Answers { answers: batch }).await.is_err() {
                     return;
                 }

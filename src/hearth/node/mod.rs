@@ -233,7 +233,7 @@ impl Node {
             restore_access::restore(&raft, &cluster, &service, secret.as_ref()).await?;
         }
         let updates = match actors.upgrade() {
-            Some(actors) => actors.subscribe().await.1,
+            Some(actors) => actors.subscribe(hearth_xmpp::needs_dispatch).await.1,
             None => return Err(StartError::Bootstrap("the actors have stopped".into())),
         };
         register_watchdog_checks(&service, raft.clone(), actors);

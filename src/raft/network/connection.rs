@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
+use super::commit_delay::{MAX_DELAY, coalesce};
 use super::heartbeat::HeartbeatStream;
 use super::{ChannelPurpose, Target, convert, snapshot};
 use crate::snapshot::SnapshotFile;
@@ -150,7 +151,7 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         response.unwrap_or_else(|| Err(RPCError::Network(NetworkError::from_string("no response"))))
     }
 
-    /// Pipelines requests. Responses arrive in request order.
+    /// Pipelines requests. Responses arrive in request order. A request that [`coalesce`] drops has none.
     ///
     /// Awaits the first request before connecting, because after a failure openraft delays that
     /// request, not this call. Connecting immediately would fail and be retried without backoff.
@@ -172,6 +173,8 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
                 return Ok(stream::iter([Ok(result)]).boxed());
             }
             let target = self.target()?;
+            let demand = target.channels.commit_demand.clone();
+            let requests = coalesce(requests, target.node, demand, MAX_DELAY);
             let (outgoing, encode_error) = encode(stream::iter([first]).chain(requests));
             let responses = target
                 .with_timeout(OPEN_STREAM_TIMEOUT, target.client().append(outgoing))

@@ -3,6 +3,7 @@
 //! There are three connections to each node, so that neither log entries nor a snapshot can delay a
 //! heartbeat.
 
+mod commit_delay;
 mod connection;
 pub(crate) mod convert;
 mod heartbeat;
@@ -21,6 +22,7 @@ use tokio::sync::watch;
 use tonic::transport::Channel;
 use uuid::Uuid;
 
+pub use self::commit_delay::CommitDemand;
 use self::connection::RaftConnection;
 use super::address::MemberAddress;
 use super::peer_addresses::PeerAddresses;
@@ -51,6 +53,7 @@ struct Channels {
     tables: CheckedTables,
     retracted: watch::Receiver<Erased>,
     peer_addresses: PeerAddresses,
+    commit_demand: CommitDemand,
     /// The open channels, each with its address.
     open: Mutex<HashMap<(NodeId, ChannelPurpose), (String, Channel)>>,
 }
@@ -67,6 +70,7 @@ impl Network {
         tables: CheckedTables,
         retracted: watch::Receiver<Erased>,
         peer_addresses: PeerAddresses,
+        commit_demand: CommitDemand,
     ) -> Self {
         Self {
             channels: Some(Arc::new(Channels {
@@ -75,6 +79,7 @@ impl Network {
                 tables,
                 retracted,
                 peer_addresses,
+                commit_demand,
                 open: Mutex::default(),
             })),
         }

@@ -221,6 +221,7 @@ async fn stack(engine: impl LogEngine, snapshots: &Path, limits: CacheLimits) ->
     let tables = Tables::new(Arc::clone(&reader));
     let checked = CheckedTables::new(tables.clone(), |_| RequiredKeys::default());
     let machine = StateMachine::new(Dependencies {
+        commit_demand: crate::CommitDemand::default(),
         replica: Arc::new(TestReplica::default()),
         writer: writer.clone(),
         index: ArchiveIndex::new(snapshots, checked.clone()),

@@ -204,7 +204,12 @@ impl Xmpp {
         let is_gateway = service.config().xmpp.enabled && config.listen.is_some();
         let connector = is_gateway.then(|| Connector::new(config)).transpose();
         let connector = connector.map_err(XmppError::Federation)?;
-        let server = Arc::new(Server::new(service, connector, runtime.clone()));
+        let server = Arc::new(Server::new(
+            service,
+            connector,
+            runtime.clone(),
+            updates.last.clone(),
+        ));
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(relay::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);
