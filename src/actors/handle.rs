@@ -159,8 +159,7 @@ impl Replica for Actors {
     }
 
     fn has_urgent_entries(&self, first: u64) -> bool {
-        // Releases before format 5 do not ask for a delayed commit when a relayed stanza needs it.
-        let may_delay = self.context.views.load().rules().hands_over_positions();
+        let may_delay = self.context.views.load().rules().delays_commits();
         self.context.last_update.index() >= first || !may_delay
     }
 

@@ -300,6 +300,8 @@ since! {
     has_undeletion,
     /// A handover sends what the client has not seen as a position, instead of as stanzas.
     hands_over_positions,
+    /// The leader may delay a commit index, because a follower asks for it when a relayed stanza needs it.
+    delays_commits,
     /// A drain records the maintenance of its node, with a deadline.
     records_maintenance,
     /// A release that knows this format exchanges incident records, whichever format its cluster writes.
