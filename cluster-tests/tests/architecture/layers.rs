@@ -11,7 +11,9 @@ use std::fs;
 use super::source::repository;
 
 const PROTOCOLS: [&str; 4] = ["console", "files", "rest", "xmpp"];
-const ALLOWED: [&str; 7] = ["base", "http", "macros", "migrate", "service", "state", "xml"];
+const ALLOWED: [&str; 7] = [
+    "base", "http", "macros", "migrate", "service", "state", "xml",
+];
 const WITHOUT_HTTP_SERVER: [&str; 7] = [
     "actors",
     "base",

@@ -123,10 +123,13 @@ impl DocumentBuilder {
 
 /// The catalogue of errors, in Markdown.
 fn error_table() -> String {
-    let mut table = "| Status | `exception` | Meaning |\n| --- | --- | --- |\n".to_owned();
+    let mut table =
+        "| Status | `exception` | Meaning | Default `message` |\n| --- | --- | --- | --- |\n"
+            .to_owned();
     for kind in ErrorKind::ALL {
         let (status, exception) = (kind.status().as_u16(), kind.exception());
-        table += &format!("| {status} | `{exception}` | {} |\n", kind.meaning());
+        let (meaning, message) = (kind.meaning(), kind.default_message());
+        table += &format!("| {status} | `{exception}` | {meaning} | `{message}` |\n");
     }
     table
 }
