@@ -54,7 +54,8 @@ fn the_documentation_names_commands_that_exist() {
     files.retain(|file| file.extension().is_some_and(|kind| kind == "md"));
     let (mut hearth, mut count) = (command(), 0);
     for file in files {
-        for typed in documented(&fs::read_to_string(&file).unwrap()) {
+        let text = fs::read_to_string(&file).unwrap().replace("\\\n", "");
+        for typed in documented(&text) {
             count += 1;
             // Inline code may quote only the start of a command, so missing arguments are
             // tolerated.
