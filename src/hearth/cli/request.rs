@@ -126,7 +126,7 @@ pub(crate) fn print(
     }
 }
 
-/// Like [`print`], with a table of `rows` instead of a text.
+/// Like [`print()`], with a table of `rows` instead of a text.
 pub(crate) fn print_rows(
     shell: &CommandContext,
     verb: &Verb,
