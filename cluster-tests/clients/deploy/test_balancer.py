@@ -339,6 +339,7 @@ def test_requests_avoid_drained_nodes_and_undrain_works_when_all_are_drained(nod
 def test_the_status_is_reachable_without_a_quorum(nodes):
     with contextlib.ExitStack() as stack:
         balancers = [stack.enter_context(balanced(nodes)) for balanced in BALANCERS.values()]
+        Console(nodes[0]).get("cluster")  # caches a status with a quorum
         for node in nodes[1:]:
             crash(node)
             stack.callback(node.resume)

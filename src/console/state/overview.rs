@@ -25,12 +25,14 @@ pub(super) type CachedOverview = Option<(Instant, Arc<Overview>)>;
 
 impl Console {
     /// The cluster overview, at most a few seconds old. A caller waits for the other nodes only if
-    /// there is no recent one in the cache.
+    /// there is no recent one in the cache, or if this node has lost or regained its quorum since.
     pub(crate) async fn overview(self: &Arc<Self>) -> Arc<Overview> {
         let cached_overview = self.cached_overview().clone();
-        let Some((since, overview)) =
-            cached_overview.filter(|(since, _)| since.elapsed() < OVERVIEW_MAX_AGE)
-        else {
+        let is_current = |(since, overview): &(Instant, Arc<Overview>)| {
+            since.elapsed() < OVERVIEW_MAX_AGE
+                && had_quorum(overview) == Some(self.service.lease().is_valid())
+        };
+        let Some((since, overview)) = cached_overview.filter(is_current) else {
             return self.fetch_overview().await;
         };
         if since.elapsed() > OVERVIEW_REFRESH_AGE {
@@ -89,6 +91,13 @@ impl Console {
         let host = || state.nodes.get(node).map(|node| node.host.clone());
         named.or_else(host).unwrap_or_else(|| "–".into())
     }
+}
+
+/// Whether the node that collected the overview had contact with a quorum.
+fn had_quorum(overview: &Overview) -> Option<bool> {
+    let mut members = overview.members.iter();
+    let own = members.find(|member| member.id == overview.queried_node)?;
+    own.report.as_ref()?.in_contact
 }
 
 /// A node's display name.
