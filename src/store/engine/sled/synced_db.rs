@@ -76,11 +76,12 @@ impl SyncedDb {
             / WRITE_AMPLIFICATION
     }
 
-    /// The most that sled may write between two syncs: the rest of the current segment and half of
-    /// the next. The other half allows for the error of the estimate.
+    /// The limit for the estimate. Between two syncs, sled may fill the rest of the current segment
+    /// and the next one. Half of that is a margin for the padding and the garbage collection that
+    /// the estimate leaves out. Measured: up to 1.4 times the estimate.
     fn max_unsynced(&self) -> usize {
         let rest = SEGMENT - 1 - self.synced.rem_euclid(SEGMENT);
-        usize::try_from(rest + SEGMENT / 2).unwrap_or(0)
+        usize::try_from(rest.midpoint(SEGMENT)).unwrap_or(0)
     }
 
     /// The position after the last synced byte.
