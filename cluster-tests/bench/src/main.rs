@@ -15,7 +15,6 @@ mod node;
 mod plan;
 mod releases;
 mod support;
-mod tracing;
 mod xmpp;
 
 use std::process::Command;
@@ -44,8 +43,6 @@ const OTHERS: &[Benchmark] = &[
     ("releases", releases::measure_node),
     ("releases-list", releases::measure_user_list),
     ("releases-cluster", releases::measure_cluster),
-    ("tracing", tracing::measure),
-    ("entries", |_, table| xmpp::entry_budget::measure(table)),
     ("import", node::import::measure),
     ("talk", |_, table| xmpp::messaging::measure_latency(table)),
     ("talk-rooms", |_, table| xmpp::muc::measure_latency(table)),

@@ -1,6 +1,5 @@
 //! Benchmarks with XMPP clients.
 
-pub(crate) mod entry_budget;
 pub(crate) mod logins;
 pub(crate) mod messaging;
 pub(crate) mod muc;
