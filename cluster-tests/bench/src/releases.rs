@@ -13,9 +13,7 @@ use measurement::table::{Table, Target};
 use measurement::usage::Usage;
 
 use crate::node::lists;
-use crate::node::writes::{
-    CONNECTIONS, Kind as Write, create_properties, prepare, property, roster,
-};
+use crate::node::writes::{CONNECTIONS, Kind as Write, prepare, property, roster, warm_up};
 use crate::plan::Plan;
 use crate::support::cluster::BenchCluster;
 use crate::support::scratch_dir;
@@ -63,7 +61,7 @@ pub(crate) fn measure_cluster(plan: &Plan, table: &mut Table) {
         .each_ref()
         .map(|cluster| cluster.node((cluster.await_senior_leader() + 1) % 3));
     measure_idle(plan, &clusters, table);
-    followers.into_iter().for_each(create_properties);
+    followers.into_iter().for_each(warm_up);
     for connections in CONNECTIONS {
         let mut loads = followers.map(|node| Load::open(node.server(), connections, property(0)));
         for load in &mut loads {

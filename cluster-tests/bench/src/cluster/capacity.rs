@@ -15,7 +15,7 @@ use measurement::usage::Usage;
 use super::failover::{SESSIONS_PER_USER, sessions};
 use crate::node::import::populate;
 use crate::node::million_users::mebibytes;
-use crate::node::writes::{create_properties, json, property};
+use crate::node::writes::{json, property, warm_up};
 use crate::plan::Plan;
 use crate::support::cluster::{BenchCluster, wait_for};
 use crate::support::scratch_dir;
@@ -47,7 +47,7 @@ pub(crate) fn measure_nodes(plan: &Plan, table: &mut Table) {
             _ => format!("{size} nodes"),
         };
         measure_memory(&what, &roles, table);
-        create_properties(cluster.node(0));
+        warm_up(cluster.node(0));
         measure_loads(plan, &what, &roles, table);
     }
 }
@@ -68,7 +68,7 @@ pub(crate) fn measure_data(plan: &Plan, table: &mut Table) {
             rooms,
         );
         create_users(&leader.client().json(), online);
-        create_properties(cluster.node(0));
+        warm_up(cluster.node(0));
         let (runtime, mut clients) = (runtime(), Vec::new());
         for wave in 0..SESSIONS_PER_USER {
             let server = MeasuredServer::node(cluster.node(wave % cluster.nodes.len())).server;

@@ -19,6 +19,7 @@ use measurement::usage::Usage;
 use serde_json::Value;
 
 use super::floor::Floor;
+use crate::node::writes::warm_up;
 use crate::plan::Plan;
 use crate::support::cluster::{BenchCluster, wait_for};
 use crate::support::contenders::Contender;
@@ -41,7 +42,7 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
     let members = start_etcd(&tools, scratch.path());
     let three = BenchCluster::start(scratch.path());
-    three.await_senior_leader();
+    warm_up(three.node(three.await_senior_leader()));
     let name = format!("etcd {}", etcd_version(&tools));
     let hearth_pids: Vec<u32> = three.running().map(Node::pid).collect();
     let etcd_pids: Vec<u32> = members.iter().map(|member| member.server().1).collect();

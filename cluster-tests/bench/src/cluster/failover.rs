@@ -8,7 +8,7 @@ use cluster_tests::node::Node;
 use cluster_tests::rest::BASE;
 use measurement::table::{Table, Target};
 
-use crate::node::writes::{create_properties, property};
+use crate::node::writes::{property, warm_up};
 use crate::support::cluster::{BenchCluster, wait_for};
 use crate::support::scratch_dir;
 
@@ -41,7 +41,7 @@ struct Observation {
 pub(crate) fn measure(failure: Failure, table: &mut Table) {
     let scratch = scratch_dir();
     let mut three = BenchCluster::start(scratch.path());
-    create_properties(three.node(0));
+    warm_up(three.node(0));
     let mut seen = Vec::new();
     for n in 0..REPETITIONS {
         seen.push(fail(&mut three, failure));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cluster_tests::http::request;
 use cluster_tests::node::Node;
 use cluster_tests::rest::BASE;
-use measurement::load::{Load, RequestFactory, interleave};
+use measurement::load::{Load, RequestFactory, WARM_UP, interleave};
 use measurement::table::Table;
 
 use super::reads::{basic, create};
@@ -16,6 +16,8 @@ use crate::support::scratch_dir;
 pub(crate) const CONNECTIONS: [usize; 3] = [1, 64, 256];
 /// Accounts that are written to.
 const USERS: usize = 256;
+/// The first 4,096 entries after a start cost more, because a node tracks them to detect a crash loop.
+const WARM_UP_WRITES: usize = 5000;
 
 pub(crate) fn measure(plan: &Plan, table: &mut Table) {
     let scratch = scratch_dir();
@@ -41,11 +43,11 @@ pub(crate) fn prepare(node: &Node) {
     let one = |n| format!(r#"{{"username":"w{n}","password":"x"}}"#);
     let all: Vec<String> = (0..USERS).map(one).collect();
     create(node, &format!(r#"{{"users":[{}]}}"#, all.join(",")));
-    create_properties(node);
+    warm_up(node);
 }
 
-/// Creates the properties that [`property`] overwrites.
-pub(crate) fn create_properties(node: &Node) {
+/// Creates the properties that [`property`] overwrites, and writes until the node is in its steady state.
+pub(crate) fn warm_up(node: &Node) {
     for n in 0..USERS {
         node.client()
             .body(
@@ -54,6 +56,10 @@ pub(crate) fn create_properties(node: &Node) {
                 &format!(r#"{{"key":"bench.p{n}","value":"none"}}"#),
             )
             .assert_status(201);
+    }
+    let (mut load, mut written) = (Load::open(node.server(), 16, property(0)), 0);
+    while written < WARM_UP_WRITES {
+        written += load.run(WARM_UP).latencies.len();
     }
 }
 

@@ -13,7 +13,7 @@ use measurement::table::{Table, Target};
 
 use super::{ApiKey, MESSAGES, TEXT};
 use crate::node::import::{name, populate};
-use crate::node::writes::create_properties;
+use crate::node::writes::warm_up;
 use crate::plan::Plan;
 use crate::support::cluster::BenchCluster;
 
@@ -26,7 +26,7 @@ const PAIRS_PER_ROUND: usize = 3;
 /// Creates the users, and the properties that are overwritten. `dump` is a scratch file.
 pub(super) fn prepare(cluster: &BenchCluster, dump: &Path) {
     populate(cluster.node(0), dump, USERS, 0);
-    create_properties(cluster.node(0));
+    warm_up(cluster.node(0));
     cluster.await_all();
 }
 
