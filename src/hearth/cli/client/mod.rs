@@ -19,6 +19,7 @@ use hearth_base::secrets::Secret;
 use hearth_rest::entities::format_of;
 use node::Node;
 pub(crate) use response::ApiResponse;
+use rustix::io::Errno;
 use ureq::http::{HeaderName, Method, Request, Response, header};
 use ureq::{Agent, AsSendBody};
 
@@ -286,6 +287,9 @@ fn is_denied(error: &ureq::Error) -> bool {
 /// Formats the error without the HTTP library's own wording.
 fn describe_error(error: &ureq::Error) -> String {
     let text = match error {
+        ureq::Error::Io(error) if Errno::from_io_error(error) == Some(Errno::CONNREFUSED) => {
+            format!("{error} (start the node, or name another with --url)")
+        }
         ureq::Error::Io(error) => error.to_string(),
         ureq::Error::Timeout(_) => "timed out".to_owned(),
         ureq::Error::HostNotFound => "host not found".to_owned(),

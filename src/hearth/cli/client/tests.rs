@@ -65,6 +65,12 @@ fn value<'h>(head: &'h [String], name: &str) -> Option<&'h str> {
 }
 
 #[test]
+fn a_refused_connection_says_what_to_do() {
+    let error = client(&[&nowhere()]).get("/users").err().unwrap();
+    assert!(error.to_string().contains("start the node"), "{error}");
+}
+
+#[test]
 fn method_path_body_and_secret_are_sent() {
     for method in [Method::GET, Method::POST, Method::PUT, Method::DELETE] {
         let (url, serving) = server(HI);
