@@ -149,7 +149,7 @@ test-one: ## Build what has changed and run one test, file or directory (T; REPE
 	@$(WITH_MAKE) CARGO_TEST='$(CARGO_TEST)' PYTEST='$(PYTEST)' .ci/test-one "$${T:-}" "$${REPEAT:-}"
 
 # A variable in the environment must not make the tests start another binary than the one that was just built.
-WITH_SERVER := test-one crate-tests smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
+WITH_SERVER := test-one crate-tests in-process smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
 WITH_SERVER += crate-tests-extended rust-timing rust-timing-extended smoke-timing clients-timing clients-slow-timing
 WITH_SERVER += soak power-cut damage pictures fuzz-api collector-test docs
 $(WITH_SERVER): export HEARTH_BIN := $(SERVER)
@@ -167,10 +167,14 @@ THREADS := --test-threads 3
 ignored = $(shell grep -rhA1 --include='*.rs' 'ignore = "$(1)' src cluster-tests | sed -nE 's/.*fn ([a-z0-9_]+).*/\1/p')
 EXTENDED = --ignored $(addprefix --skip ,$(call ignored,slow) $(call ignored,writes))
 
-# Also compiles the black-box tests, which run later.
+# Also compiles the black-box and in-process tests, which run later.
 crate-tests:
 	$(ALL_TESTS) --tests --no-run
-	$(ALL_TESTS) --lib -- $(THREADS) --skip timing::
+	$(ALL_TESTS) --exclude in-process --lib -- $(THREADS) --skip timing::
+
+# Cargo runs one test program at a time, so the longest has a step of its own, beside the others.
+in-process:
+	$(CARGO_TEST) --package in-process --lib -- $(THREADS) --skip timing::
 
 crate-tests-extended:
 	$(ALL_TESTS) --lib -- $(EXTENDED) --skip timing::

@@ -7,7 +7,7 @@ import pytest
 
 from harness.paths import ROOT
 
-QUICK = {"server", "smoke", "crate-tests", "black-box", "rust-timing", "smoke-timing"}
+QUICK = {"server", "smoke", "crate-tests", "black-box", "in-process", "rust-timing", "smoke-timing"}
 EXTENDED = {"server", "clients", "black-box-extended", "crate-tests-extended", "release-binary", "upgrade-test", "stress-short"}
 EXTENDED |= {"rust-timing-extended", "clients-timing"}
 LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "types", "shellcheck", "book"}
