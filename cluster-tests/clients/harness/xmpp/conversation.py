@@ -8,12 +8,12 @@ import base64
 import contextlib
 import itertools
 import random
-import ssl
 import time
 from collections import Counter, defaultdict, deque
 from xml.etree import ElementTree
 
 from harness.node import DOMAIN
+from harness.xmpp.tls import unverified_context
 
 CLIENT, SM = "{jabber:client}", "{urn:xmpp:sm:3}"
 HEADER = f"<?xml version='1.0'?><stream:stream to='{DOMAIN}' version='1.0' xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'>"
@@ -31,8 +31,7 @@ class Stream:
 
     @classmethod
     async def connect(cls, node, domain=DOMAIN, source=None):
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context = unverified_context()
         connection = await asyncio.open_connection("127.0.0.1", node.ports["tls"], ssl=context, server_hostname=domain, local_addr=source and (source, 0))
         return cls(*connection, HEADER.replace(DOMAIN, domain))
 

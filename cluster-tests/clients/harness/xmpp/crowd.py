@@ -2,17 +2,16 @@
 
 import asyncio
 import base64
-import contextlib
 import hashlib
 import hmac
 import itertools
 import re
-import ssl
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Self, TypeVar
 
 from harness.xmpp.device import coded
 from harness.xmpp.streams import CAPS, CAPS_HASH, DISCO_INFO, FEATURES, SASL, SM, TLS
+from harness.xmpp.tls import unverified_context
 
 T, R = TypeVar("T"), TypeVar("R")
 CONCURRENT_LOGINS = 32
@@ -22,11 +21,7 @@ READ_INTERVAL = 2
 PRESENCE = f"<presence><priority>1</priority>{CAPS}</presence>"
 LISTED = "".join(f"<feature var='{one}'/>" for one in FEATURES)
 INFO = f"<query xmlns='{DISCO_INFO}' node='urn:example:tests#{CAPS_HASH}'><identity category='client' type='pc'/>{LISTED}</query>"
-CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
-# As current clients do, whatever the configuration of this machine prefers. Early versions of Python 3.11 cannot select it.
-with contextlib.suppress(ssl.SSLError):
-    CONTEXT.set_ecdh_curve("X25519")
+CONTEXT = unverified_context()
 serials = itertools.count()
 
 
