@@ -328,10 +328,17 @@ impl Outbox {
     }
 
     /// Takes all items, and closes the queue.
-    pub(crate) fn drain(&self) -> impl Iterator<Item = Item> + Send + use<> {
+    ///
+    /// # Errors
+    /// The session has ended, so its items and all later changes were discarded. It must not continue on another node.
+    pub(crate) fn drain(&self) -> Result<impl Iterator<Item = Item> + Send + use<>, StreamError> {
         let mut queue = self.lock();
         queue.is_drained = true;
-        queue.take_all()
+        let items = queue.take_all();
+        match &queue.end {
+            Some(End::Error(error)) => Err(error.clone()),
+            _ => Ok(items),
+        }
     }
 
     /// Waits for something to send.

@@ -252,9 +252,22 @@ async fn a_handover_drains_everything_exactly_once() {
         outbox.try_push(stanza(1)),
         "the stanza is still included in the handover"
     );
-    assert_eq!(outbox.drain().count(), 2 + CHUNK_SIZE + 1);
+    assert_eq!(outbox.drain().unwrap().count(), 2 + CHUNK_SIZE + 1);
     assert!(!outbox.try_push(stanza(1)));
-    assert_eq!(outbox.drain().count(), 0);
+    assert_eq!(outbox.drain().unwrap().count(), 0);
+}
+
+#[test]
+fn a_queue_that_has_discarded_something_is_not_handed_over() {
+    let (ended, overflowed) = (Outbox::default(), Outbox::default());
+    ended.end(StreamCondition::Reset);
+    ended.move_away();
+    overflowed.move_away();
+    overflowed.lock().drop_client();
+    assert_eq!(
+        [ended, overflowed].map(|one| one.drain().err().map(|error| error.condition)),
+        [StreamCondition::Reset, StreamCondition::ResourceConstraint].map(Some)
+    );
 }
 
 #[tokio::test]

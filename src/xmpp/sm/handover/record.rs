@@ -94,7 +94,7 @@ impl HandoverRecord {
         }
         let mut queued = Vec::new();
         let items = progress.backlog.take().into_iter();
-        for item in items.chain(client.outbox.drain()) {
+        for item in items.chain(client.outbox.drain()?) {
             match item {
                 Item::Stanza(one) => queued.push(QueuedItem::Stanza((&one).into())),
                 Item::List(list) => {
