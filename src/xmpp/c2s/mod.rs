@@ -268,18 +268,22 @@ impl Session {
             Some(MessageOutcome::Done(Some(response))) => {
                 let outbox = &self.client.outbox;
                 let is_here = !matches!(end, Some(StreamEnd::Moved));
-                // Queued stanzas precede the response.
+                // Queued stanzas precede the response. If the connection fails, it is kept for a resumption.
+                let mut written = Ok(());
                 if is_here && progress.backlog.is_empty() {
                     self.fill_backlog(progress, progress.preceding());
-                    self.write_backlog(Some(&mut *channel), progress).await?;
+                    written = self.write_backlog(Some(&mut *channel), progress).await;
                 }
+                let is_next = is_here && written.is_ok() && progress.backlog.is_empty();
                 let response = Outgoing::new(StanzaText::addressed(&response).into());
-                if is_here && progress.backlog.is_empty() && progress.can_send(&response) {
+                if is_next && progress.can_send(&response) {
                     channel.put_stanza(&response.stanza, None);
                     progress.sent(response)?;
                 } else {
                     outbox.push(response);
                 }
+                outbox.note_response();
+                written?;
             }
             Some(MessageOutcome::Done(None)) | None => {}
         }

@@ -182,6 +182,13 @@ impl EntrySet {
         all
     }
 
+    pub(crate) fn roster_items(&self) -> Self {
+        self.select(|page| match page.order.0 {
+            Topic::ROSTER_RANK => u64::MAX,
+            _ => 0,
+        })
+    }
+
     fn select(&self, mask: impl Fn(&Page) -> u64) -> Self {
         let words = self.0.iter().map(|(page, word)| (page, word & mask(page)));
         let words = words.filter(|(_, word)| *word != 0);

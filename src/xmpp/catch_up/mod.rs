@@ -49,11 +49,12 @@ pub(crate) struct OccupantKey {
 
 impl Topic {
     const RANKS: usize = 3;
+    const ROSTER_RANK: usize = 0;
 
     /// The order of sending. Clients ignore the presence and the events of contacts that they do not know yet.
     fn rank(&self) -> usize {
         match self {
-            Self::RosterItem(_) => 0,
+            Self::RosterItem(_) => Self::ROSTER_RANK,
             Self::Presence(_) | Self::Occupant(_) => 1,
             _ => 2,
         }

@@ -172,6 +172,7 @@ struct OutboxQueue {
     position: Position,
     deferred: Deferred,
     pacing: Pacing,
+    roster_result: Option<Box<updates::PendingRoster>>,
     end: Option<End>,
     /// Whether the node is shutting down and the session has not noticed yet.
     is_stopping: bool,

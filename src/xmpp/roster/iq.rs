@@ -32,7 +32,7 @@ impl IqRequest<'_> {
         let state = session
             .client
             .outbox
-            .read_state(|| session.service().local());
+            .read_roster(|| session.service().local());
         let (domain, owner) = (session.service().domain(), &session.jid.bare);
         let list = || roster::list(&session.server.rosters, &state, domain, owner);
         let Some(known) = self.payload.attr("ver") else {

@@ -1,11 +1,13 @@
 //! Tests of the queue of a client.
 
 use futures_util::FutureExt;
+use hearth_base::jid::BareJid;
 use hearth_xml::ns;
 
 use super::*;
 use crate::catch_up::journal::{Journal, tests::presence};
-use crate::catch_up::{Change, Update};
+use crate::catch_up::position::Changes;
+use crate::catch_up::{Change, Topic, Update};
 use crate::session::fairness::ListScheduler;
 
 fn text(text: &str) -> Outgoing {
@@ -255,6 +257,34 @@ async fn a_handover_drains_everything_exactly_once() {
     assert_eq!(outbox.drain().unwrap().count(), 2 + CHUNK_SIZE + 1);
     assert!(!outbox.try_push(stanza(1)));
     assert_eq!(outbox.drain().unwrap().count(), 0);
+}
+
+#[test]
+fn roster_pushes_that_overtake_an_older_result_are_repeated() {
+    let (outbox, journal) = (Outbox::default(), Journal::default());
+    let update = |jid, index| Update {
+        entry: journal.entry(Topic::RosterItem(BareJid::parse(jid).unwrap())),
+        change: Change::Modified,
+        index,
+        has_details: false,
+    };
+    let index = outbox.read_roster(Arc::default).index;
+    outbox.push_update(&update("included@x", index), text("<iq/>"));
+    outbox.push_update(&update("newer@x", index + 1), text("<iq/>"));
+    change(&outbox, &journal, 0);
+    let mut regrouped = Changes::default();
+    regrouped.all.insert(&update("member@x", index + 2).entry);
+    outbox.miss_all(&regrouped, index + 2);
+    assert_eq!(take(&outbox, Amount::All).len(), 4);
+
+    outbox.push(text("<iq type='result'/>"));
+    outbox.note_response();
+    assert_eq!(
+        take(&outbox, Amount::All),
+        ["<iq type='result'/>", "unseen", "unseen"]
+    );
+    outbox.note_response();
+    assert!(take(&outbox, Amount::All).is_empty());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use hearth_xml::StanzaClass;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::{CHUNK_SIZE, Deferred, EVENT_COALESCE_WINDOW, Item, Outbox, OutboxQueue, Outgoing};
-use crate::catch_up::journal::Entry;
+use crate::catch_up::journal::{Entry, EntrySet};
 use crate::catch_up::position::{Changes, Position, Unseen};
 use crate::catch_up::{Topic, Update};
 use crate::pubsub::notifications::ContactIter;
@@ -72,6 +72,14 @@ pub(super) struct Pacing {
     turn: Option<Instant>,
 }
 
+/// A roster result that has not been queued yet.
+pub(super) struct PendingRoster {
+    /// The index of its state.
+    index: u64,
+    /// The topics that have changed since.
+    changed: EntrySet,
+}
+
 impl Outbox {
     /// Queues the stanza for a change if the client keeps up, and otherwise records that it has missed the change.
     pub(crate) fn push_update(&self, update: &Update, item: impl Into<Item>) {
@@ -82,6 +90,7 @@ impl Outbox {
             _ => (None, false),
         };
         self.change(|queue| {
+            queue.note_change(update.index, |changed| changed.insert(entry));
             if queue.keeps_up(is_event) && !queue.position.holds_back(entry) {
                 queue.position.see(entry, update.index);
                 return queue.add(item, window);
@@ -126,7 +135,11 @@ impl Outbox {
     }
 
     pub(crate) fn miss_all(&self, changes: &Changes, index: u64) {
-        self.edit_position(|position| position.miss_all(changes, index));
+        self.change(|queue| {
+            queue.note_change(index, |changed| changed.insert_all(&changes.all));
+            queue.position.miss_all(changes, index);
+            queue.schedule()
+        });
     }
 
     /// Sends the presence of these contacts, as fast as the client reads.
@@ -155,6 +168,32 @@ impl Outbox {
         let (mut queue, state) = (self.lock(), load());
         queue.position.read(state.index);
         state
+    }
+
+    /// Like [`Self::read_state`], for a roster result. [`Self::note_response`] must follow.
+    pub(crate) fn read_roster(&self, load: impl FnOnce() -> Arc<State>) -> Arc<State> {
+        let (mut queue, state) = (self.lock(), load());
+        queue.position.read(state.index);
+        queue.roster_result = Some(Box::new(PendingRoster {
+            index: state.index,
+            changed: EntrySet::default(),
+        }));
+        state
+    }
+
+    /// Records that a response has been sent or queued. A roster result undoes the newer pushes that have overtaken it,
+    /// so they are repeated.
+    pub(crate) fn note_response(&self) {
+        let Some(result) = self.lock().roster_result.take() else {
+            return;
+        };
+        let changes = Changes {
+            all: result.changed.roster_items(),
+            ..Changes::default()
+        };
+        if !changes.all.is_empty() {
+            self.miss_all(&changes, result.index);
+        }
     }
 
     /// Precedes the list of a room's occupants, which is from the state with this index at most.
@@ -283,6 +322,12 @@ impl OutboxQueue {
             self.release(|all| all.take(usize::MAX));
         }
         self.add(item, window)
+    }
+
+    fn note_change(&mut self, index: u64, insert: impl FnOnce(&mut EntrySet)) {
+        if let Some(result) = self.roster_result.as_mut().filter(|one| one.index < index) {
+            insert(&mut result.changed);
+        }
     }
 
     /// Queues deferred stanzas, so that the next item does not overtake them.
