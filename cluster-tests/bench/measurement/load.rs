@@ -157,3 +157,34 @@ pub fn interleave<const N: usize>(mut loads: [impl Generator; N], rounds: usize)
     }
     slices.map(|slices| Summary::of(&slices))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Write};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// Sends one request to a server that answers with this status, or closes the connection.
+    fn run_against(status: Option<u16>) -> std::thread::Result<Slice> {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            stream.read_exact(&mut [0]).unwrap();
+            if let Some(status) = status {
+                write!(stream, "HTTP/1.1 {status} \r\n\r\n").unwrap();
+            }
+        });
+        let request: RequestFactory = Arc::new(|_, _| vec![b'?']);
+        let mut load = Load::open((&address, std::process::id()), 1, request);
+        std::thread::spawn(move || load.run(Duration::ZERO)).join()
+    }
+
+    #[test]
+    fn a_refused_or_unanswered_request_fails_the_benchmark() {
+        assert_eq!(run_against(Some(200)).unwrap().latencies.len(), 1);
+        assert!(run_against(Some(503)).is_err());
+        assert!(run_against(None).is_err());
+    }
+}
