@@ -54,3 +54,10 @@ def test_advice_about_a_username_can_be_pasted_into_a_shell(node):
         assert user(f"create {name} --password-file -").returncode == 0
         option = user(f"delete {name}").stderr.partition("add ")[2].strip()
         assert user(f"delete {name} {option}").returncode == 0
+
+
+def test_advice_about_a_prompt_names_an_option_of_its_command(node, tmp_path):
+    for line in ("user create pia", "component create bot", "directory check --login pia", f"context create local {node.url}"):
+        options = {"environment": {"XDG_CONFIG_HOME": str(tmp_path)}, "stdin": "a-long-enough-secret"}
+        option = run_cli(node, *line.split(), **options).stderr.partition("without a terminal: use ")[2].partition(",")[0]
+        assert option.startswith("--") and f"{option} <FILE>" in run_cli(node, *line.split(), "--help").stdout, line

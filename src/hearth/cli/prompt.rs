@@ -27,16 +27,14 @@ pub(crate) fn ask(question: &str) -> Result<String, Failure> {
     line(io::stdin().lock())
 }
 
-/// Prompts for a password without echoing it.
+/// Prompts for a secret without echoing it. `option` is the one that reads it from a file instead.
 ///
 /// # Errors
 /// The command does not run on a terminal.
-pub(crate) fn password(question: &str) -> Result<String, Failure> {
+pub(crate) fn password(question: &str, option: &str) -> Result<String, Failure> {
     if !is_interactive() {
-        return Err(
-            "cannot prompt for a password without a terminal: use --password-file, with - for standard input"
-                .into(),
-        );
+        let advice = format!("use {option}, with - for standard input");
+        return Err(format!("cannot prompt for a secret without a terminal: {advice}").into());
     }
     let _silent = NoEchoGuard::begin()?;
     let typed = ask(question);
@@ -49,8 +47,8 @@ pub(crate) fn password(question: &str) -> Result<String, Failure> {
 /// # Errors
 /// As [`password`], or the two differ.
 pub(crate) fn new_password() -> Result<String, Failure> {
-    let first = password("New password:")?;
-    if first != password("Again:")? {
+    let first = password("New password:", "--password-file")?;
+    if first != password("Again:", "--password-file")? {
         return Err("the passwords do not match".into());
     }
     Ok(first)

@@ -81,8 +81,10 @@ impl Create {
             .try_for_each(|url| Address::parse(url).map(drop))?;
         let secret = match (&self.secret_file, &self.user) {
             (Some(file), _) => prompt::password_from_file(file)?,
-            (None, Some(user)) => prompt::password(&format!("Password for {user}:"))?,
-            (None, None) => prompt::password("API secret:")?,
+            (None, Some(user)) => {
+                prompt::password(&format!("Password for {user}:"), "--secret-file")?
+            }
+            (None, None) => prompt::password("API secret:", "--secret-file")?,
         };
         let (secret, password) = match self.user {
             Some(_) => (None, Some(secret)),

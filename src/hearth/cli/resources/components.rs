@@ -85,12 +85,8 @@ fn prompt_for_secret(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), 
     if matches.contains_id(SECRET) {
         return Ok(());
     }
-    if !prompt::is_interactive() {
-        let advice = "use --secret-file, with - for standard input";
-        return Err(format!("cannot prompt for a secret without a terminal: {advice}").into());
-    }
-    let secret = prompt::password("Secret of the component:")?;
-    if secret != prompt::password("Again:")? {
+    let secret = prompt::password("Secret of the component:", "--secret-file")?;
+    if secret != prompt::password("Again:", "--secret-file")? {
         return Err("the secrets do not match".into());
     }
     body.insert("secret".to_owned(), secret.into());

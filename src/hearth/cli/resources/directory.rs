@@ -68,7 +68,10 @@ fn prompt_for_password(body: &mut JsonObject, matches: &ArgMatches) -> Result<()
     if let Some(username) = text(matches, LOGIN)
         && !matches.contains_id(PASSWORD)
     {
-        let password = prompt::password(&format!("Password for {username}:"))?;
+        let password = prompt::password(
+            &format!("Password for {username}:"),
+            "--login-password-file",
+        )?;
         body.insert("password".to_owned(), password.into());
     }
     Ok(())
