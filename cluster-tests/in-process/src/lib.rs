@@ -12,6 +12,7 @@ mod conditional_writes;
 mod harness;
 mod privacy_lists;
 mod retraction;
+mod rooms;
 mod shared_bookmarks;
 mod silences;
 mod undelete;

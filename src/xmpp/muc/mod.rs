@@ -61,7 +61,10 @@ pub(crate) async fn handle_stanza(
         "iq" => MessageOutcome::Done(requests::handle_iq(sender, &to, &stanza).await),
         "presence" => {
             let set = presence::set(sender, &to, &stanza).await;
-            MessageOutcome::Done(set.err().and_then(|error| error.reply_to(&stanza)))
+            MessageOutcome::Done(
+                set.err()
+                    .and_then(|error| presence::refusal(&stanza, error)),
+            )
         }
         _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
     })

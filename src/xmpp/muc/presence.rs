@@ -67,6 +67,15 @@ pub(crate) async fn set(sender: &Sender, to: &Jid, stanza: &Element) -> Result<(
     }
 }
 
+/// The error reply to a presence. Clients recognise a refused join by its `<x/>` element (§7.2.5 to §7.2.10).
+pub(crate) fn refusal(stanza: &Element, error: StanzaError) -> Option<Element> {
+    let error = match stanza.child("x", ns::MUC) {
+        Some(_) => error.with_request(Element::new("x", ns::MUC)),
+        None => error,
+    };
+    error.reply_to(stanza)
+}
+
 fn exists(sender: &Sender, room: &Jid) -> bool {
     let state = sender.service().local();
     address(room).is_ok_and(|at| state.rooms.get(&at.service, &at.room).is_some())
