@@ -217,7 +217,8 @@ fn mac(key: &[u8], text: &str) -> Option<[u8; 20]> {
     Some(mac.finalize().into_bytes().into())
 }
 
-fn client_final_message(first: &str, challenge: &str) -> Option<String> {
+/// The SCRAM-SHA-1 response to a challenge, for [`PASSWORD`].
+pub fn client_final_message(first: &str, challenge: &str) -> Option<String> {
     let field = |name: &str| challenge.split(',').find_map(|one| one.strip_prefix(name));
     let salt = STANDARD.decode(field("s=")?).ok()?;
     let (nonce, rounds) = (field("r=")?, field("i=")?.parse().ok()?);

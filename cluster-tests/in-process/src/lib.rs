@@ -9,6 +9,7 @@ mod catch_up;
 mod chat;
 mod communication_rules;
 mod conditional_writes;
+mod directory;
 mod harness;
 mod privacy_lists;
 mod retraction;

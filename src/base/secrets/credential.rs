@@ -96,6 +96,14 @@ impl Credential {
         }
     }
 
+    /// A credential with the same salt and iteration count that no password matches.
+    #[must_use]
+    pub fn without_keys(mut self) -> Self {
+        let salt = usize::from(self.salt_size);
+        self.bytes.iter_mut().skip(salt).for_each(|byte| *byte = 0);
+        self
+    }
+
     /// Builds a credential from `SaltedPassword` (RFC 5802 §3), which can only be computed from the
     /// password.
     pub fn from_salted_password(

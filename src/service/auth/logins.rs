@@ -111,9 +111,13 @@ impl AuthManager {
     ) -> Result<ScramCredentials, ServiceError> {
         let state = self.backend.read().await?;
         let verifier = self.verifier_or_decoy(&state, name);
-        let account = self
+        let mut account = self
             .backend
             .credential_or_decoy(&state, &verifier, name, hash);
+        // A directory user's credentials are only a cache for outages. Their login tokens need its salt.
+        if (state.users.get(name)).is_some_and(|user| user.entry.is_some()) {
+            account = account.without_keys();
+        }
         let (user, now) = (Localpart::parse(name).ok(), Timestamp::now());
         let tokens = user
             .iter()

@@ -63,15 +63,13 @@ impl LdapManager {
             if entry.is_none() && (!is_on || user.is_some_and(|user| user.is_local())) {
                 return Ok(None);
             }
+            // Disconnecting the directory is not an outage, so cached credentials do not count.
             // Servers treat a bind without a password as anonymous, and accept it.
-            if password.is_empty() {
+            if !is_on || password.is_empty() {
                 return Ok(Some(Verdict::Rejected));
             }
-            let result = match is_on {
-                // Boxed, so that the future of every request that authenticates stays small.
-                true => Box::pin(self.query_directory(state, &name, entry, password)).await?,
-                false => Err(super::not_configured()),
-            };
+            // Boxed, so that the future of every request that authenticates stays small.
+            let result = Box::pin(self.query_directory(state, &name, entry, password)).await?;
             match (result, entry) {
                 (Ok(verdict), _) => {
                     if verdict == Some(Verdict::Accepted) {

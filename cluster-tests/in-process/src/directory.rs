@@ -1,0 +1,91 @@
+//! Only the directory accepts its users' passwords.
+
+use std::collections::BTreeSet;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use cluster_tests::xmpp::{PASSWORD, client_final_message, header};
+use serde_json::{Value, json};
+
+use crate::harness::directory::{Directory, Entries};
+use crate::harness::{Checked, DOMAIN, Pattern, Stream, TestNode};
+
+const SASL: &str = "urn:ietf:params:xml:ns:xmpp-sasl";
+
+/// A directory with the user `ann`, who is in each of these groups.
+fn directory(node: &TestNode, groups: &[&str]) -> Directory {
+    let groups = groups.iter().map(|name| group(name));
+    let entries = Entries {
+        users: [(0, "ann".to_owned())].into(),
+        groups: groups.enumerate().collect(),
+        ..Entries::default()
+    };
+    let directory = Directory::start(node, entries);
+    sync(node, false);
+    directory
+}
+
+fn group(name: &str) -> (String, BTreeSet<usize>) {
+    (name.to_owned(), [0].into())
+}
+
+fn sync(node: &TestNode, is_confirmed: bool) -> Value {
+    let api = node.api().query("confirm", is_confirmed);
+    api.post("/directory/renewal", Value::Null).ok()
+}
+
+/// Opens a stream that names the local account `admin`, and so is offered SCRAM too.
+fn authenticate(node: &TestNode, mechanism: &str, response: &str) -> Stream {
+    let stream = Stream::new(node.connect_tls("xmpp.tls_listen"));
+    let header = header().replace(" to=", &format!(" from='admin@{DOMAIN}' to="));
+    stream.send(&header).expect(Pattern::named("features"));
+    let response = STANDARD.encode(response);
+    stream.send(&format!(
+        "<auth xmlns='{SASL}' mechanism='{mechanism}'>{response}</auth>"
+    ));
+    stream
+}
+
+fn plain(node: &TestNode, name: &str) -> Stream {
+    authenticate(node, "PLAIN", &format!("\0{name}\0{PASSWORD}"))
+}
+
+fn scram(node: &TestNode, name: &str) -> Stream {
+    let first = format!("n={name},r=nonce");
+    let stream = authenticate(node, "SCRAM-SHA-1", &format!("n,,{first}"));
+    let challenge = stream.expect(Pattern::named("challenge")).text;
+    let challenge = String::from_utf8(STANDARD.decode(challenge).unwrap()).unwrap();
+    let last = STANDARD.encode(client_final_message(&first, &challenge).unwrap());
+    stream.send(&format!("<response xmlns='{SASL}'>{last}</response>"));
+    stream
+}
+
+#[track_caller]
+fn assert_refused(stream: &Stream) {
+    let failure = stream.expect(Pattern::named("failure"));
+    assert!(failure.has("not-authorized"), "{failure:?}");
+}
+
+#[test]
+fn scram_does_not_accept_the_cached_password_of_a_directory_user() {
+    let node = TestNode::start();
+    let (local, _directory) = (node.account(), directory(&node, &[]));
+    plain(&node, "ann").expect(Pattern::named("success"));
+    scram(&node, &local).expect(Pattern::named("success"));
+    assert_refused(&scram(&node, "ann"));
+}
+
+#[test]
+fn an_account_needs_a_new_password_once_its_directory_is_disconnected() {
+    let node = TestNode::start();
+    let _directory = directory(&node, &[]);
+    plain(&node, "ann").expect(Pattern::named("success"));
+    node.openfire().delete("/system/properties/ldap.host").ok();
+    assert_refused(&plain(&node, "ann"));
+    assert_refused(&scram(&node, "ann"));
+
+    let user = json!({"username": "ann", "password": PASSWORD});
+    node.openfire().put("/users/ann", user).ok();
+    plain(&node, "ann").expect(Pattern::named("success"));
+    scram(&node, "ann").expect(Pattern::named("success"));
+}
