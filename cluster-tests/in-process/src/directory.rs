@@ -1,4 +1,4 @@
-//! Only the directory accepts its users' passwords.
+//! Only the directory accepts its users' passwords, and a held sync stays held.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use cluster_tests::xmpp::{PASSWORD, client_final_message, header};
 use serde_json::{Value, json};
 
 use crate::harness::directory::{Directory, Entries};
-use crate::harness::{Checked, DOMAIN, Pattern, Stream, TestNode};
+use crate::harness::{Checked, DOMAIN, Json, Pattern, Stream, TestNode};
 
 const SASL: &str = "urn:ietf:params:xml:ns:xmpp-sasl";
 
@@ -88,4 +88,21 @@ fn an_account_needs_a_new_password_once_its_directory_is_disconnected() {
     node.openfire().put("/users/ann", user).ok();
     plain(&node, "ann").expect(Pattern::named("success"));
     scram(&node, "ann").expect(Pattern::named("success"));
+}
+
+#[test]
+fn new_groups_do_not_release_the_held_removal_of_others() {
+    let node = TestNode::start();
+    let directory = directory(&node, &["Sales", "Support"]);
+    let members = |name: &str| node.openfire().get(&format!("/groups/{name}"));
+    directory.entries().groups = [(2, group("Other"))].into();
+    for _ in 0..2 {
+        let held = sync(&node, false)["held"].clone();
+        assert!(held[0].str().starts_with("2 of 2 groups"), "{held}");
+        assert_eq!(members("Sales").ok()["members"][0], "ann@example.org");
+        members("Other").with_status(404);
+    }
+    sync(&node, true);
+    assert!(members("Sales").ok()["members"][0].is_null());
+    assert_eq!(members("Other").ok()["members"][0], "ann@example.org");
 }

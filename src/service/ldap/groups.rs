@@ -109,9 +109,10 @@ impl SyncRun<'_> {
             self.state = self.manager.backend.read_for(&self.caller).await?;
         }
         self.assign_groups(&mut found);
-        let names: HashSet<Arc<str>> = found.iter().filter_map(|item| item.group.clone()).collect();
+        let mut names: HashSet<Arc<str>> =
+            found.iter().filter_map(|item| item.group.clone()).collect();
         self.summary.groups = names.len();
-        let changes = self.changes(&found);
+        let mut changes = self.changes(&found);
         self.presume_joined(&changes).await?;
         if is_held {
             return Ok(());
@@ -119,18 +120,36 @@ impl SyncRun<'_> {
         let (known, leaving) = self.leaving(&changes);
         if !self.is_confirmed && leaving > MAX_UNCONFIRMED_REMOVALS.max(known / 2) {
             self.summary.hold(known, leaving, "group memberships");
-            let joining: usize = changes.iter().map(|change| change.joined.len()).sum();
-            if let Some(text) = self.summary.held.last_mut().filter(|_| joining > 0) {
-                *text = format!("{text}; additions to groups are held too ({joining})");
-            }
+            let joining = changes.iter().map(|change| change.joined.len()).sum();
+            self.summary.hold_too(joining, "additions to groups");
             return Ok(());
+        }
+        let present = self.present_groups();
+        let missing = Vec::from_iter(
+            present
+                .iter()
+                .filter(|name| !names.contains(*name))
+                .cloned(),
+        );
+        let holds_missing = !self.is_confirmed
+            && is_mass_removal(present.len(), missing.len(), self.threshold_percent());
+        if holds_missing {
+            self.summary.hold(present.len(), missing.len(), "groups");
+            // New groups wait too. They would lower the share of the missing ones, which the next sync would then empty.
+            names.retain(|name| present.contains(name));
+            let new = self.summary.groups - names.len();
+            self.summary.hold_too(new, "new groups");
+            changes.retain(|change| present.contains(&change.name));
         }
         self.summary.changed_groups = changes.len();
         for change in changes {
             self.apply_group_change(change).await?;
         }
         self.resolve_presumed(&names).await?;
-        self.handle_missing_groups(&names).await
+        match holds_missing {
+            true => Ok(()),
+            false => self.handle_missing_groups(&missing, &names).await,
+        }
     }
 
     async fn find(
@@ -241,6 +260,15 @@ impl SyncRun<'_> {
         members
     }
 
+    /// The directory groups that no earlier sync has emptied as missing.
+    fn present_groups(&self) -> BTreeSet<Arc<str>> {
+        let groups = self.state.groups.iter().filter(|(_, group)| {
+            let entry = group.entry.as_ref();
+            entry.is_some_and(|entry| entry.missing_since.is_none())
+        });
+        groups.map(|(name, _)| Arc::clone(name)).collect()
+    }
+
     /// The number of memberships in directory groups, and how many of them would be removed.
     fn leaving(&self, changes: &[SyncedGroup]) -> (usize, usize) {
         let groups = self.state.groups.iter();
@@ -281,32 +309,22 @@ impl SyncRun<'_> {
     /// for too long, unless a deny rule needs them when they return.
     async fn handle_missing_groups(
         &mut self,
+        missing: &[Arc<str>],
         found: &HashSet<Arc<str>>,
     ) -> Result<(), ServiceError> {
         let before = self.deletion_cutoff(&self.state);
-        let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
+        let mut long_gone = Vec::new();
         for (name, group) in self.state.groups.iter() {
-            match group.entry.as_ref().map(|entry| entry.missing_since) {
-                Some(None) => {
-                    known += 1;
-                    if !found.contains(name) {
-                        missing.push(Arc::clone(name));
-                    }
-                }
-                Some(Some(since))
-                    if before.is_some_and(|before| since < before) && !found.contains(name) =>
-                {
-                    long_gone.push(name.to_string());
-                }
-                _ => {}
+            let since = group.entry.as_ref().and_then(|entry| entry.missing_since);
+            let is_due = since
+                .zip(before)
+                .is_some_and(|(since, before)| since < before);
+            if is_due && !found.contains(name) {
+                long_gone.push(name.to_string());
             }
         }
-        if !self.is_confirmed && is_mass_removal(known, missing.len(), self.threshold_percent()) {
-            self.summary.hold(known, missing.len(), "groups");
-            return Ok(());
-        }
         self.manager
-            .write_remaining(&self.caller, |state| empty_groups(state, &missing))
+            .write_remaining(&self.caller, |state| empty_groups(state, missing))
             .await?;
         let rules = &self.state.communication_rules;
         long_gone.retain(|name| !rules.restricts(&PresumedGroup::Named(name.as_str().into())));

@@ -53,4 +53,11 @@ impl Summary {
             "{missing} of {known} {what} are missing from the directory: they are left unchanged until they reappear, or until you confirm the removal with hearth directory sync --confirm"
         ));
     }
+
+    /// Adds what waits for the same confirmation as the last hold.
+    pub(super) fn hold_too(&mut self, count: usize, what: &str) {
+        if let Some(text) = self.held.last_mut().filter(|_| count > 0) {
+            *text = format!("{text}; {what} are held too ({count})");
+        }
+    }
 }
