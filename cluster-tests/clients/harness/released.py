@@ -36,6 +36,7 @@ MEANT: list[tuple[int, str, str, str, str]] = [
     *((3, "configuration", f"<field label='{old}'", f"<field label='{new}'", "labels follow XEP-0045") for old, new in ROOM_FORM_LABELS.items()),
     (3, "configuration", "<title>Settings of the room<", "<title>Room configuration<", "titles follow XEP-0045"),
     (3, "own nickname", "<title>Registration with the room<", "<title>Room registration<", "titles follow XEP-0045"),
+    (5, "enters", "(?<=type='error'>)(?=<error)", "<x xmlns='http://jabber.org/protocol/muc'></x>", "clients recognise a refused join by this element"),
 ]
 """Intended differences: the format whose release introduced it, the questions it applies to, the text in the old answer, its
 replacement, and the reason. The three in the middle are regular expressions for `re.sub`."""
