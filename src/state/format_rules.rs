@@ -328,6 +328,15 @@ since! {
     updates_components_atomically,
 }
 
+since! {
+    format 6:
+
+    /// The role of an administrator can expire, and can be limited to client addresses.
+    limits_administrators,
+    /// An import stores a receipt, so that repeating it adds only what it has skipped.
+    stores_import_receipts,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

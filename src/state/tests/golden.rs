@@ -37,10 +37,17 @@ macro_rules! golden {
     };
 }
 
-const ALL: [Golden; NEWEST as usize] = [golden!(1), golden!(2), golden!(3), golden!(4), golden!(5)];
+const ALL: [Golden; NEWEST as usize] = [
+    golden!(1),
+    golden!(2),
+    golden!(3),
+    golden!(4),
+    golden!(5),
+    golden!(6),
+];
 
 /// The format whose files [`write_golden`] writes.
-const UNRELEASED: u8 = 5;
+const UNRELEASED: u8 = 6;
 
 fn bytes(file: &str) -> Vec<Vec<u8>> {
     let hex = file.lines().map(|line| line.split(' ').next().unwrap());
