@@ -6,6 +6,7 @@
 use std::fs;
 use std::path::Path;
 
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
 const SOURCES: [&str; 4] = ["cluster.proto", "files.proto", "raft.proto", "relay.proto"];
@@ -38,8 +39,8 @@ fn main() -> std::io::Result<()> {
     // In the format of `sha256sum`. A test compares it with the protocol files.
     let mut sums = String::new();
     for name in SOURCES {
-        let digest = Sha256::digest(fs::read(folder.join(name))?);
-        sums += &format!("{digest:x}  ../{name}\n");
+        let digest = HEXLOWER.encode(&Sha256::digest(fs::read(folder.join(name))?));
+        sums += &format!("{digest}  ../{name}\n");
     }
     fs::write(generated.join("SHA256SUMS"), sums)
 }

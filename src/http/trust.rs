@@ -11,7 +11,7 @@ use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 /// # Errors
 /// There are none, or the file cannot be read.
 pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hearth_base::tls::provider());
     Ok(TlsConfig::builder()
         .root_certs(RootCerts::new_with_certs(&load(ca)?))
         .unversioned_rustls_crypto_provider(provider)

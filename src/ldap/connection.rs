@@ -259,7 +259,6 @@ impl SearchResults<'_> {
 mod tests {
     use rcgen::{CertificateParams, DnType, KeyPair, date_time_ymd};
     use rustls::ServerConfig;
-    use rustls::crypto::ring::default_provider;
     use rustls::pki_types::PrivatePkcs8KeyDer;
     use tokio::net::TcpListener;
     use tokio_rustls::TlsAcceptor;
@@ -283,7 +282,7 @@ mod tests {
         let trusted = if is_trusted { &shown } else { &other };
         std::fs::write(file.path(), trusted.pem()).unwrap();
         let key = PrivatePkcs8KeyDer::from(key.serialize_der());
-        let config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(hearth_base::tls::provider()))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use hearth_base::system::CA_BUNDLE_PATHS;
-use rustls::crypto::ring as provider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore, version};
@@ -30,7 +29,7 @@ pub fn tls_config(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
     if added == 0 {
         return Err(with_path("no certificate in PEM".into()));
     }
-    let provider = Arc::new(provider::default_provider());
+    let provider = Arc::new(hearth_base::tls::provider());
     let builder = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&version::TLS13, &version::TLS12])
         .map_err(io::Error::other)?;

@@ -8,8 +8,7 @@ use std::thread;
 
 use blowfish::Blowfish;
 use cbc::Decryptor;
-use cbc::cipher::generic_array::GenericArray;
-use cbc::cipher::{BlockDecryptMut, KeyIvInit};
+use cbc::cipher::{BlockModeDecrypt, KeyIvInit};
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use hearth_base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Verifier};
 use hearth_service::import::line::Account;
@@ -136,7 +135,7 @@ fn decrypt(text: &str, key: &[u8]) -> Option<String> {
         return None;
     }
     for block in blocks {
-        cipher.decrypt_block_mut(GenericArray::from_mut_slice(block));
+        cipher.decrypt_block(block.into());
     }
     let padding = usize::from(*clear.last()?);
     let end = clear.len().checked_sub(padding)?;

@@ -47,9 +47,26 @@ pub(crate) fn agent_for(
     if !(is_plain(url) && proxy.is_none_or(is_plain)) {
         settings = settings.tls_config(trust::certificates(ca)?);
     }
-    let proxy = proxy.map(Proxy::new).transpose();
+    let proxy = proxy.map(tunnelling_proxy).transpose();
     let proxy = proxy.map_err(|_| "the URL of the proxy is invalid")?;
     Ok(build(settings.proxy(proxy), DefaultResolver::default()))
+}
+
+/// Uses `CONNECT` also for plain HTTP, so that the proxy's refusal cannot pass for the receiver's response.
+fn tunnelling_proxy(url: &str) -> Result<Proxy, ureq::Error> {
+    let parsed = Proxy::new(url)?;
+
+    let mut proxy = Proxy::builder(parsed.protocol())
+        .host(parsed.host())
+        .port(parsed.port());
+    if let Some(username) = parsed.username() {
+        proxy = proxy.username(username);
+    }
+    if let Some(password) = parsed.password() {
+        proxy = proxy.password(password);
+    }
+
+    proxy.force_tunnel(true).build()
 }
 
 fn settings(timeout: Duration) -> ConfigBuilder<AgentScope> {

@@ -118,7 +118,7 @@ impl Credentials {
         }
         let authority = Issuer::new(params, key);
         let current = ArcSwap::from_pointee(issue(&authority, None)?);
-        let provider = Arc::new(provider::default_provider());
+        let provider = Arc::new(hearth_base::tls::provider());
         Ok(Arc::new(Self {
             authority,
             roots: Arc::new(roots),

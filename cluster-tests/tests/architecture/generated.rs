@@ -9,7 +9,7 @@ use super::source::repository;
 /// Whether a line of `sha256sum` output matches the file that it names.
 fn digest_matches(line: &str, read: impl Fn(&str) -> Vec<u8>) -> bool {
     let (digest, name) = line.split_once("  ../").expect("a digest and a file");
-    digest == format!("{:x}", Sha256::digest(read(name)))
+    digest == data_encoding::HEXLOWER.encode(&Sha256::digest(read(name)))
 }
 
 #[test]

@@ -6,7 +6,6 @@ use std::time::Duration;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Domain;
 use hearth_base::telemetry::health::expires_soon;
-use rustls::crypto::ring as provider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::NoServerSessionStorage;
@@ -50,7 +49,7 @@ impl Certificate {
         let chain = pem::certificates(text)?;
         let leaf = chain.first().cloned().ok_or(PemError::NoCertificate)?;
         let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| PemError::NoKey)?;
-        let provider = provider::default_provider();
+        let provider = hearth_base::tls::provider();
         let key = provider.key_provider.load_private_key(key);
         let key = key.map_err(|_| PemError::UnsupportedKey)?;
         let is_ed25519 = key.algorithm() == SignatureAlgorithm::ED25519;

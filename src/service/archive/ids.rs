@@ -6,7 +6,7 @@
 
 use hearth_state::State;
 use hearth_state::messages::Messages;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
 use super::ArchiveManager;

@@ -13,7 +13,7 @@ use hearth_base::addresses::{AddressList, is_public};
 use hearth_base::clock::Timestamp;
 use hearth_base::config::Webhooks;
 use hearth_state::webhooks::Webhook;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use ureq::Agent;
 use ureq::config::Config;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use hearth_http::tls::Certificate;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::NoServerSessionStorage;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -37,7 +37,7 @@ pub(super) struct Tls {
 
 impl Tls {
     pub(super) fn new(roots: RootCertStore) -> Result<Self, String> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(hearth_base::tls::provider());
         let trust =
             WebPkiServerVerifier::builder_with_provider(roots.into(), Arc::clone(&provider));
         let trust = trust.build().map_err(|error| error.to_string())?;

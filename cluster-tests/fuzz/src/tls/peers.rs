@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use rustls::crypto::ring::{cipher_suite, default_provider, kx_group};
+use rustls::crypto::ring::{cipher_suite, kx_group};
 use rustls::pki_types::PrivateKeyDer;
 use rustls::server::NoServerSessionStorage;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, ServerConfig};
@@ -17,7 +17,7 @@ static SERVER: LazyLock<(ServerConfig, RootCertStore)> = LazyLock::new(|| {
     let certificate = params.self_signed(&key).unwrap().der().clone();
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
-    let mut provider = default_provider();
+    let mut provider = hearth_base::tls::provider();
     provider.kx_groups = vec![kx_group::X25519];
     let key = PrivateKeyDer::try_from(key.serialize_der()).unwrap();
     let mut config = ServerConfig::builder_with_provider(Arc::new(provider))
@@ -47,7 +47,7 @@ pub(super) fn client([suite, retry, fragment]: [u8; 3]) -> ClientConnection {
         cipher_suite::TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
     ];
     let suite = suites[usize::from(suite) % suites.len()];
-    let mut provider = default_provider();
+    let mut provider = hearth_base::tls::provider();
     provider.cipher_suites = vec![suite];
     if retry % 2 == 1 {
         provider.kx_groups = vec![kx_group::SECP256R1, kx_group::X25519];

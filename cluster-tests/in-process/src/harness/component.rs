@@ -26,7 +26,8 @@ impl TestNode {
         ));
         let header = stream.expect(Pattern::named("stream"));
         let digest = Sha1::digest(format!("{}{SECRET}", header.attr("id")));
-        stream.send(&format!("<handshake>{digest:x}</handshake>"));
+        let digest = data_encoding::HEXLOWER.encode(&digest);
+        stream.send(&format!("<handshake>{digest}</handshake>"));
         stream.expect(Pattern::named("handshake"));
         let domain = domain.to_owned();
         Component { domain, stream }

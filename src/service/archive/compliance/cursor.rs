@@ -8,7 +8,7 @@ use std::ops::Range;
 use data_encoding::BASE64URL_NOPAD;
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_state::messages::Segment;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
