@@ -85,6 +85,8 @@ pub fn serve_with_binary(program: &Path, data: &Path, address: &str) -> Command 
     command
         .env("HEARTH_ADMIN_PASSWORD", PASSWORD)
         .env("HEARTH_API_SECRET", SECRET)
+        // Otherwise a panic would end only one connection, and could go unnoticed.
+        .env("HEARTH_ABORT_ON_PANIC", "1")
         .env_remove("HEARTH_LOG");
     command
         .stdin(Stdio::null())

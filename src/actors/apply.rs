@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use hearth_base::panics::failpoint;
 use hearth_state::{CollectionId, State};
 use tokio::sync::Mutex;
 
@@ -73,6 +74,8 @@ impl ApplyContext {
     }
 
     async fn apply(&self, entries: Vec<(u64, Bytes)>) -> Result<Box<PendingBatch>, FatalError> {
+        failpoint("apply");
+
         let mut batch = Box::new(PendingBatch::new(entries, self.views.load_full()));
         let mut next = batch.advance();
         loop {

@@ -1,9 +1,10 @@
 //! Pinned snapshots: the state at certain log indexes, which every node retains for a while. They
 //! are used to compare checksums, and to serve all pages of a list from one state on any node.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::State;
 
 /// States share structure, so a snapshot costs only the memory of what has changed since.
@@ -107,9 +108,8 @@ impl PinnedSnapshots {
         accept(found).then(|| Arc::clone(&found.state))
     }
 
-    /// Ignores poisoning: no change can leave the list half updated.
     fn snapshots(&self) -> MutexGuard<'_, Vec<Snapshot>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

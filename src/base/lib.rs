@@ -6,11 +6,13 @@
 //! config                  the configuration of a node
 //! telemetry               logging, request tracing, metrics and health checks
 //! worker, system          background tasks; TCP listeners and uptime
+//! panics, sync            which panics end only a connection; locks
 //! memory                  the memory budget, cache sizes, and what each part holds
 //! jid, escape             JIDs (RFC 7622) and JID escaping (XEP-0106)
 //! groupjid, userref       references to groups and users
 //! guests                  the usernames of anonymous clients
 //! secrets, ids            password hashes and secrets; random ids and salts
+//! tls                     the cryptography of TLS connections
 //! scopes                  what an API key can do
 //! addresses               IP address lists, and client addresses behind proxies
 //! clock, iso_date         timestamps, the wall clock and ISO 8601 dates
@@ -33,14 +35,17 @@ pub mod ids;
 pub mod iso_date;
 pub mod jid;
 pub mod memory;
+pub mod panics;
 pub mod position;
 pub mod scopes;
 pub mod secrets;
 pub mod shared;
 pub mod single_line;
 pub mod stanza;
+pub mod sync;
 pub mod system;
 pub mod telemetry;
+pub mod tls;
 pub mod userref;
 pub mod version;
 pub mod worker;

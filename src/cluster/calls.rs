@@ -4,10 +4,11 @@
 //! cancelled.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use hearth_base::sync::Mutex;
 use hearth_transport::relay::Content;
 use hearth_transport::relay::relay_client::RelayClient;
 use tonic::transport::Channel;
@@ -49,7 +50,7 @@ impl Calls {
     fn client(&self, node: Uuid) -> Option<RelayClient<Channel>> {
         let id = self.group.id_of(node)?;
         let address = self.group.address_of(id)?;
-        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clients = self.clients.lock();
         if let Some((_, client)) = clients
             .get(&node)
             .filter(|(at, _)| *at == address.host_port)

@@ -5,9 +5,10 @@
 //! leader starts a new window.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_transport::cluster::{ShareRequest, ShareResponse};
 
 use super::openraft_group::OpenraftGroup;
@@ -55,7 +56,7 @@ struct Quotas {
 }
 
 fn lock(table: &Budgets) -> MutexGuard<'_, HashMap<String, Budget>> {
-    table.lock().unwrap_or_else(PoisonError::into_inner)
+    table.lock()
 }
 
 impl Budget {

@@ -6,12 +6,13 @@
 //! ([`hearth_state::Event::NodeDown`]).
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use hearth_actors::Views;
+use hearth_base::sync::Mutex;
 use hearth_raft::NodeId;
 use hearth_transport::relay::Parcels;
 use hearth_transport::relay::relay_client::RelayClient;
@@ -119,7 +120,7 @@ impl Relay {
     /// See [`RelayError`].
     pub(crate) fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
         let incarnation = self.reachable_incarnation(node).ok_or(RelayError::Gone)?;
-        let mut outboxes = self.outboxes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut outboxes = self.outboxes.lock();
         outboxes.retain(|_, outbox| !outbox.queue.is_closed());
         let open = outboxes
             .get(&node)
@@ -143,7 +144,7 @@ impl Relay {
     /// Waits while the queue for a node is half full, which leaves the other half to senders that cannot wait.
     pub(crate) async fn wait_for_room(&self, node: Uuid) {
         let is_congested = || {
-            let outboxes = self.outboxes.lock().unwrap_or_else(PoisonError::into_inner);
+            let outboxes = self.outboxes.lock();
             let incarnation = self
                 .views
                 .load()

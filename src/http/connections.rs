@@ -8,11 +8,12 @@ use std::any::Any;
 use std::net::{Shutdown, TcpStream};
 use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use actix_web::dev::Extensions;
 use actix_web::rt::net::TcpStream as Socket;
+use hearth_base::sync::Mutex;
 use hearth_base::telemetry::metrics::Bound;
 use tokio_rustls::server::TlsStream;
 
@@ -45,17 +46,11 @@ impl Connection {
 
     /// Resets the idle timer.
     pub(crate) fn touch(&self) {
-        *self
-            .last_active
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Instant::now();
+        *self.last_active.lock() = Instant::now();
     }
 
     fn is_idle(&self, idle_timeout: Duration) -> bool {
-        let last_active = *self
-            .last_active
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let last_active = *self.last_active.lock();
         self.serving.load(Ordering::Relaxed) == 0 && last_active.elapsed() > idle_timeout
     }
 }
@@ -109,10 +104,7 @@ impl Connections {
             serving: AtomicUsize::new(0),
             open: Arc::clone(&self.open),
         });
-        self.list
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(Arc::downgrade(&connection));
+        self.list.lock().push(Arc::downgrade(&connection));
         data.insert(connection);
     }
 
@@ -121,7 +113,7 @@ impl Connections {
         let mut ticker = tokio::time::interval(IDLE_CHECK_INTERVAL);
         loop {
             ticker.tick().await;
-            let mut all = self.list.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut all = self.list.lock();
             all.retain(|connection| {
                 let Some(connection) = connection.upgrade() else {
                     return false;

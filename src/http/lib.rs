@@ -59,4 +59,11 @@ pub trait HttpService: Send + Sync {
     fn serves(&self, path: &str) -> bool;
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse>;
+
+    /// The response to a request whose handler has panicked.
+    fn internal_error(&self, _request: &HttpRequest) -> HttpResponse {
+        HttpResponse::InternalServerError()
+            .content_type("text/plain")
+            .body("An internal error has ended this request. The node's log has the details.\n")
+    }
 }

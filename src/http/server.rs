@@ -10,9 +10,9 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use actix_http::error::DispatchError;
-use actix_http::{KeepAlive, Protocol};
+use actix_http::{ConnectionType, KeepAlive, Protocol};
 use actix_server::{GracefulShutdownSignal, ServerBuilder};
-use actix_service::{IntoServiceFactory, ServiceFactoryExt, map_config};
+use actix_service::{IntoServiceFactory, Service, ServiceFactoryExt, apply_fn_factory, map_config};
 use actix_web::body::{BodySize, MessageBody};
 use actix_web::dev::{
     self, AppConfig, Extensions, ServerHandle, ServiceFactory, ServiceRequest, ServiceResponse,
@@ -21,6 +21,8 @@ use actix_web::dev::{
 use actix_web::rt::net::{TcpStream, UnixStream};
 use actix_web::web::Payload;
 use actix_web::{App, FromRequest, HttpRequest, HttpResponse};
+use futures_util::FutureExt;
+use hearth_base::panics::{self, contain};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::server::TlsStream;
 
@@ -172,24 +174,37 @@ fn add_listener(
                 let peer = io.peer_addr().ok();
                 Ok::<_, DispatchError>((Stream::new(io, peer), Protocol::Http1, peer))
             };
-            fn_service(accept).and_then(protocol.clone().service())
+            contain_panics(fn_service(accept).and_then(protocol.clone().service()))
         }),
         Listener::Encrypted(listener, certificate) => {
             let handshakes = Arc::new(Handshakes::new(certificate));
             server.listen(NAME, listener, move || {
                 let handshakes = Arc::clone(&handshakes);
                 let accept = move |io: TcpStream| accept_tls(io, Arc::clone(&handshakes));
-                fn_service(accept).and_then(protocol.clone().service())
+                contain_panics(fn_service(accept).and_then(protocol.clone().service()))
             })
         }
         Listener::Socket(listener) => server.listen_uds(NAME, listener, move || {
             let accept = async |io: UnixStream| Ok((Stream::new(io, None), Protocol::Http1, None));
-            fn_service(accept).and_then(protocol.clone().service())
+            contain_panics(fn_service(accept).and_then(protocol.clone().service()))
         }),
         Listener::Several(all) => all.into_iter().try_fold(server, |server, one| {
             add_listener(server, one, protocol.clone())
         }),
     }
+}
+
+/// Makes a panic anywhere on a connection, from the TLS handshake to a response body, close only that one.
+fn contain_panics<T: 'static, F>(
+    connections: F,
+) -> impl ServiceFactory<T, Config = (), Response = (), Error = DispatchError, InitError = ()>
+where
+    F: ServiceFactory<T, Config = (), Response = (), Error = DispatchError, InitError = ()>,
+{
+    apply_fn_factory(connections, |io: T, service: &F::Service| {
+        let served = contain(panics::Protocol::Http, service.call(io));
+        served.map(|result| result.unwrap_or(Err(DispatchError::InternalError)))
+    })
 }
 
 async fn accept_tls(
@@ -276,7 +291,7 @@ async fn response(
         return Ok(HttpResponse::NotFound().finish());
     };
     let (body, payload) = share(request, payload).await?;
-    let response = service.handle(request.clone(), payload).await;
+    let response = handle(&**service, request, payload).await;
     let size = response.body().size();
     let serving = serving.filter(|_| size == BodySize::Stream);
     let connection = connection.filter(|_| matches!(size, BodySize::Sized(LARGE_RESPONSE_BYTES..)));
@@ -291,4 +306,23 @@ async fn response(
             _guards,
         })
         .map_into_boxed_body())
+}
+
+/// A handler that panics still gets a response, in the form of its service, before the connection closes.
+async fn handle(
+    service: &dyn HttpService,
+    request: &HttpRequest,
+    payload: Payload,
+) -> HttpResponse {
+    let handler = async { service.handle(request.clone(), payload).await };
+
+    contain(panics::Protocol::Http, handler)
+        .await
+        .unwrap_or_else(|_| {
+            let mut response = service.internal_error(request);
+            response
+                .head_mut()
+                .set_connection_type(ConnectionType::Close);
+            response
+        })
 }

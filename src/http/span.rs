@@ -6,6 +6,7 @@ use std::time::Duration;
 use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse};
+use hearth_base::panics::failpoint;
 use hearth_base::telemetry::trace::export::should_sample;
 use hearth_base::telemetry::trace::{
     Operation, Outcome, REQUEST_ID, RequestSpan, Route, TRACEPARENT,
@@ -62,6 +63,8 @@ impl HttpSpan {
     where
         F: Future<Output = HttpResponse>,
     {
+        failpoint("http-handler");
+
         let mut response = self.span.scope(handler).await;
         self.span
             .finish(Outcome::Status(response.status().as_u16()));

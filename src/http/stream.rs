@@ -8,6 +8,7 @@ use std::task::{Context, Poll, ready};
 
 use actix_web::HttpRequest;
 use bytes::{Buf, Bytes};
+use hearth_base::panics::failpoint;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 
@@ -68,6 +69,7 @@ impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
                 this.end_of_input.0.notify_one();
             }
             result?;
+            failpoint("http-read");
             let read = buffer.filled().get(before..).unwrap_or_default();
             let Some(escaped) = this.targets.escape(read) else {
                 return Poll::Ready(Ok(()));

@@ -6,8 +6,9 @@
 //! unreachable there. Mutual TLS authenticates both ends of every connection.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use openraft::impls::BasicNode;
 
 use super::address::MemberAddress;
@@ -27,7 +28,7 @@ struct Known {
 
 impl PeerAddresses {
     fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 
     /// The address of a member; `None` if `node` is not one.

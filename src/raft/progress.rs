@@ -2,9 +2,10 @@
 //! applied.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 /// The index up to which readers see all changes. Clones share it.
@@ -24,7 +25,7 @@ struct Inner {
 
 impl Inner {
     fn waiting(&self) -> MutexGuard<'_, BTreeMap<(u64, u64), oneshot::Sender<()>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 }
 

@@ -6,12 +6,14 @@
 
 use std::io;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::{FutureExt, Stream, TryStreamExt};
 use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
+use hearth_base::panics::failpoint;
+use hearth_base::sync::Mutex;
 use hearth_base::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
 use hearth_state::{Table, TablePut};
 use hearth_store::checked::CheckedTables;
@@ -194,6 +196,8 @@ impl<R: Replica> StateMachine<R> {
     }
 
     async fn apply_batch(&self, batch: EntryBatch) -> io::Result<()> {
+        failpoint("raft");
+
         let Some(last) = batch.last else {
             return Ok(());
         };
@@ -471,11 +475,7 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
     /// An error stops the node, so a lack of resources is waited out.
     async fn build_snapshot(&mut self) -> io::Result<OpenraftSnapshot> {
         let started = Instant::now();
-        let mut frozen = self
-            .frozen
-            .get_mut()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
+        let mut frozen = self.frozen.get_mut().take();
         let (stored, payloads) = loop {
             match self.write(&mut frozen).await {
                 Err(error) if lacks_resources(&error) => {

@@ -1,5 +1,6 @@
 //! Runs work that blocks a thread, within a limit on its concurrency.
 
+use hearth_base::panics::failpoint;
 use hearth_base::telemetry::trace;
 use tokio::sync::SemaphorePermit;
 
@@ -13,6 +14,7 @@ pub(crate) async fn run<T: Send + 'static>(
 ) -> Result<T, ServiceError> {
     let done = trace::spawn_blocking(move || {
         let _permit = permit;
+        failpoint("blocking-work");
         work()
     });
     done.await.map_err(ServiceError::internal)

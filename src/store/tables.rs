@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use hearth_base::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use hearth_state::{Table, TablePut};
 use tokio::sync::watch;
 
@@ -125,11 +126,11 @@ impl Tables {
     }
 
     fn staged(&self) -> RwLockReadGuard<'_, Staged> {
-        self.staged.read().unwrap_or_else(PoisonError::into_inner)
+        self.staged.read()
     }
 
     fn staged_mut(&self) -> RwLockWriteGuard<'_, Staged> {
-        self.staged.write().unwrap_or_else(PoisonError::into_inner)
+        self.staged.write()
     }
 
     /// Makes writes visible to readers. Queue them with [`Tables::queue`] in the same order.

@@ -4,10 +4,11 @@ use std::collections::{HashMap, VecDeque};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::Mutex;
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
@@ -202,7 +203,7 @@ impl HandshakeFailureLog {
 
     fn is_due(&self, from: IpAddr) -> bool {
         let now = Instant::now();
-        let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logged = self.logged.lock();
         logged.retain(|_, at| now.duration_since(*at) < LOG_INTERVAL);
         let is_due = logged.len() < HANDSHAKES_MAX && !logged.contains_key(&from);
         if is_due {
@@ -332,7 +333,7 @@ mod tests {
     fn a_rejected_certificate_is_a_warning_but_a_disconnect_is_not() {
         let (failures, from) = (HandshakeFailureLog::default(), IpAddr::from([127, 0, 0, 1]));
         failures.log(from, &io::ErrorKind::UnexpectedEof.into());
-        assert!(failures.logged.lock().unwrap().is_empty());
+        assert!(failures.logged.lock().is_empty());
         let rejected = rustls::Error::AlertReceived(rustls::AlertDescription::UnknownCA);
         failures.log(from, &io::Error::other(rejected));
         assert!(!failures.is_due(from));

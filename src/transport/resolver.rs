@@ -7,11 +7,12 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
+use hearth_base::sync::Mutex;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
@@ -94,7 +95,7 @@ impl Resolver {
 
     /// Returns the cached addresses and the pending lookup, which it starts if there is none.
     fn look_up(&self, host_port: &str) -> (Vec<SocketAddr>, Shared<BoxFuture<'static, Resolved>>) {
-        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = self.cache.lock();
         let mut cached = Vec::new();
         if let Some(entry) = cache.get(host_port) {
             match entry.lookup.peek() {

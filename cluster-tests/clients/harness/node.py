@@ -22,9 +22,10 @@ CLUSTER_SECRET = "test-cluster-secret-0123"
 DOMAIN = "example.org"
 # The binary of the last release, for tests with `needs("release")`.
 OLD = os.environ.get("OLD")
-# The binaries of older releases, for slow tests with `needs("release-0.2")` or `needs("release-0.3")`.
+# The binaries of older releases, for slow tests with `needs("release-0.2")` and the like.
 OLD_0_2 = os.environ.get("OLD_0_2")
 OLD_0_3 = os.environ.get("OLD_0_3")
+OLD_0_4 = os.environ.get("OLD_0_4")
 
 
 class Fault(Protocol):
@@ -68,6 +69,8 @@ class Node:
         arguments = ["serve", *ports, "--domain", DOMAIN, "--data-dir", data, "--config", self._config_file, *options]
         self.environment = {
             **os.environ,
+            # Otherwise a panic would end only one connection, and could go unnoticed.
+            "HEARTH_ABORT_ON_PANIC": "1",
             **(environment or {}),
             "HEARTH_ADMIN_PASSWORD": PASSWORD,
             "HEARTH_API_SECRET": SECRET,

@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::pin::pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
+use crate::sync::{Mutex, MutexGuard};
 use crate::telemetry::metrics::Bound;
 
 /// Memory that parties share by a dynamic threshold: none may hold more than is still free. So `n` greedy
@@ -105,7 +105,7 @@ impl Pool {
     }
 
     fn lock(&self) -> MutexGuard<'_, Usage> {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+        self.usage.lock()
     }
 }
 

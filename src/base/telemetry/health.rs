@@ -17,12 +17,13 @@
 //! `Task::step_down`. Failing workers are reported without any of this.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::clock::Timestamp;
+use crate::sync::{Mutex, MutexGuard};
 
 /// The longest message of a finding, in characters.
 const MAX_MESSAGE_LENGTH: usize = 1000;
@@ -103,6 +104,10 @@ checks! {
     /// out-of-memory kills. Requested shutdowns do not count.
     Crashes = "crashes", Warning,
         "Read the node's log before each restart, and the kernel log for out-of-memory kills.";
+    /// Within the last hour, an internal error (a panic) has ended a connection to a node. The node
+    /// keeps serving all other connections.
+    Panics = "panics", Warning,
+        "This is a bug in Hearth. Run `hearth cluster report`, and attach the archive to a bug report.";
     /// The leader has changed more than five times within 15 minutes. Changes during planned
     /// maintenance do not count.
     Elections = "elections", Warning,
@@ -367,7 +372,7 @@ impl Findings {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Check, Finding>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -136,16 +136,17 @@ where
 #[allow(clippy::unwrap_used)]
 mod tests {
     use std::io::Write;
-    use std::sync::{Arc, Mutex};
+    use std::sync::Arc;
 
     use super::*;
+    use crate::sync::Mutex;
 
     #[derive(Clone, Default)]
     struct Capture(Arc<Mutex<Vec<u8>>>);
 
     impl Write for Capture {
         fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-            self.0.lock().unwrap().write(bytes)
+            self.0.lock().write(bytes)
         }
         fn flush(&mut self) -> std::io::Result<()> {
             Ok(())
@@ -160,7 +161,7 @@ mod tests {
             tracing::info!(port = 9090, secret = ?crate::secrets::Secret::new("hunter2"), "listening");
             tracing::debug!("details");
         });
-        let bytes = capture.0.lock().unwrap().clone();
+        let bytes = capture.0.lock().clone();
         String::from_utf8(bytes).unwrap()
     }
 

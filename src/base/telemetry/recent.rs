@@ -7,10 +7,11 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
-use std::sync::{Mutex, PoisonError};
 
 use tracing::Metadata;
 use tracing_subscriber::fmt::MakeWriter;
+
+use crate::sync::Mutex;
 
 /// How many lines are kept.
 const MAX_LINES: usize = 200;
@@ -24,7 +25,7 @@ static LINES: Mutex<Lines> = Mutex::new(Lines(Vec::new()));
 /// The most recent warnings and errors, oldest first, formatted as in the log. The field
 /// `similar_omitted` counts the repetitions that were left out before a line.
 pub fn warnings() -> Vec<String> {
-    let lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
+    let lines = LINES.lock();
     lines.0.iter().map(Line::render).collect()
 }
 
@@ -154,7 +155,7 @@ impl Drop for Recent {
         if self.bytes.len() == MAX_LINE_BYTES {
             drop_last_word(&mut line);
         }
-        let mut lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lines = LINES.lock();
         lines.push(self.callsite, line);
     }
 }

@@ -17,7 +17,7 @@
 use std::error::Error;
 use std::future::{Future, pending};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
@@ -25,6 +25,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::clock::Timestamp;
+use crate::sync::{Mutex, MutexGuard};
 
 /// How often a leader-only worker on a follower checks whether its node has been elected.
 const STANDBY_POLL: Duration = Duration::from_secs(1);
@@ -267,7 +268,7 @@ impl Workers {
     }
 
     fn registry(&self) -> MutexGuard<'_, Registry> {
-        self.registry.lock().unwrap_or_else(PoisonError::into_inner)
+        self.registry.lock()
     }
 }
 

@@ -1,11 +1,12 @@
 //! Limits what one party has in the log's queue, where everybody else's writes and reads would wait behind it.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use hearth_base::jid::BareJid;
 use hearth_base::memory::{self, Reservation};
+use hearth_base::sync::Mutex;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_state::{Authority, Command, Proposal, messages, quotas};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -88,7 +89,7 @@ impl Admission {
     }
 
     fn window(&self, party: &Party) -> Arc<Semaphore> {
-        let mut windows = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.0.lock();
         if let Some(window) = windows.get(party).and_then(Weak::upgrade) {
             return window;
         }

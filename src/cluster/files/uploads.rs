@@ -5,12 +5,13 @@
 //! file.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use hearth_base::ids::random_bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 use hearth_state::files::FileHash;
 use hearth_store::ReceiveError;
@@ -47,7 +48,7 @@ struct Offer(Uploads, FileHash);
 
 impl Uploads {
     fn lock(&self) -> MutexGuard<'_, HashMap<FileHash, ChunkStream>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn offer(&self, chunks: ChunkStream) -> Option<Offer> {

@@ -19,11 +19,12 @@ mod window;
 
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 use hearth_state::{FormatRules, State};
 use serde::{Deserialize, Serialize};
@@ -112,7 +113,7 @@ pub struct NodeHistory {
 pub fn record_while_stopped(data_dir: &Path, kind: &str, text: String) -> io::Result<()> {
     let history = History::open(data_dir, Timestamp::now());
     history.store().add_event(Timestamp::now(), kind, text);
-    history.write(&mut history.file.lock().unwrap_or_else(PoisonError::into_inner))
+    history.write(&mut history.file.lock())
 }
 
 /// This node's history. Readers never wait for the disk.
@@ -190,12 +191,12 @@ impl History {
     }
 
     pub(crate) fn store(&self) -> MutexGuard<'_, Store> {
-        self.store.lock().unwrap_or_else(PoisonError::into_inner)
+        self.store.lock()
     }
 
     /// Writes what has changed. After an error it is still in memory, for the next attempt. Blocks.
     pub(crate) fn save(&self) -> io::Result<()> {
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.file.lock();
         if !self.is_recording.load(Ordering::Relaxed) {
             return Ok(());
         }
@@ -204,7 +205,7 @@ impl History {
 
     /// The last save of this process. Blocks.
     fn finish(&self) -> io::Result<()> {
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.file.lock();
         if !self.is_recording.swap(false, Ordering::Relaxed) {
             return Ok(());
         }

@@ -8,9 +8,10 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::metrics::process;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -58,17 +59,17 @@ impl IncidentStore {
     }
 
     pub fn records(&self) -> MutexGuard<'_, Records> {
-        self.records.lock().unwrap_or_else(PoisonError::into_inner)
+        self.records.lock()
     }
 
     /// Publishes what this node finds, so that no other node ends those incidents.
     pub fn set_observed(&self, verdict: &Verdict) {
         let ids = verdict.incidents().keys().map(IncidentKey::id).collect();
-        *self.observed.lock().unwrap_or_else(PoisonError::into_inner) = (Instant::now(), ids);
+        *self.observed.lock() = (Instant::now(), ids);
     }
 
     pub(crate) fn observed(&self) -> Vec<String> {
-        match &*self.observed.lock().unwrap_or_else(PoisonError::into_inner) {
+        match &*self.observed.lock() {
             (since, ids) if since.elapsed() < MAX_OBSERVATION_AGE => ids.clone(),
             _ => Vec::new(),
         }

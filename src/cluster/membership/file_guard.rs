@@ -5,9 +5,10 @@
 //! contents are not in the log, so this module enforces the same invariant for them.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hearth_actors::Views;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 
 use super::admin::AdminError;
@@ -94,8 +95,7 @@ impl FileGuard {
     }
 
     fn in_flight(&self) -> MutexGuard<'_, HashSet<Change>> {
-        let locked = self.in_flight.lock();
-        locked.unwrap_or_else(PoisonError::into_inner)
+        self.in_flight.lock()
     }
 
     /// Checks a change against a fresh inventory of all members.

@@ -5,10 +5,11 @@
 //! because a node that has founded a cluster by mistake knows no address of the others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_transport::cluster::ProbeRequest;
@@ -93,7 +94,7 @@ impl ForeignNodes {
     }
 
     fn lock(&self) -> MutexGuard<'_, Sightings> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

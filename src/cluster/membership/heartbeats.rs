@@ -1,12 +1,13 @@
 //! Stores the last heartbeat of each node, for the leader.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::config;
 use hearth_base::ids::process;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 use hearth_transport::cluster::HeartbeatRequest;
 use uuid::Uuid;
@@ -71,7 +72,7 @@ pub(crate) struct HeartbeatTable {
 
 impl HeartbeatTable {
     fn latest(&self) -> MutexGuard<'_, HashMap<NodeId, Heartbeat>> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+        self.latest.lock()
     }
 
     /// The caller has checked that the node is a member, so the table is bounded.
@@ -104,20 +105,14 @@ impl HeartbeatTable {
 
     /// When this node became the leader in this term, taken as the time of the first call.
     pub(crate) fn leader_since(&self, term: u64, now: Duration) -> Duration {
-        let mut leadership = self
-            .leadership
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut leadership = self.leadership.lock();
         let known = leadership.filter(|(led, _)| *led == term);
         leadership.insert(known.unwrap_or((term, now))).1
     }
 
     /// See [`DuplicateNodeDetector`].
     pub(crate) fn observe(&self, node: NodeId, process: Uuid, now: Duration) -> ProcessVerdict {
-        let mut processes = self
-            .processes
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut processes = self.processes.lock();
         processes
             .entry(node)
             .or_insert_with(|| DuplicateNodeDetector::first(process, now))
@@ -126,10 +121,7 @@ impl HeartbeatTable {
 
     /// Whether another process has recently sent heartbeats as this node.
     pub(crate) fn has_other_process(&self, node: NodeId, process: Uuid, now: Duration) -> bool {
-        let processes = self
-            .processes
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let processes = self.processes.lock();
         processes
             .get(&node)
             .is_some_and(|duplicates| duplicates.has_other_process(process, now))
@@ -139,7 +131,6 @@ impl HeartbeatTable {
     pub(crate) fn retain(&self, members: &[NodeId]) {
         self.processes
             .lock()
-            .unwrap_or_else(PoisonError::into_inner)
             .retain(|node, _| members.contains(node));
         self.latest().retain(|node, _| members.contains(node));
     }

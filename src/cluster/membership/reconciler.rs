@@ -3,12 +3,13 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use hearth_actors::Views;
 use hearth_base::clock::{self, Timestamp};
+use hearth_base::sync::Mutex;
 use hearth_raft::NodeId;
 use hearth_state::nodes::{Command as Nodes, NodeZone};
 use uuid::Uuid;
@@ -51,7 +52,7 @@ struct GuardedLog(Arc<Mutex<HashMap<Change, Duration>>>);
 
 impl GuardedLog {
     fn failed(&self, change: Change, error: &AdminError, now: Duration) {
-        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logged = self.0.lock();
         logged.retain(|_, at| now.saturating_sub(*at) < GUARDED_LOG_INTERVAL);
         logged.entry(change).or_insert_with(|| {
             tracing::info!(%error, "a membership change is postponed");

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::worker::{Next, RunResult, Worker};
 use hearth_raft::NodeId;
 use hearth_transport::cluster::RoundTrip;
@@ -95,9 +95,7 @@ impl Peers {
     }
 
     fn lock(&self) -> MutexGuard<'_, Observations> {
-        self.observations
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.observations.lock()
     }
 }
 

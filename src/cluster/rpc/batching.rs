@@ -4,8 +4,9 @@
 //! so a caller is woken only once, and one that is cancelled or no longer polled delays no other.
 
 use std::future::Future;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use crate::scheduling::{MIN_BATCH_SIZE, Scheduler};
@@ -49,7 +50,7 @@ impl<T: Clone + Send + 'static> CoalescedQuery<T> {
     }
 
     fn waiting(&self) -> MutexGuard<'_, Option<Callers<T>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 
     /// Returns whether a task has to be started.

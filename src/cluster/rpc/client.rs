@@ -1,11 +1,12 @@
 //! Client for RPCs to other nodes, on connections separate from Raft's own.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use hearth_base::clock::{self, Timestamp};
+use hearth_base::sync::Mutex;
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{
@@ -87,11 +88,7 @@ impl PeerClient {
     }
 
     fn connection(&self, node: NodeId, address: &MemberAddress) -> Arc<PeerConnection> {
-        let mut connections = self
-            .inner
-            .connections
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut connections = self.inner.connections.lock();
         match connections.get(&node) {
             Some(connection) if connection.at == address.host_port => connection.clone(),
             _ => {

@@ -4,11 +4,11 @@
 //! proposals therefore wait briefly for the previous batch, as in Nagle's algorithm.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{FutureExt, Stream, TryStreamExt};
+use hearth_base::sync::Mutex;
 use hearth_base::telemetry::trace::{self, Phase, Propagated};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{Answer, Answers, Proposal, Proposals};
@@ -81,7 +81,7 @@ impl ProposalStream {
     }
 
     fn queue(&self) -> mpsc::Sender<PendingProposal> {
-        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = self.queue.lock();
         if let Some(open) = queue.as_ref().filter(|open| !open.is_closed()) {
             return open.clone();
         }

@@ -1,8 +1,9 @@
 //! Names the members in the status, in errors and in events.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 
 use crate::Cluster;
@@ -49,7 +50,7 @@ impl Hosts {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

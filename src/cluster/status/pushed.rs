@@ -1,9 +1,9 @@
 //! The statuses that members send along with their requests, because this node cannot call them.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 use hearth_transport::cluster::StatusResponse;
 
@@ -45,7 +45,7 @@ impl PushedStatuses {
     }
 
     fn recent(&self, now: Duration) -> MutexGuard<'_, BTreeMap<NodeId, Pushed>> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.retain(|_, pushed| now.saturating_sub(pushed.received) < MAX_AGE);
         all
     }

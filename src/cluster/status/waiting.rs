@@ -3,9 +3,10 @@
 //! Such a node has no status, and must count as absent in every decision. It refuses the request for one with its reason.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::{MemberAddress, NodeId};
 use hearth_transport::cluster::{StatusRequest, StatusResponse};
 use tokio::time::Instant;
@@ -73,5 +74,5 @@ impl WaitingMembers {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }

@@ -1,9 +1,10 @@
 //! The CSV user imports on this node: uploaded files, progress and outcomes.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use hearth_base::jid::Localpart;
+use hearth_base::sync::Mutex;
 use hearth_service::ServiceError;
 use hearth_service::csv_import::{CsvImportOptions, CsvImportSummary, CsvUser};
 use tokio::runtime::Handle;
@@ -54,13 +55,13 @@ impl CsvImports {
     }
 
     pub(crate) fn step(&self, uploader: &Localpart) -> Step {
-        let steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
+        let steps = self.steps.lock();
         let step = steps.iter().find(|(name, _)| name == uploader);
         step.map_or(Step::Idle, |(_, step)| step.clone())
     }
 
     pub fn set(&self, uploader: &Localpart, step: Step) {
-        let mut steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut steps = self.steps.lock();
         steps.retain(|(name, _)| name != uploader);
         if steps.len() == MAX_IMPORTS {
             steps.remove(0);

@@ -1,8 +1,9 @@
 //! Tracks when this node lost its quorum.
 
-use std::sync::{Mutex, PoisonError, Weak};
+use std::sync::Weak;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::sync::Mutex;
 
 use super::Console;
 
@@ -14,17 +15,11 @@ pub struct History {
 impl History {
     /// When this node lost contact with a quorum, if it has none.
     pub(crate) fn quorum_lost_at(&self) -> Option<Timestamp> {
-        *self
-            .quorum_lost_at
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        *self.quorum_lost_at.lock()
     }
 
     fn set_quorum_lost_at(&self, since: Option<Timestamp>) {
-        *self
-            .quorum_lost_at
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = since;
+        *self.quorum_lost_at.lock() = since;
     }
 }
 

@@ -3,9 +3,10 @@
 use std::fs::File;
 use std::os::fd::AsRawFd;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
+use hearth_base::sync::Mutex;
 use hearth_migrate::{Dump, DumpError, Options, Report};
 use hearth_service::import::report::{NoteKind, ReportNote};
 use hearth_service::import::{Import, ImportResult as Tallies};
@@ -58,22 +59,19 @@ impl ImportState {
     }
 
     pub(crate) fn step(&self) -> Step {
-        self.step
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.step.lock().clone()
     }
 
     pub fn set(&self, step: Step) {
-        *self.step.lock().unwrap_or_else(PoisonError::into_inner) = step;
+        *self.step.lock() = step;
     }
 
     fn set_starter(&self, signature: String) {
-        *self.starter.lock().unwrap_or_else(PoisonError::into_inner) = signature;
+        *self.starter.lock() = signature;
     }
 
     pub(crate) fn is_starter(&self, token: &str) -> bool {
-        let signature = self.starter.lock().unwrap_or_else(PoisonError::into_inner);
+        let signature = self.starter.lock();
         is_signed(token, STARTER_PURPOSE, "", &signature)
     }
 

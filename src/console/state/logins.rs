@@ -1,7 +1,6 @@
 //! Resolves login tokens, and keeps the read-only logins that began without a quorum.
 
 use std::net::IpAddr;
-use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
@@ -55,10 +54,7 @@ impl Console {
     /// Starts a read-only login that only this node knows.
     pub(crate) fn begin_local_login(&self, name: Localpart) -> Result<String, ServiceError> {
         let token = console_logins::new_token()?;
-        let mut local_logins = self
-            .local_logins
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut local_logins = self.local_logins.lock();
         local_logins.retain(|_, login| login.since.elapsed() < LOCAL_LOGIN_LIFETIME);
         if local_logins.len() >= MAX_LOCAL_LOGINS {
             return Err(ServiceError::Overloaded);
@@ -77,10 +73,7 @@ impl Console {
 
     /// The user and expiry time of a local login.
     fn local_login(&self, state: &State, token: &str) -> Option<(Localpart, Timestamp)> {
-        let local_logins = self
-            .local_logins
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let local_logins = self.local_logins.lock();
         let login = local_logins.get(&hash(token));
         let LocalLogin { since, name, .. } =
             login.filter(|login| login.verifier == verifier(state, &login.name))?;
@@ -120,10 +113,7 @@ impl Console {
     }
 
     pub(crate) fn end_local_login(&self, token: &str) {
-        let mut local_logins = self
-            .local_logins
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut local_logins = self.local_logins.lock();
         local_logins.remove(&hash(token));
     }
 }

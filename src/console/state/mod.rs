@@ -16,9 +16,10 @@ pub(crate) mod logins;
 pub(crate) mod overview;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
-use std::sync::{Arc, Mutex};
 
+use hearth_base::sync::Mutex;
 use hearth_service::Service;
 use hearth_state::logins::TokenHash;
 use tokio::sync::watch;

@@ -1,9 +1,10 @@
 //! The cached cluster overview, and the display names of nodes.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::MutexGuard;
 use hearth_service::cluster::{MemberStatus, Overview};
 use hearth_state::State;
 use tokio::task::JoinHandle;
@@ -70,7 +71,7 @@ impl Console {
     }
 
     fn cached_overview(&self) -> MutexGuard<'_, CachedOverview> {
-        self.overview.lock().unwrap_or_else(PoisonError::into_inner)
+        self.overview.lock()
     }
 
     /// Invalidates the cached overview after a cluster change.

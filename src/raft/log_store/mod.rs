@@ -12,9 +12,10 @@ mod recover;
 
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_base::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use hearth_store::deletion::RangeDeleter;
 use hearth_store::engine::{Keyspace, Op, TableReader};
 use hearth_store::tables::blocking;
@@ -111,17 +112,11 @@ impl LogStore {
     }
 
     fn log(&self) -> RwLockReadGuard<'_, Log> {
-        self.shared
-            .log
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.shared.log.read()
     }
 
     fn log_mut(&self) -> RwLockWriteGuard<'_, Log> {
-        self.shared
-            .log
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.shared.log.write()
     }
 }
 

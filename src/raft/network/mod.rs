@@ -10,8 +10,9 @@ mod heartbeat;
 mod snapshot;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use hearth_base::sync::Mutex;
 use hearth_state::messages::Erased;
 use hearth_store::checked::CheckedTables;
 use hearth_transport::raft::raft_client::RaftClient;
@@ -130,7 +131,7 @@ impl Target {
 
 impl Channels {
     fn channel(&self, node: NodeId, host_port: String, purpose: ChannelPurpose) -> Channel {
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = self.open.lock();
         if let Some((known, channel)) = open.get(&(node, purpose))
             && *known == host_port
         {

@@ -5,9 +5,10 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::config::Store;
+use hearth_base::sync::Mutex;
 use hearth_state::Table;
 use hearth_store::engine::{
     Batch, Disk, Keyspace, LogEngine, Op, PAGE_BYTES, SledEngine, TableReader, catch_sled_panic,
@@ -93,7 +94,7 @@ async fn run(
     let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR))?;
     let snapshot = snapshots.newest().and_then(|one| one.meta.last_log_id);
     let new_log = copy_log(&dir.join(LOG_DIR), &aside.join(LOG_DIR), snapshot)?;
-    let log = || new_log.lock().unwrap_or_else(PoisonError::into_inner);
+    let log = || new_log.lock();
     let last = log().last.as_ref().map(|entry| entry.log_id).or(snapshot);
     let last = last
         .ok_or_else(|| hopeless("neither a snapshot nor the beginning of the log is readable"))?;
@@ -187,7 +188,7 @@ fn copy_entries(
     snapshot: Option<LogId>,
     log: &Mutex<NewLog>,
 ) -> io::Result<()> {
-    let lock = || log.lock().unwrap_or_else(PoisonError::into_inner);
+    let lock = || log.lock();
     if let Ok(Some(_)) = reader.get(Keyspace::Meta, META_IDENTITY) {
         let is_segmented = Disk::has_segments(reader)?;
         lock().is_segmented.get_or_insert(is_segmented);

@@ -5,8 +5,8 @@
 use std::fs::{self, File};
 use std::io;
 use std::sync::atomic::Ordering;
-use std::sync::{MutexGuard, PoisonError};
 
+use hearth_base::sync::MutexGuard;
 use hearth_base::telemetry::metrics::process;
 
 use super::{SnapshotFile, SnapshotStore, StoredSnapshot, delete};
@@ -78,6 +78,6 @@ impl SnapshotStore {
     }
 
     fn copying(&self) -> MutexGuard<'_, ()> {
-        self.copying.lock().unwrap_or_else(PoisonError::into_inner)
+        self.copying.lock()
     }
 }

@@ -1,8 +1,9 @@
 //! Model-based crash test: the log store runs on a disk that fails at an arbitrary point and then
 //! loses power.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use hearth_base::sync::Mutex;
 use hearth_state::{Table, TablePut};
 use hearth_store::engine::{Keyspace, LogEngine, MemoryDisk, Order, TableReader};
 use hearth_store::tables::Tables;
@@ -113,12 +114,12 @@ impl Run {
     }
 
     fn mark_durable(&self, number: usize) {
-        let mut durable = self.durable.lock().unwrap();
+        let mut durable = self.durable.lock();
         *durable = (*durable).max(number);
     }
 
     pub(crate) fn durable(&self) -> usize {
-        *self.durable.lock().unwrap()
+        *self.durable.lock()
     }
 
     pub(crate) async fn barrier(&self) -> bool {
@@ -261,7 +262,7 @@ impl Run {
         let durable = Arc::clone(&self.durable);
         tokio::spawn(async move {
             if matches!(receiver.await, Ok(Ok(()))) {
-                let mut durable = durable.lock().unwrap();
+                let mut durable = durable.lock();
                 *durable = (*durable).max(number);
             }
         });

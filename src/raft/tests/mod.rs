@@ -20,10 +20,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
+use hearth_base::sync::Mutex;
 use hearth_state::messages::Erased;
 use hearth_state::tables::{KeyRanges, RequiredKeys};
 use hearth_state::{IndexKey, Reply, Table, TablePut};
@@ -65,11 +66,11 @@ const INVALID: u8 = 255;
 
 impl TestReplica {
     fn published(&self) -> Values {
-        self.published.lock().unwrap().clone()
+        self.published.lock().clone()
     }
 
     fn apply(&self, index: u64, payload: &[u8]) -> Result<Applied, FatalError> {
-        let mut values = self.values.lock().unwrap();
+        let mut values = self.values.lock();
         let (key, value) = payload
             .split_first()
             .ok_or_else(|| FatalError("empty".to_owned()))?;
@@ -162,13 +163,13 @@ impl Replica for TestReplica {
             .iter()
             .map(|(index, payload)| self.apply(*index, payload));
         observer.applied(applied.collect::<Result<_, _>>()?, Vec::new());
-        *self.published.lock().unwrap() = self.values.lock().unwrap().clone();
-        self.publishes.lock().unwrap().push(upto);
+        *self.published.lock() = self.values.lock().clone();
+        self.publishes.lock().push(upto);
         Ok(observer.published())
     }
 
     fn table_keys(&self, _: Table) -> Range<u64> {
-        1..self.published.lock().unwrap().index + 1
+        1..self.published.lock().index + 1
     }
 
     fn freeze(&self) -> Values {
@@ -199,8 +200,8 @@ impl Replica for TestReplica {
                 (collection, _) => return Err(FatalError(format!("collection {collection}"))),
             }
         }
-        *self.values.lock().unwrap() = restored.clone();
-        *self.published.lock().unwrap() = restored;
+        *self.values.lock() = restored.clone();
+        *self.published.lock() = restored;
         Ok(())
     }
 }

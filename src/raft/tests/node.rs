@@ -246,7 +246,7 @@ async fn many_proposals_share_syncs_and_publishes() {
     assert_eq!(indexes.len(), 1000);
     let syncs = disk.syncs() - before;
     assert!(syncs < 500, "{syncs} syncs for 1000 proposals");
-    let publishes = started.replica.publishes.lock().unwrap().len();
+    let publishes = started.replica.publishes.lock().len();
     assert!(publishes < 700, "{publishes} publishes for 1000 proposals");
     started.node.close().await.unwrap();
 }

@@ -1,8 +1,9 @@
 //! Simulates power failures of the sled engine, and checks the bounds on its unsynced writes.
 
 use std::fs;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use hearth_base::sync::Mutex;
 use hearth_store::engine::{Keyspace, LogEngine, Op, Order, SledEngine};
 use hearth_store::testing::SeededRng;
 
@@ -117,7 +118,7 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
     let file = |name: &str| fs::read(store.join(name)).unwrap();
     let synced_files = Arc::new(Mutex::new(vec![file("db")]));
     let (files, db) = (Arc::clone(&synced_files), store.join("db"));
-    engine.on_sync(move |_| files.lock().unwrap().push(fs::read(&db).unwrap()));
+    engine.on_sync(move |_| files.lock().push(fs::read(&db).unwrap()));
     for _ in 0..rounds {
         let synced = file("synced");
         let mut states = vec![everything(&*engine.reader())];
@@ -126,7 +127,7 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
             states.push(everything(&*engine.reader()));
         }
         engine.sync().unwrap();
-        let mut files = std::mem::take(&mut *synced_files.lock().unwrap());
+        let mut files = std::mem::take(&mut *synced_files.lock());
         let interval = |pair: &[Vec<u8>]| SyncInterval::new(pair[0].clone(), pair[1].clone());
         let intervals: Vec<SyncInterval> = files.windows(2).map(interval).collect();
         let mut cuts = Vec::new();
@@ -151,7 +152,7 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
             );
             fs::remove_dir_all(&left).unwrap();
         }
-        synced_files.lock().unwrap().extend(files.pop());
+        synced_files.lock().extend(files.pop());
     }
 }
 
@@ -209,17 +210,17 @@ fn reading_after_a_large_update_writes_nothing() {
     let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
     let position = Arc::new(Mutex::new(0));
     let recorded = Arc::clone(&position);
-    engine.on_sync(move |length| *recorded.lock().unwrap() = length);
+    engine.on_sync(move |length| *recorded.lock() = length);
     let (space, mut rng) = (Keyspace::Archive, SeededRng(5));
     write(&mut engine, vec![put(space, 9, "last")]);
     for round in 0..12 {
         let size = usize::try_from(rng.below(2_000_000)).unwrap();
         write(&mut engine, vec![put(space, rng.below(3), vec![3; size])]);
         engine.sync().unwrap();
-        let before = *position.lock().unwrap();
+        let before = *position.lock();
         everything(&*engine.reader());
         engine.sync().unwrap();
-        assert_eq!(*position.lock().unwrap(), before, "round {round}");
+        assert_eq!(*position.lock(), before, "round {round}");
     }
 }
 
@@ -231,7 +232,7 @@ fn sled_never_writes_two_segments_between_syncs() {
     let max = Arc::new(Mutex::new(0));
     let (recorded, mut last) = (Arc::clone(&max), 0);
     engine.on_sync(move |length| {
-        let mut max = recorded.lock().unwrap();
+        let mut max = recorded.lock();
         *max = (length - last).max(*max);
         last = length;
     });
@@ -257,6 +258,6 @@ fn sled_never_writes_two_segments_between_syncs() {
         }
     }
     engine.sync().unwrap();
-    let max = *max.lock().unwrap();
+    let max = *max.lock();
     assert!((200_000..1 << 20).contains(&max), "{max} bytes");
 }

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::http::{Method, header};
-use actix_web::web::{self, Payload};
+use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
 use hearth_base::telemetry::metrics::{CONTENT_TYPE, Page, catalog};
+use hearth_base::telemetry::trace;
 use hearth_http::{Connections, HttpService, Settings};
 use hearth_service::Service;
 
@@ -116,9 +117,9 @@ impl HttpService for Metrics {
             }
             let metrics = self.clone();
             // Blocks, because the data size is read from disk.
-            match web::block(move || metrics.render()).await {
+            match trace::spawn_blocking(move || metrics.render()).await {
                 Ok(text) => HttpResponse::Ok().content_type(CONTENT_TYPE).body(text),
-                Err(_) => HttpResponse::InternalServerError().finish(), // the server is shutting down
+                Err(_) => HttpResponse::InternalServerError().finish(), // it has panicked, or the server is shutting down
             }
         })
     }

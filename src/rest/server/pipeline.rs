@@ -24,7 +24,7 @@ use super::dispatch::{Handled, Request, Target, dispatch, too_large};
 use super::respond::{RequestInfo, error_response, respond, with_headers};
 use super::{idempotency, position, request_metrics, strict};
 use crate::auth::{self, Identity, allows_address, authenticate, client_address};
-use crate::entities::Format;
+use crate::entities::{self, Format};
 use crate::error::{ErrorKind, Result};
 use crate::request::negotiation::{self, BadContentType};
 use crate::request::{EventStreamRequest, FileHeaders};
@@ -42,6 +42,10 @@ impl HttpService for Api {
     /// Also handles paths that no other service claims, with 404.
     fn serves(&self, _: &str) -> bool {
         true
+    }
+
+    fn internal_error(&self, request: &HttpRequest) -> HttpResponse {
+        error_response(&ErrorKind::Internal.about(""), &RequestInfo::of(request))
     }
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
@@ -268,20 +272,32 @@ impl Request for Incoming<'_> {
     }
 
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
-        let request_format = request_format(endpoint, self.heads, has_body(self.request))?;
+        // The media type of an optional body matters only if there is one, which `body` finds out.
+        let request_format = match has_optional_body(endpoint) {
+            true => Some(Format::Json),
+            false => request_format(endpoint, self.heads, has_body(self.request))?,
+        };
         Ok((request_format, response_format(endpoint, self.heads)?))
     }
 
-    async fn body(&mut self, _: &Endpoint, max_bytes: usize) -> Result<Bytes> {
+    async fn body(&mut self, endpoint: &Endpoint, max_bytes: usize) -> Result<Bytes> {
         let Some(payload) = self.payload.take() else {
             return Ok(Bytes::new());
         };
         let read = reading::read(self.request, payload, max_bytes, self.timeout).await;
-        read.map_err(|error| match error {
+        let body = read.map_err(|error| match error {
             BodyError::TooLarge => too_large(max_bytes, self.path()),
             BodyError::TimedOut => ErrorKind::RequestTimeout.about(self.path()),
             BodyError::Broken => ErrorKind::IllegalArgument.about(self.path()),
-        })
+        })?;
+
+        if has_optional_body(endpoint) {
+            if is_blank_or_null(&body) {
+                return Ok(Bytes::new());
+            }
+            request_format(endpoint, self.heads, true)?;
+        }
+        Ok(body)
     }
 
     fn upload(&mut self) -> Option<Payload> {
@@ -351,6 +367,21 @@ fn live(request: &HttpRequest) -> Option<EventStreamRequest> {
     is_wanted.then(|| EventStreamRequest {
         last_event: headers.get("last-event-id").and_then(text),
     })
+}
+
+fn has_optional_body(endpoint: &Endpoint) -> bool {
+    matches!(
+        endpoint.takes,
+        RequestKind::Json {
+            is_required: false,
+            ..
+        }
+    )
+}
+
+/// Whether the body is what clients send when they have none: `curl -d ''`, or a serialised `None`.
+fn is_blank_or_null(body: &[u8]) -> bool {
+    entities::json_text(body).is_ok_and(|text| matches!(text.trim_ascii(), "" | "null"))
 }
 
 /// The format of the request body, if the endpoint parses one.

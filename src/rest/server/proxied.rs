@@ -44,6 +44,10 @@ impl HttpService for Proxied {
         self.inner.serves(path)
     }
 
+    fn internal_error(&self, request: &HttpRequest) -> HttpResponse {
+        self.inner.internal_error(request)
+    }
+
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         let requires_ready = request.headers().contains_key(REQUIRE_READY);
         let prefix = hearth_http::path_prefix(&self.service.forwarding, &request).to_owned();

@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hearth_base::jid::{Jid, Localpart};
 use hearth_base::scopes::Area;
+use hearth_base::sync::Mutex;
 use hearth_state::messages::Purpose;
 use hearth_state::{Command, Refusal, audit};
 
@@ -152,12 +152,7 @@ impl ArchiveManager {
         }
         let digest = uuid::Uuid::new_v5(&uuid::Uuid::nil(), format!("{text:?}").as_bytes());
         let read = (caller.name.clone(), caller.address, digest);
-        let audited = || {
-            self.audited
-                .0
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
+        let audited = || self.audited.0.lock();
         if audited()
             .get(&read)
             .is_some_and(|at| at.elapsed() < AUDIT_INTERVAL)

@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::addresses::AddressList;
@@ -16,6 +16,7 @@ use hearth_base::config::Hashing;
 use hearth_base::ids::{self, NoRandomness};
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{Secret, Verifier};
+use hearth_base::sync::Mutex;
 use hearth_state::State;
 use ring::hmac;
 
@@ -56,19 +57,15 @@ impl CredentialCache {
     }
 
     fn is_cached(&self, digest: &Digest, verifier: &Verifier) -> bool {
-        let Ok(verified) = self.verified.lock() else {
-            return false;
-        };
-        verified
+        self.verified
+            .lock()
             .get(digest)
             .is_some_and(|(since, cached)| cached == verifier && since.elapsed() < self.lifetime)
     }
 
     /// Caches a password. A full cache is cleared first.
     fn insert(&self, digest: Digest, verifier: Verifier) {
-        let Ok(mut verified) = self.verified.lock() else {
-            return;
-        };
+        let mut verified = self.verified.lock();
         if verified.len() >= self.capacity {
             verified.clear();
         }

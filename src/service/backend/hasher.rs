@@ -1,11 +1,12 @@
 //! Hashes passwords on a dedicated thread pool, because password hashes are deliberately slow.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::config::Hashing;
 use hearth_base::ids;
 use hearth_base::secrets::{Credential, Secret, Verifier};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::metrics::Bound;
 use hearth_base::telemetry::trace::{self, Phase};
 use tokio::runtime::Handle;
@@ -190,10 +191,8 @@ impl Pool {
     }
 }
 
-/// Ignores poisoning: every update leaves the pool consistent, even if a thread panics while
-/// holding the lock.
 fn lock(pool: &Mutex<Pool>) -> MutexGuard<'_, Pool> {
-    pool.lock().unwrap_or_else(PoisonError::into_inner)
+    pool.lock()
 }
 
 impl std::fmt::Debug for Pool {

@@ -1,7 +1,8 @@
 //! Dry runs and recorders, which receive a caller's commands in place of the log.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use hearth_base::sync::Mutex;
 use hearth_state::encoding::DecodeError;
 use hearth_state::jobs::Request;
 use hearth_state::{LogEntry, Outcome, Proposal, State};
@@ -19,13 +20,13 @@ impl DryRun {
     }
 
     pub(crate) fn state(&self) -> Arc<State> {
-        let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = self.0.lock();
         Arc::new(state.clone())
     }
 
     /// Applies a command as if it were the next log entry.
     pub(crate) fn apply(&self, proposal: Proposal) -> Result<Outcome, ServiceError> {
-        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.0.lock();
         let entry = LogEntry {
             format: state.nodes.format(),
             proposed_after: u64::MAX,
@@ -57,13 +58,13 @@ impl CommandRecorder {
             audit,
             precondition,
         };
-        let mut recorded = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recorded = self.0.lock();
         recorded.push(request);
     }
 
     /// Takes all recorded commands, in order.
     pub fn take(&self) -> Vec<Request> {
-        let mut recorded = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut recorded = self.0.lock();
         std::mem::take(&mut recorded)
     }
 }

@@ -10,14 +10,15 @@ mod details;
 mod served;
 mod upkeep;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 pub use details::{CertificateDetails, FORCE_HINT};
 use hearth_base::clock::Timestamp;
+use hearth_base::sync::Mutex;
 use hearth_http::CertificateSource;
 use hearth_http::tls::{Certificate, NodeCertificates, Purpose};
 use hearth_state::certificates::{Command as Change, Installed, Pem};
-use hearth_state::{Authority, Command, Refusal, State};
+use hearth_state::{Command, Refusal, State};
 pub use served::{ServedCertificate, ServedCertificates, Source};
 pub(crate) use upkeep::start_upkeep;
 
@@ -141,7 +142,7 @@ impl CertificateManager {
 
     /// `None` if there is none, or if this release cannot use it. The upkeep reports the latter.
     fn cluster_certificate(&self) -> Option<Arc<Certificate>> {
-        let mut parsed = self.parsed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut parsed = self.parsed.lock();
         let state = self.backend.local();
         if let Some(certificate) = self.newer_than(&state) {
             return Some(Arc::clone(certificate));
@@ -161,8 +162,8 @@ impl CertificateManager {
 
 /// Whoever chooses the certificate can impersonate the server, so no scope allows it.
 fn check_administrator(caller: &Caller) -> Result<(), Refusal> {
-    match caller.authority {
-        Authority::Full | Authority::Administrator(_) => Ok(()),
-        _ => Err(Refusal::AdministratorsOnly),
+    match caller.has_administrator_role() {
+        true => Ok(()),
+        false => Err(Refusal::AdministratorsOnly),
     }
 }

@@ -10,7 +10,7 @@ use std::{env, fs};
 
 use hearth_base::config::Config;
 use hearth_base::secrets::redaction::{MASK, Redactor};
-use hearth_base::telemetry::{recent, system_facts};
+use hearth_base::telemetry::{recent, system_facts, trace};
 pub use hearth_cluster::{DiagnosticsError, NodeDiagnostics};
 use hearth_state::State;
 use hearth_state::properties::is_secret;
@@ -74,7 +74,7 @@ impl ClusterManager {
     pub async fn diagnostics(&self) -> Result<Diagnostics, ServiceError> {
         let nodes = self.backend.cluster.diagnostics().await;
         let backend = Arc::clone(&self.backend);
-        let properties = tokio::task::spawn_blocking(move || {
+        let properties = trace::spawn_blocking(move || {
             let state = backend.local();
             reported_properties(&state, &redactor(backend.config(), &state))
         });

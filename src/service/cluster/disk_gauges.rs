@@ -1,8 +1,9 @@
 //! The metrics that are read from disk. A scrape matters most when the disk hangs, so it waits for them only briefly.
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::{Condvar, Mutex, MutexGuard};
 use hearth_base::telemetry::metrics::{Page, catalog, process};
 use hearth_store::file_ownership::dir_size;
 
@@ -51,11 +52,11 @@ impl DiskGauges {
         let waited = self
             .finished
             .wait_timeout_while(reading, READ_TIMEOUT, |reading| reading.is_running);
-        waited.unwrap_or_else(PoisonError::into_inner).0.last
+        waited.0.last
     }
 
     fn lock(&self) -> MutexGuard<'_, Reading> {
-        self.reading.lock().unwrap_or_else(PoisonError::into_inner)
+        self.reading.lock()
     }
 }
 

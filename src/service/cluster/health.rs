@@ -1,10 +1,11 @@
 //! Liveness and readiness probes for this node.
 
 use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::health::Check;
 use hearth_cluster::health_report::{STALL_TIMEOUT, Verdict};
 use hearth_state::State;
@@ -100,7 +101,7 @@ impl Watchdog {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Watched>> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
+        self.watched.lock()
     }
 }
 

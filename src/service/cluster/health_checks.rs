@@ -1,10 +1,11 @@
 //! Runs the health checks for operators. Their result goes to the log, the incident records, the notifications and the metrics page.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
+use hearth_base::sync::MutexGuard;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::{Page, catalog};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
@@ -84,10 +85,7 @@ impl ClusterManager {
     }
 
     pub(super) fn last_verdict(&self) -> MutexGuard<'_, Verdict> {
-        self.health
-            .last_verdict
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.health.last_verdict.lock()
     }
 
     /// Waits as long as a query would, so a short lag raises no warning.

@@ -1,6 +1,6 @@
 //! Whether this node's listeners accept connections, for the readiness probe and the health check.
 
-use std::sync::{Mutex, PoisonError};
+use hearth_base::sync::Mutex;
 
 /// What a listener is for, by Openfire's connection types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,15 +41,12 @@ impl std::fmt::Debug for WatchedListeners {
 
 impl WatchedListeners {
     pub fn watch(&self, listener: WatchedListener) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(listener);
+        self.0.lock().push(listener);
     }
 
     /// Whether this node has such a listener. It does without a default port that is taken.
     pub fn has(&self, kind: ListenerKind, is_encrypted: bool) -> bool {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         all.iter()
             .any(|one| one.kind == kind && one.is_encrypted == is_encrypted)
     }
@@ -61,7 +58,7 @@ impl WatchedListeners {
         kind: Option<ListenerKind>,
         is_encrypted: Option<bool>,
     ) -> Option<(&'static str, ListenerStatus)> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         all.iter()
             .filter(|one| kind.is_none_or(|kind| kind == one.kind))
             .filter(|one| is_encrypted.is_none_or(|wanted| wanted == one.is_encrypted))

@@ -10,7 +10,7 @@
 //! maintenance     drains nodes, one at a time if asked, and notices their return
 //! notifications   tells operators about incidents
 //! silences        mutes the notifications about a check or a node
-//! reliability     health checks for crashes, elections, server errors, backups and redundancy
+//! reliability     health checks for crashes, panics, elections, server errors, backups and redundancy
 //! metrics         Prometheus metrics
 //! nodes           cluster status in the terms of Openfire's API
 //! ```

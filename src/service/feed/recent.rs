@@ -4,9 +4,10 @@
 //! readers.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use hearth_base::memory::{CacheSize, Charge, Part};
+use hearth_base::sync::RwLock;
 use hearth_state::changes::Entry;
 use tokio::sync::{Mutex, watch};
 
@@ -60,7 +61,7 @@ impl Default for Recent {
 impl Recent {
     /// The entries from this number on, if it is cached.
     pub(crate) fn from(&self, number: u64) -> Option<Entries> {
-        let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
+        let entries = self.entries.read();
         let first = entries.front()?.number;
         let skip = usize::try_from(number.checked_sub(first)?).ok()?;
         let found: Entries = entries
@@ -107,14 +108,14 @@ impl Recent {
     /// error themselves.
     async fn refill(&self, feed: &Feed, last: u64) {
         let next = {
-            let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
+            let entries = self.entries.read();
             entries.back().map_or(0, |cached| cached.number + 1)
         };
         let first = next.max((last + 1).saturating_sub(BATCH_SIZE as u64));
         let Ok(new) = read(feed, first..last + 1).await else {
             return;
         };
-        let mut entries = self.entries.write().unwrap_or_else(PoisonError::into_inner);
+        let mut entries = self.entries.write();
         if first > next {
             entries.clear(); // there is a gap
         }

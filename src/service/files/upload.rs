@@ -1,12 +1,13 @@
 //! Accepts uploads and serves downloads.
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::Stream;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::BareJid;
+use hearth_base::sync::Mutex;
 use hearth_cluster::{ChunkStream, StoreFileError};
 use hearth_state::files::{Command as Change, File, FileId, Owner, Upload};
 use hearth_state::{Command, Refusal};
@@ -47,7 +48,7 @@ struct UploadPermit(Uploads, Owner);
 
 impl Uploads {
     fn begin(&self, owner: &Owner) -> Option<UploadPermit> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let own = all.iter().filter(|other| *other == owner).count();
         if all.len() >= CONCURRENT_UPLOADS_MAX || own >= CONCURRENT_UPLOADS_PER_USER_MAX {
             return None;
@@ -59,7 +60,7 @@ impl Uploads {
 
 impl Drop for UploadPermit {
     fn drop(&mut self) {
-        let mut all = self.0.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.0.lock();
         if let Some(at) = all.iter().position(|owner| *owner == self.1) {
             all.swap_remove(at);
         }

@@ -1,7 +1,5 @@
 //! Runs a sync, and reports how the last one on this node ended.
 
-use std::sync::PoisonError;
-
 use futures_util::future::BoxFuture;
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Check;
@@ -46,8 +44,7 @@ impl LdapManager {
                     at: Timestamp::now(),
                     error: outcome.as_ref().err().map(ToString::to_string),
                 };
-                let last = self.directory.last_attempt.lock();
-                *last.unwrap_or_else(PoisonError::into_inner) = Some(attempt);
+                *self.directory.last_attempt.lock() = Some(attempt);
             }
             outcome
         })
@@ -55,7 +52,6 @@ impl LdapManager {
 
     /// The last sync that this node has run, whether scheduled or manual.
     pub fn last_attempt(&self) -> Option<SyncAttempt> {
-        let last = self.directory.last_attempt.lock();
-        last.unwrap_or_else(PoisonError::into_inner).clone()
+        self.directory.last_attempt.lock().clone()
     }
 }

@@ -37,13 +37,14 @@ mod user_entry;
 mod warnings;
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 pub use attempt::{SYNC_IS_HELD, SyncAttempt};
 pub use bind::Verdict;
 pub use check::Check;
 pub use draft::{DraftError, DraftTest, Preview, change_exposes_password};
+use hearth_base::sync::Mutex;
 pub use hearth_ldap::Security;
 use hearth_ldap::{Connection, LdapError, Server};
 pub use presets::{PRESETS, Preset};
@@ -106,18 +107,12 @@ impl Default for Directory {
 impl Directory {
     /// Sets or clears the time until which the directory is not contacted.
     fn set_backoff(&self, until: Option<Instant>) {
-        *self
-            .backing_off
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = until;
+        *self.backing_off.lock() = until;
     }
 
     /// The servers in the order in which to try them.
     fn failover_order<'s>(&self, settings: &'s Settings) -> Vec<&'s Server> {
-        let preferred = self
-            .preferred
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let preferred = self.preferred.lock();
         let mut servers: Vec<&Server> = settings.servers.iter().collect();
         servers.sort_by_key(|server| preferred.as_ref() != Some(&host_port(server)));
         servers
@@ -125,18 +120,12 @@ impl Directory {
 
     /// Records that a server has completed an operation.
     fn prefer(&self, server: &Server) {
-        *self
-            .preferred
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Some(host_port(server));
+        *self.preferred.lock() = Some(host_port(server));
         self.set_backoff(None);
     }
 
     fn backing_off(&self) -> bool {
-        let until = *self
-            .backing_off
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let until = *self.backing_off.lock();
         until.is_some_and(|until| Instant::now() < until)
     }
 }
@@ -216,7 +205,7 @@ impl LdapManager {
 
     fn trust(&self) -> Result<Arc<ClientConfig>, DirectoryError> {
         let trust = &self.directory.trust;
-        let mut trust = trust.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut trust = trust.lock();
         if let Some((_, config)) = trust.as_ref().filter(|(at, _)| at.elapsed() < CA_CACHE_TTL) {
             return Ok(Arc::clone(config));
         }

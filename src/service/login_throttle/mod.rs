@@ -4,11 +4,11 @@ use std::sync::Arc;
 mod throttle;
 
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hearth_base::config;
 use hearth_base::single_line::one_line;
+use hearth_base::sync::Mutex;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_state::Command;
 use hearth_state::audit::Command as Audit;
@@ -78,10 +78,7 @@ impl FailedLogins {
     /// Counts a failure. Repeated failures of one client are audited once per window.
     fn count(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         let is_first_in_window = self.throttle.record_failure(address, name);
-        let mut limiter = self
-            .audit_limiter
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut limiter = self.audit_limiter.lock();
         limiter.next(is_first_in_window)
     }
 }

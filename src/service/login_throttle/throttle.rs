@@ -4,10 +4,10 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use hearth_base::config;
+use hearth_base::sync::Mutex;
 
 /// How many characters of a name are significant.
 const NAME_MAX: usize = 256;
@@ -53,7 +53,7 @@ impl Throttle {
 
     /// How many seconds a client must wait before its next attempt; `None` if it is not throttled.
     pub(crate) fn retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
-        let failures = self.failures.lock().ok()?;
+        let failures = self.failures.lock();
         let over = |key: &Key, max: u32| {
             let (since, count) = failures.get(key)?;
             let left = self.window.checked_sub(since.elapsed())?;
@@ -66,9 +66,7 @@ impl Throttle {
     /// Counts a failed login, and returns whether it is the first in this window for the address or
     /// the name. If the table is full, expired entries are evicted, or all if that is not enough.
     pub(crate) fn record_failure(&self, address: IpAddr, name: Option<&str>) -> bool {
-        let Ok(mut failures) = self.failures.lock() else {
-            return false;
-        };
+        let mut failures = self.failures.lock();
         if failures.len() >= self.capacity {
             failures.retain(|_, (since, _)| since.elapsed() < self.window);
         }

@@ -4,9 +4,10 @@
 //! at a time for each issuer. The cache holds only issuers that are configured.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::State;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinHandle;
@@ -76,9 +77,7 @@ impl ProviderCache {
     }
 
     fn entries(&self) -> MutexGuard<'_, HashMap<String, Arc<CachedProvider>>> {
-        self.by_issuer
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.by_issuer.lock()
     }
 }
 
@@ -126,7 +125,7 @@ pub(super) struct CachedProvider {
 
 impl CachedProvider {
     fn fetches(&self) -> MutexGuard<'_, Fetches> {
-        self.fetches.lock().unwrap_or_else(PoisonError::into_inner)
+        self.fetches.lock()
     }
 
     /// Waits for the provider only if there is no usable copy.

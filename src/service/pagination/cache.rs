@@ -2,10 +2,11 @@
 //!
 //! The cache is local to a node. A node without the window sorts the snapshot again from the cursor.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::memory::{CacheSize, Charge, Part};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::Authority;
 use hearth_state::permissions::Permissions;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -145,7 +146,7 @@ async fn sweep(windows: Arc<Mutex<Windows>>) {
 }
 
 fn lock(windows: &Mutex<Windows>) -> MutexGuard<'_, Windows> {
-    windows.lock().unwrap_or_else(PoisonError::into_inner)
+    windows.lock()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use hearth_base::telemetry::trace;
 use hearth_state::messages::find_author_key;
 use hearth_state::rooms::GroupchatMessage;
 use hearth_state::undeletions::DeletedRoom;
@@ -52,7 +53,7 @@ pub(super) async fn rebuild(
     }
     // A page lacks the index keys, which identify the authors.
     let view = archive.open(Arc::new(planner.state.clone())).await?;
-    let read = tokio::task::spawn_blocking(move || {
+    let read = trace::spawn_blocking(move || {
         let found = page
             .messages
             .iter()

@@ -1,9 +1,10 @@
 //! The digest of a group's members, from which roster versions are made.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use hearth_base::jid::Domain;
+use hearth_base::sync::Mutex;
 use sha2::{Digest, Sha256};
 
 use super::Group;
@@ -41,7 +42,7 @@ impl DigestCache {
         compute: impl FnOnce() -> [u8; 32],
     ) -> [u8; 32] {
         let revision = Arc::downgrade(revision);
-        let mut cached = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cached = self.0.lock();
         if let Some((_, digest)) = cached.iter().find(|(other, _)| other.ptr_eq(&revision)) {
             return *digest;
         }
@@ -121,7 +122,7 @@ mod tests {
             assert!(!needs_hashing(&older) && !needs_hashing(&world.state));
         }
         let cache = &older.groups.get("Crew").unwrap().digests;
-        assert_eq!(cache.0.lock().unwrap().len(), 2);
+        assert_eq!(cache.0.lock().len(), 2);
         world.apply(join("bob", "Crew")).outcome.unwrap();
         assert!(needs_hashing(&world.state));
     }

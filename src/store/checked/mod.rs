@@ -18,9 +18,10 @@ mod values;
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::Table;
 use hearth_state::tables::{KeyRanges, RequiredKeys};
 
@@ -90,7 +91,7 @@ impl CheckedTables {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 
     /// Has [`CheckedTables::confirm_damage`] read these keys.
@@ -104,7 +105,7 @@ impl CheckedTables {
 
     pub fn suspects_damage(&self) -> bool {
         !self.known().suspected.is_empty()
-            || self.confirmation.try_lock().is_err()
+            || self.confirmation.try_lock().is_none()
             || self
                 .segments()
                 .is_some_and(|segments| segments.suspects_damage())
@@ -116,10 +117,7 @@ impl CheckedTables {
     /// # Errors
     /// A file cannot be opened.
     pub fn confirm_damage(&self) -> io::Result<Vec<Damage>> {
-        let _only = self
-            .confirmation
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let _only = self.confirmation.lock();
         let suspected = std::mem::take(&mut self.known().suspected);
         let mut damage = self.find_missing(&suspected).inspect_err(|_| {
             for (space, ranges) in &suspected {

@@ -7,6 +7,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
+use hearth_base::panics::failpoint;
 use hearth_state::tables::{KeyRanges, intersection};
 
 use super::{CheckedTables, Records, borrowed};
@@ -95,6 +96,8 @@ impl TableReader for CheckedTables {
         order: Order,
         limit: usize,
     ) -> io::Result<Records> {
+        failpoint("table-read");
+
         let required = self.required(space);
         around_losses(&required.lost, (keys, order, limit), |part, limit| {
             let found = self.tables.range(space, part.clone(), order, limit)?;

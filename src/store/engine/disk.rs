@@ -6,11 +6,12 @@
 use std::io;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use super::sled::{DefragmentationRequests, LogIntegrity, Request, SledEngine};
@@ -66,7 +67,7 @@ impl Disk {
     }
 
     pub(crate) fn copied(&self) -> MutexGuard<'_, Option<(Keyspace, u64)>> {
-        self.copied.lock().unwrap_or_else(PoisonError::into_inner)
+        self.copied.lock()
     }
 
     pub const fn log_integrity(&self) -> &Arc<LogIntegrity> {

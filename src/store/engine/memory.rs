@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 
 use super::{Batch, Keyspace, LogEngine, Op, Order, TableReader, closed, first_in_order};
 
@@ -108,7 +109,7 @@ impl MemoryDisk {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.lock()
     }
 }
 

@@ -9,9 +9,9 @@ use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::Mutex;
 use hearth_state::files::FileHash;
 use ring::digest::{self, SHA256};
 use rustix::fs::{Advice, fadvise};
@@ -50,7 +50,7 @@ pub(super) struct VerifiedCache(Mutex<HashMap<FileHash, (Version, Instant)>>);
 
 impl VerifiedCache {
     pub(super) fn insert(&self, hash: FileHash, metadata: &Metadata) {
-        let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut entries = self.0.lock();
         if entries.len() >= VERIFIED_CAPACITY {
             entries.clear();
         }
@@ -58,7 +58,7 @@ impl VerifiedCache {
     }
 
     fn contains(&self, hash: &FileHash, metadata: &Metadata) -> bool {
-        let entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let entries = self.0.lock();
         entries.get(hash).is_some_and(|(version, at)| {
             *version == Version::from(metadata) && at.elapsed() < VERIFIED_TTL
         })

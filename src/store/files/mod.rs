@@ -9,12 +9,13 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt, stream};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::metrics::process;
 use hearth_state::files::FileHash;
 use ring::digest::{self, SHA256};
@@ -126,14 +127,11 @@ impl FileStore {
     }
 
     fn stored(&self) -> MutexGuard<'_, HashMap<FileHash, Instant>> {
-        self.0.stored.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.stored.lock()
     }
 
     fn incoming(&self) -> MutexGuard<'_, Vec<FileHash>> {
-        self.0
-            .incoming
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.0.incoming.lock()
     }
 
     /// Marks a file as being received until the returned guard is dropped.

@@ -19,11 +19,12 @@ use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockWriteGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::sync::{RwLock, RwLockWriteGuard};
 use hearth_base::telemetry::metrics::process;
 use hearth_state::IndexKey;
 use tokio::sync::watch;
@@ -242,7 +243,6 @@ impl ArchiveIndex {
     /// Runs `work` on the store, opening it if needed. A corrupt store is deleted and rebuilt.
     fn with_store<T>(&self, work: impl Fn(&IndexStore) -> io::Result<T>) -> io::Result<T> {
         let slot = self.inner.store.read();
-        let slot = slot.unwrap_or_else(PoisonError::into_inner);
         let done = match &*slot {
             Slot::Open(store) => work(store).inspect(|_| store.update_charge()),
             Slot::Closed => return Err(io::ErrorKind::NotConnected.into()),
@@ -340,8 +340,7 @@ impl ArchiveIndex {
     }
 
     fn slot(&self) -> RwLockWriteGuard<'_, Slot> {
-        let slot = self.inner.store.write();
-        slot.unwrap_or_else(PoisonError::into_inner)
+        self.inner.store.write()
     }
 
     fn open(&self) -> io::Result<()> {

@@ -12,8 +12,8 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
@@ -23,6 +23,7 @@ use fjall::compaction::filter::{
 use fjall::config::FilterPolicy;
 use fjall::{AbstractTree, Database, Keyspace, KeyspaceCreateOptions};
 use hearth_base::memory::{CacheSize, Charge, Part};
+use hearth_base::sync::Mutex;
 use hearth_state::IndexKey;
 use rustix::io::Errno;
 
@@ -177,10 +178,7 @@ impl IndexStore {
         entries: &[(IndexKey, u64)],
         position: IndexPosition,
     ) -> io::Result<()> {
-        let last_flush = self
-            .last_flush
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let last_flush = self.last_flush.lock();
         let mut buffered = Buffered::clone(&self.buffered.load());
         buffered.entries.add(entries);
         buffered.position = position;
@@ -196,10 +194,7 @@ impl IndexStore {
     /// # Errors
     /// The disk failed.
     pub(crate) fn flush(&self) -> io::Result<()> {
-        let mut last_flush = self
-            .last_flush
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut last_flush = self.last_flush.lock();
         let buffered = self.buffered.load_full();
         let (entries, position) = (buffered.entries.sorted(), buffered.position);
         // Small tables would make compactions more frequent.

@@ -20,11 +20,12 @@ use std::fs;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::tables::KeyRanges;
 use tokio::sync::OwnedMutexGuard;
 
@@ -92,10 +93,7 @@ impl Segments {
 
     /// Fails once the store is closed. Otherwise it stays open for as long as the guard lives.
     fn keep_open(&self) -> io::Result<MutexGuard<'_, bool>> {
-        let is_closed = self
-            .is_closed
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let is_closed = self.is_closed.lock();
         if *is_closed {
             Err(closed())
         } else {
@@ -105,10 +103,7 @@ impl Segments {
 
     /// Waits for a running flush, and prevents further ones.
     pub(crate) fn close(&self) {
-        *self
-            .is_closed
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = true;
+        *self.is_closed.lock() = true;
     }
 
     /// The keys that are within a segment, according to the manifest.

@@ -6,12 +6,13 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Instant;
 
 use bytes::Bytes;
 use hearth_base::memory::{CacheSize, Charge, Part};
+use hearth_base::sync::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use hearth_state::tables::{KeyRanges, intersection, locate};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
@@ -158,11 +159,11 @@ impl Table {
     }
 
     pub(super) fn state(&self) -> RwLockReadGuard<'_, State> {
-        self.state.read().unwrap_or_else(PoisonError::into_inner)
+        self.state.read()
     }
 
     pub(super) fn state_mut(&self) -> RwLockWriteGuard<'_, State> {
-        self.state.write().unwrap_or_else(PoisonError::into_inner)
+        self.state.write()
     }
 
     pub(super) fn version(&self) -> Version {
@@ -170,9 +171,7 @@ impl Table {
     }
 
     pub(super) fn suspected(&self) -> MutexGuard<'_, KeyRanges> {
-        self.suspected
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.suspected.lock()
     }
 
     pub(super) fn new_id(&self) -> u64 {

@@ -2,9 +2,10 @@
 
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, mpsc};
+use std::sync::{Arc, mpsc};
 
 use bytes::Bytes;
+use hearth_base::sync::Mutex;
 
 use crate::engine::{Batch, Keyspace, LogEngine, MemoryDisk, Op, TableReader};
 use crate::writer::{Job, Writer};
@@ -91,8 +92,7 @@ type Results = Arc<Mutex<Vec<(u64, bool)>>>;
 
 fn job(key: u64, results: &Results) -> Job {
     let results = Arc::clone(results);
-    let done =
-        Box::new(move |result: io::Result<()>| results.lock().unwrap().push((key, result.is_ok())));
+    let done = Box::new(move |result: io::Result<()>| results.lock().push((key, result.is_ok())));
     Job {
         ops: vec![put(key)],
         durable: true,
@@ -119,7 +119,7 @@ async fn jobs_that_wait_during_a_sync_share_the_next_one() {
         writer.submit(job(key, &results)).await.unwrap();
     }
     assert!(
-        results.lock().unwrap().is_empty(),
+        results.lock().is_empty(),
         "nothing is done before it is durable"
     );
     drop(permit);
@@ -127,11 +127,7 @@ async fn jobs_that_wait_during_a_sync_share_the_next_one() {
     assert_eq!(disk.writes(), 2);
     assert!(disk.syncs() <= 3, "{} syncs for 202 jobs", disk.syncs());
     let expected: Vec<_> = (0..=200).map(|key| (key, true)).collect();
-    assert_eq!(
-        *results.lock().unwrap(),
-        expected,
-        "done in the order of the queue"
-    );
+    assert_eq!(*results.lock(), expected, "done in the order of the queue");
 }
 
 #[tokio::test]
@@ -248,7 +244,7 @@ async fn no_job_succeeds_after_the_first_error() {
             }
             let error = writer.stop().await.unwrap_err();
             assert!(error.to_string().contains("injected"), "{error}");
-            let results = results.lock().unwrap().clone();
+            let results = results.lock().clone();
             let good = results.iter().take_while(|(_, ok)| *ok).count();
             assert!(results[good..].iter().all(|(_, ok)| !ok), "{results:?}");
             assert!(good < 10);

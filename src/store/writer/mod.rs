@@ -20,6 +20,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use hearth_base::memory::Part;
+use hearth_base::panics::failpoint;
 use hearth_base::telemetry::metrics::{Bound, FLUSH_JOBS, FLUSH_TIME};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 
@@ -264,6 +265,8 @@ impl<E: LogEngine> WriterThread<E> {
     }
 
     fn commit(&mut self, mut jobs: Vec<QueuedJob>) {
+        failpoint("log-write");
+
         let durable = jobs.iter().any(|queued| queued.job.durable);
         let count: usize = jobs.iter().map(|queued| queued.job.ops.len()).sum();
         let mut ops = Vec::with_capacity(count);

@@ -5,10 +5,10 @@
 //! time passes, or enough bytes accumulate.
 
 use std::collections::VecDeque;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hearth_base::memory::Charge;
+use hearth_base::sync::{Condvar, Mutex, MutexGuard};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Job;
@@ -84,7 +84,7 @@ pub(crate) struct Queue {
 
 impl Queue {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Adds a job; `false` if the queue is closed.
@@ -125,18 +125,11 @@ impl Queue {
             let left = until.saturating_duration_since(Instant::now());
             if !left.is_zero() {
                 state.thread = ThreadState::Lingering;
-                state = self
-                    .arrived
-                    .wait_timeout(state, left)
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .0;
+                state = self.arrived.wait_timeout(state, left).0;
             } else if state.jobs.is_empty() {
                 state.thread = ThreadState::Idle;
                 let waited;
-                (state, waited) = self
-                    .arrived
-                    .wait_timeout(state, max_idle)
-                    .unwrap_or_else(PoisonError::into_inner);
+                (state, waited) = self.arrived.wait_timeout(state, max_idle);
                 if waited.timed_out() && state.jobs.is_empty() {
                     state.thread = ThreadState::Running;
                     return Some(Vec::new());

@@ -19,11 +19,13 @@ mod tests;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_base::ids;
+use hearth_base::panics::{Protocol, contain};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_service::Service;
 use request::{Creation, Request, SessionId};
@@ -61,7 +63,7 @@ impl BoshSessions {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<u128, mpsc::Sender<Input>>> {
-        self.inboxes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inboxes.lock()
     }
 }
 
@@ -171,7 +173,7 @@ impl BoshSessions {
         self.lock().insert(id.secret, sender);
         let sessions = Arc::clone(self);
         self.node.runtime.spawn(async move {
-            task.run(inbox).await;
+            let _ = contain(Protocol::Client, task.run(inbox)).await; // a panic has been recorded
             sessions.lock().remove(&id.secret);
         });
         Ok(id)

@@ -17,6 +17,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Jid;
+use hearth_base::panics::{Protocol, contain};
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_service::ServiceError;
 use hearth_state::Refusal;
@@ -44,13 +45,20 @@ const HANDOVER_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Session {
-    /// Serves the client, across resumed connections, until either side ends the session. A session
-    /// that was taken over from another node starts without a connection.
+    /// Starts the session's task. A session that was taken over from another node has no connection yet.
+    pub(crate) fn spawn(self, connection: Option<Connection>, progress: InFlight) {
+        let runtime = self.server.node.runtime.clone();
+
+        // If the task panics before it has closed its session, the `xmpp-orphans` worker closes it.
+        runtime.spawn(contain(Protocol::Client, self.run(connection, progress)));
+    }
+
+    /// Serves the client, across resumed connections, until either side ends the session.
     #[allow(
         clippy::manual_async_fn,
         reason = "the future of an `async fn` would hold each argument twice"
     )]
-    pub(crate) fn run(
+    fn run(
         mut self,
         mut connection: Option<Connection>,
         mut progress: InFlight,
@@ -58,7 +66,11 @@ impl Session {
         async move {
             let stop = loop {
                 let served = match &mut connection {
-                    Some(connection) => self.serve(&mut connection.channel, &mut progress).await,
+                    Some(connection) => {
+                        let serve = self.serve(&mut connection.channel, &mut progress);
+                        let served = contain(Protocol::Client, serve).await;
+                        served.unwrap_or_else(|panic| Err(StreamEnd::after_panic(panic)))
+                    }
                     None => Err(StreamEnd::ConnectionLost),
                 };
                 let resumption = match served {
@@ -387,7 +399,8 @@ async fn wait_until(deadline: Option<Instant>) {
 
 /// Closes a connection whose client resumes on another one (XEP-0198 §5).
 fn close_in_background(mut old: Connection, reason: StreamEnd) {
-    tokio::spawn(async move { old.channel.close(&reason).await });
+    let close = async move { old.channel.close(&reason).await };
+    tokio::spawn(contain(Protocol::Client, close));
 }
 
 impl Session {

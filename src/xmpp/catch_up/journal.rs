@@ -4,9 +4,10 @@
 //! that refers to it.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use hearth_base::memory::{Charge, Part};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::State;
 
 use super::{Change, Topic, Update};
@@ -77,7 +78,7 @@ impl Journal {
     }
 
     fn lock(&self) -> MutexGuard<'_, Index> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

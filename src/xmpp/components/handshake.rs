@@ -6,6 +6,7 @@ use std::sync::Arc;
 use data_encoding::HEXLOWER_PERMISSIVE;
 use hearth_base::ids;
 use hearth_base::jid::Domain;
+use hearth_base::panics::{Protocol, contain};
 use hearth_state::components::Credentials;
 use hearth_xml::{Element, Limits, Received, ServerHeader, StreamCondition, StreamError, ns};
 use sha1::{Digest, Sha1};
@@ -134,9 +135,12 @@ async fn connect(
             channel.set_limits(&Limits::AFTER_LOGIN);
             channel.charge_to(Intake::of(&domain));
             channel.put(&Element::new("handshake", ns::CLIENT));
-            let end = ComponentStream::new(server, &link, serial, &mut channel)
-                .run()
-                .await;
+
+            // Also after a panic, the connection must be deregistered below.
+            let stream = ComponentStream::new(server, &link, serial, &mut channel);
+            let served = contain(Protocol::Component, stream.run()).await;
+            let end = served.unwrap_or_else(StreamEnd::after_panic);
+
             tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
             let is_ended = channel.end(&end).await;
             server.router.components.remove(link.stream);

@@ -5,9 +5,10 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::config::Xmpp;
+use hearth_base::sync::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 #[derive(Debug)]
@@ -102,8 +103,10 @@ impl Drop for PreAuthPermit {
     }
 }
 
-fn lock(map: &Mutex<HashMap<IpAddr, usize>>) -> std::sync::MutexGuard<'_, HashMap<IpAddr, usize>> {
-    map.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(
+    map: &Mutex<HashMap<IpAddr, usize>>,
+) -> hearth_base::sync::MutexGuard<'_, HashMap<IpAddr, usize>> {
+    map.lock()
 }
 
 #[cfg(test)]

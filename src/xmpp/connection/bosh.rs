@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_xml::StreamError;
 use tokio::sync::mpsc;
 
@@ -86,7 +87,7 @@ impl Receipts {
     }
 
     fn lock(&self) -> MutexGuard<'_, ReceiptQueue> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

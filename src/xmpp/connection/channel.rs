@@ -7,6 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
+use hearth_base::panics::{Panicked, failpoint};
 use hearth_xml::{
     Element, Limits, Reader, Received, ServerHeader, StanzaText, StreamCondition, StreamError,
     Transport, websocket,
@@ -45,6 +46,12 @@ pub enum StreamEnd {
     ShuttingDown,
     /// The server closes the stream with a stream error.
     Error(StreamError),
+}
+
+impl StreamEnd {
+    pub(crate) fn after_panic(_: Panicked) -> Self {
+        StreamCondition::InternalServerError.into()
+    }
 }
 
 impl<E: Into<StreamError>> From<E> for StreamEnd {
@@ -178,6 +185,7 @@ impl Channel {
     pub async fn receive(&mut self) -> Result<Received, StreamEnd> {
         loop {
             if let Some(received) = self.parse()? {
+                failpoint("xmpp-read");
                 self.pace.count_stanza();
                 self.intake.release();
                 return Ok(received);

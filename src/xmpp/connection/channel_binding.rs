@@ -200,7 +200,7 @@ mod tests {
         suite: SupportedCipherSuite,
     ) -> (Client, Vec<ChannelBinding>) {
         let (client, all_suites) = configs(version);
-        let mut provider = rustls::crypto::ring::default_provider();
+        let mut provider = hearth_base::tls::provider();
         provider.cipher_suites = vec![suite];
         let mut server = ServerConfig::builder_with_provider(Arc::new(provider))
             .with_protocol_versions(&[version])

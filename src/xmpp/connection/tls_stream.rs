@@ -297,7 +297,7 @@ pub(super) mod tests {
         let der = params.self_signed(&key).unwrap().der().clone();
         let mut roots = RootCertStore::empty();
         roots.add(der.clone()).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(hearth_base::tls::provider());
         let client = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(&[version])
             .unwrap()

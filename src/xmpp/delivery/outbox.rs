@@ -7,13 +7,14 @@
 mod updates;
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
 use hearth_base::jid::Jid;
 use hearth_base::memory::{self, Reservation};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::telemetry::metrics;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use tokio::time::{Instant, timeout_at};
@@ -392,9 +393,8 @@ impl Outbox {
         take().map_or(Poll::Pending, Poll::Ready)
     }
 
-    /// Ignores poisoning, because the queues are consistent after every step.
     fn lock(&self) -> MutexGuard<'_, OutboxQueue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 }
 

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::panics::{Protocol, contain};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_base::telemetry::metrics::xmpp as metrics;
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
@@ -103,10 +104,10 @@ fn admit_component(server: &Arc<Server>, socket: TcpStream, address: IpAddr) {
         return record_rejection(address);
     };
     let (runtime, server) = (&server.node.runtime, Arc::clone(server));
-    runtime.spawn(async move {
+    runtime.spawn(contain(Protocol::Component, async move {
         serve_component(server, socket, address, pre_auth).await;
         drop(permit);
-    });
+    }));
 }
 
 fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is_direct_tls: bool) {
@@ -119,7 +120,7 @@ fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is
         return record_rejection(address);
     };
     let (runtime, server) = (&server.node.runtime, Arc::clone(server));
-    runtime.spawn(async move {
+    runtime.spawn(contain(Protocol::Server, async move {
         // The peer gets to negotiate even if the node stops meanwhile.
         let peer = (address, is_proxy);
         let source = source_address(&mut socket, peer, &mut pre_auth, std::future::pending());
@@ -127,7 +128,7 @@ fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is
             serve_server(server, socket, (address, is_direct_tls), pre_auth).await;
         }
         drop(permit);
-    });
+    }));
 }
 
 /// Serves a client. Returns false if a connection limit is reached.
@@ -138,9 +139,8 @@ pub(crate) fn serve(server: &Arc<Server>, client: IncomingConnection) -> bool {
         return false;
     };
     let (runtime, server) = (&server.node.runtime, Arc::clone(server));
-    runtime.spawn(async move {
-        handle_connection(server, client, permit, pre_auth).await;
-    });
+    let connection = handle_connection(server, client, permit, pre_auth);
+    runtime.spawn(contain(Protocol::Client, connection));
     true
 }
 
@@ -197,10 +197,7 @@ async fn handle_connection(
         SessionStart::New(user, bound, progress) => {
             let session = Session::new(Arc::clone(&server), user, meta.address, bound);
             // A new task, so that an idle session does not keep the memory of this one.
-            server
-                .node
-                .runtime
-                .spawn(session.run(Some(connection), *progress));
+            session.spawn(Some(connection), *progress);
         }
         SessionStart::Resumed(client, received) => {
             let resumption = Resumption {
@@ -240,7 +237,7 @@ async fn negotiate(
     let start = tokio::select! {
         biased;
         () = server.node.stopped() => Err(StreamCondition::SystemShutdown.into()),
-        start = bound => start,
+        start = contain(Protocol::Client, bound) => start.unwrap_or_else(|panic| Err(StreamEnd::after_panic(panic))),
     };
     if let Err(stop) = &start {
         negotiation.prepare_end(stop);

@@ -19,6 +19,7 @@ use actix_ws::{AggregatedMessage, AggregatedMessageStream};
 use bytes::Bytes;
 use futures_util::stream::unfold;
 use futures_util::{Stream, StreamExt};
+use hearth_base::panics::{Protocol, contain};
 use hearth_base::telemetry::metrics::xmpp::ClientTransport;
 use hearth_xml::{Limits, websocket};
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -70,9 +71,11 @@ pub(super) async fn connect(
         .max_continuation_size(max_bytes);
     let (to_server, incoming) = mpsc::channel(CHANNEL_CAPACITY);
     let (outgoing, to_client) = mpsc::channel(CHANNEL_CAPACITY);
-    actix_web::rt::spawn(receive(messages, session.clone(), to_server, meter));
+    let receiving = receive(messages, session.clone(), to_server, meter);
+    actix_web::rt::spawn(contain(Protocol::Client, receiving));
     let demand = Rc::new(Notify::new());
-    actix_web::rt::spawn(send(session, to_client, Rc::clone(&demand)));
+    let sending = send(session, to_client, Rc::clone(&demand));
+    actix_web::rt::spawn(contain(Protocol::Client, sending));
     let wire = ClientSocket::WebSocket(WebSocketChannels {
         incoming,
         outgoing,

@@ -1,8 +1,9 @@
 //! The serialised presence of sessions, so that a wave of logins serialises each one once.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::State;
 use hearth_state::sessions::{Presence, Session};
 
@@ -44,6 +45,6 @@ impl PresenceCache {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<u64, Entry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

@@ -5,9 +5,10 @@
 //! however late it announces its interest.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::pubsub::Item;
 
 use super::interest::{Interest, NodeNames};
@@ -264,9 +265,8 @@ impl InterestTable {
 pub(crate) struct Interests(Mutex<InterestTable>);
 
 impl Interests {
-    /// Ignores poisoning, because the table is consistent after every step.
     pub(crate) fn lock(&self) -> MutexGuard<'_, InterestTable> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

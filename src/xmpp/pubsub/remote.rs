@@ -4,9 +4,11 @@
 //! the responses to its presence probes.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Jid};
+use hearth_base::panics::{Protocol, contain};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_service::pubsub::access::admit;
 use hearth_service::rosters::visibility::is_granted;
 use hearth_state::State;
@@ -50,7 +52,7 @@ pub(crate) struct RemoteInterests(Mutex<Table>);
 
 impl RemoteInterests {
     fn lock(&self) -> MutexGuard<'_, Table> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn clear(&self) {
@@ -159,7 +161,7 @@ impl Notifier {
         let cached = table.caps_cache.get(&key).cloned();
         drop(table);
         let notifier = Arc::clone(self);
-        self.router.node.runtime.spawn(async move {
+        let resolve = async move {
             let names = match cached {
                 Some(names) => names,
                 None => notifier.query_interest(&user, &from, &key, query).await?,
@@ -167,7 +169,11 @@ impl Notifier {
             let gained = notifier.remote.lock().resolve(&user, &from, &key, names)?;
             notifier.send_last_items_to_remote(&user, &from, gained);
             Some(())
-        });
+        };
+        self.router
+            .node
+            .runtime
+            .spawn(contain(Protocol::Server, resolve));
     }
 
     async fn query_interest(

@@ -1,9 +1,10 @@
 //! The serialised roster items of large shared groups, so that a wave of logins serialises each member once.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_service::rosters;
 use hearth_state::State;
 use hearth_state::groups::Group;
@@ -107,7 +108,7 @@ impl RosterCache {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<Arc<str>, Arc<GroupItems>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

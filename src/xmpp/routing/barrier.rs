@@ -3,9 +3,9 @@
 //! A routed stanza and a later message take different paths, and the log can be the faster one.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -24,7 +24,7 @@ pub(crate) struct Barriers(Mutex<HashMap<u64, oneshot::Sender<()>>>);
 
 impl Barriers {
     fn lock(&self) -> MutexGuard<'_, HashMap<u64, oneshot::Sender<()>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -1,9 +1,10 @@
 //! What this node holds for the connection of a component.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hearth_base::jid::Domain;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_service::Service;
 use hearth_xml::{Element, StanzaText};
 use tokio::sync::Notify;
@@ -40,7 +41,7 @@ struct Queue {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 impl ComponentLinks {

@@ -4,9 +4,9 @@
 //! has failed.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hearth_base::jid::Jid;
+use hearth_base::sync::{Mutex, MutexGuard};
 
 use crate::session::clients::Clients;
 
@@ -76,9 +76,8 @@ impl DirectedPresence {
         self.lock().remove(sender).unwrap_or_default()
     }
 
-    /// Ignores poisoning, because the map is consistent after every step.
     fn lock(&self) -> MutexGuard<'_, HashMap<Jid, BTreeSet<u64>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -4,10 +4,11 @@
 //! would have sent in that time, and the new owner sends it.
 
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::federation::LinkId;
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
@@ -20,7 +21,7 @@ pub(crate) const MAX_LINKS: usize = 2_000;
 const MAX_STANDBY_BYTES: usize = 8 << 20;
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 /// What the task of a link shares with the rest of the node.

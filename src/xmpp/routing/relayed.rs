@@ -1,9 +1,10 @@
 //! Answers the IQ requests that were on their way to another node when it became unreachable (RFC 6120 §8.2.3).
 
 use std::collections::{HashSet, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_xml::{Element, StanzaText};
 use uuid::Uuid;
 
@@ -53,7 +54,7 @@ impl RelayedIqs {
     }
 
     fn lock(&self) -> MutexGuard<'_, Recent> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,10 +3,10 @@
 //! The response can arrive at any node, so the id of a request names the node that waits for it.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hearth_base::jid::Jid;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_xml::{Element, ns};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -27,7 +27,7 @@ pub(crate) struct Requests(Mutex<HashMap<Uuid, (Jid, oneshot::Sender<Element>)>>
 
 impl Requests {
     fn lock(&self) -> MutexGuard<'_, HashMap<Uuid, (Jid, oneshot::Sender<Element>)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Ends a request. Only its recipient can answer it.

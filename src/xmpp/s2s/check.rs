@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::jid::Domain;
+use hearth_base::panics::{Protocol, contain};
 use hearth_http::tls::Purpose;
 use hearth_service::domains::{DomainOwner, Unroutable, check_link, policy};
 use hearth_service::federation::{CheckedStep, policy_name};
@@ -54,9 +55,10 @@ pub(super) fn register(federation: &Arc<Federation>) {
 async fn check(federation: Arc<Federation>, remote: Domain) -> Vec<CheckedStep> {
     let local = federation.service.domain().clone();
     let mut steps = Vec::new();
-    if let Err(DialError { failure, .. }) =
-        try_steps(&federation, &LinkId { remote, local }, &mut steps).await
-    {
+    let link = LinkId { remote, local };
+
+    let tried = contain(Protocol::Server, try_steps(&federation, &link, &mut steps)).await;
+    if let Err(DialError { failure, .. }) = tried.unwrap_or_else(|panic| Err(panic.into())) {
         steps.retain(|passed| passed.step < failure.step);
         steps.push(CheckedStep::failed(failure.step, &*failure.message));
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::jid::Jid;
+use hearth_base::panics::{Protocol, contain};
 use hearth_service::domains::check_link;
 use hearth_state::State;
 use hearth_state::federation::{LinkId, Step};
@@ -34,7 +35,8 @@ pub(super) fn end_link(federation: &Arc<Federation>, before: &State, link: LinkI
     end_own_side(federation, before, &link);
     let (runtime, federation) = (&federation.node.runtime, Arc::clone(federation));
     runtime.spawn(async move {
-        if let Err(reason) = tell_peer(&federation, &link, &stanzas).await {
+        let told = contain(Protocol::Server, tell_peer(&federation, &link, &stanzas)).await;
+        if let Ok(Err(reason)) = told {
             tracing::warn!(domain = %link.remote, %reason, "cannot tell a denied server that our users and rooms are unavailable");
         }
         // The link may have been allowed again meanwhile.

@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::BoxFuture;
 use hearth_base::config;
+use hearth_base::panics::Panicked;
 use hearth_http::tls::Purpose;
 use hearth_service::Service;
 use hearth_service::federation::CheckedStep;
@@ -60,6 +61,12 @@ impl DialError {
 pub(crate) struct Connector {
     resolver: Resolver,
     pub(super) tls: Tls,
+}
+
+impl From<Panicked> for DialError {
+    fn from(panic: Panicked) -> Self {
+        Self::new(Step::Stream, panic.to_string())
+    }
 }
 
 impl Connector {

@@ -1,11 +1,12 @@
 //! This node's part in federation: its incoming connections, and the tasks of the links while it owns them.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hearth_base::jid::Domain;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_service::Service;
 use hearth_state::State;
@@ -27,7 +28,7 @@ const MAX_INCOMING: usize = 64;
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock()
 }
 
 pub(crate) struct Federation {

@@ -10,6 +10,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Domain};
+use hearth_base::panics::{Protocol, contain};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_http::tls::Purpose;
 use hearth_service::domains::check_link;
@@ -101,7 +102,9 @@ pub(crate) async fn serve_server(
     };
     drop(pre_auth);
     let end = match negotiated {
-        Ok(peer) => stream.run(&peer).await,
+        Ok(peer) => contain(Protocol::Server, stream.run(&peer))
+            .await
+            .unwrap_or_else(StreamEnd::after_panic),
         Err(end) => end,
     };
     if matches!(end, StreamEnd::ConnectionLost) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use hearth_base::panics::{Protocol, contain};
 use hearth_base::telemetry::LogRateLimit;
 use hearth_service::domains::check_link;
 use hearth_service::properties;
@@ -87,7 +88,14 @@ impl LinkTask<'_> {
             }) {
                 return;
             }
-            match self.connect_and_send().await {
+
+            let sent = match contain(Protocol::Server, self.connect_and_send()).await {
+                Ok(sent) => sent,
+                // The link outlives its connection, and sends the unconfirmed stanzas again.
+                Err(panic) => self.rewind(Closed::Broken(panic.into())).await,
+            };
+
+            match sent {
                 Ok(()) => self.report(LinkState::Idle).await,
                 Err(error) => self.handle_failure(error).await,
             }
@@ -148,7 +156,7 @@ impl LinkTask<'_> {
             let (peer, authentication) = Dial::new(&federation.service, connector, &link.id)
                 .authenticated()
                 .await?;
-            Ok((
+            Ok::<_, DialError>((
                 Stream::open(federation, &link.id, peer).await?,
                 authentication,
             ))

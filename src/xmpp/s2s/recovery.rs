@@ -3,12 +3,13 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::StreamExt;
 use futures_util::stream::iter;
 use hearth_base::jid::{BareJid, Domain, Jid};
+use hearth_base::sync::Mutex;
 use hearth_service::domains::check_link;
 use hearth_service::properties::FEDERATION_IS_OPEN;
 use hearth_state::State;
@@ -43,18 +44,12 @@ pub(super) struct Evictions {
 
 impl Evictions {
     pub(super) fn add(&self, occupants: impl IntoIterator<Item = (Address, u64)>) {
-        self.due
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .extend(occupants);
+        self.due.lock().extend(occupants);
         self.added.notify_one();
     }
 
     fn next(&self) -> Option<(Address, u64)> {
-        self.due
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .pop_first()
+        self.due.lock().pop_first()
     }
 }
 

@@ -4,11 +4,13 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::jid::Jid;
 use hearth_base::memory::{Charge, Part};
+use hearth_base::panics::failpoint;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::sessions::{Activity, Session};
 use hearth_xml::StreamError;
 use tokio::sync::Notify;
@@ -230,6 +232,8 @@ impl Clients {
     }
 
     fn register(self: &Arc<Self>, registry: &mut Registry, client: Client) -> RegisteredClient {
+        failpoint("client-registry");
+
         client.account();
         let client = Arc::new(client);
         registry.count += 1;
@@ -292,9 +296,8 @@ impl Clients {
         }
     }
 
-    /// Ignores poisoning, because the table is consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Registry> {
-        self.registry.lock().unwrap_or_else(PoisonError::into_inner)
+        self.registry.lock()
     }
 }
 

@@ -4,9 +4,9 @@
 //! stanzas. So that other clients are not starved, these writes take turns and share half of the
 //! XMPP threads' time.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 /// How far the schedule may run ahead before a client has to wait.
@@ -51,9 +51,8 @@ impl ListScheduler {
         schedule.length = (schedule.length * 7 + took) / 8;
     }
 
-    /// Ignores poisoning, because the schedule is consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Schedule> {
-        self.schedule.lock().unwrap_or_else(PoisonError::into_inner)
+        self.schedule.lock()
     }
 }
 

@@ -71,6 +71,9 @@ metrics! {
     /// check queue full), `entry_budget` (request exceeded the budget of a log entry), `memory`
     /// (work waited or was refused for lack of memory).
     BOUND_HITS_TOTAL: Counter = "hearth_bound_hits_total" [bound];
+    /// Internal errors (panics) that ended a connection. `protocol` is `http`, `c2s` (XMPP clients),
+    /// `component` or `s2s` (other servers).
+    CONNECTION_PANICS_TOTAL: Counter = "hearth_connection_panics_total" [protocol];
     /// Current Raft term.
     RAFT_TERM: Gauge = "hearth_raft_term";
     /// 1 on the leader, else 0.

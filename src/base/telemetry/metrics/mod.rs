@@ -134,6 +134,10 @@ pub fn write(page: &mut Page) {
     for bound in Bound::ALL {
         page.count(catalog::BOUND_HITS_TOTAL, [bound.name()], bound.hits());
     }
+    for protocol in crate::panics::Protocol::ALL {
+        let panics = protocol.panics();
+        page.count(catalog::CONNECTION_PANICS_TOTAL, [protocol.name()], panics);
+    }
     page.count(catalog::RAFT_LEADER_CHANGES_TOTAL, [], LEADER_CHANGES.get());
     for (sync, result) in DirectorySyncResult::ALL {
         let count = DIRECTORY_SYNCS[sync as usize].get();

@@ -122,12 +122,15 @@ pub fn now() -> Nanos {
     elapsed.as_secs() * 1_000_000_000 + u64::from(elapsed.subsec_nanos())
 }
 
-/// Like Tokio's `spawn_blocking`, but the log lines of `work` have the ids of the current request.
+/// Like Tokio's `spawn_blocking`, but the log lines of `work` have the ids of the current request, and a
+/// panic of `work` fails only that request.
 pub fn spawn_blocking<F, T>(work: F) -> JoinHandle<T>
 where
     F: FnOnce() -> T + Send + 'static,
     T: Send + 'static,
 {
     let mut trace = with_current(|trace| Trace::of(trace.context().clone()));
+    let work = crate::panics::inherit(work);
+
     tokio::task::spawn_blocking(move || enter(&mut trace, work))
 }

@@ -1,10 +1,10 @@
 //! Tests that the leader changes the membership only when its view is authoritative, and one change
 //! at a time.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use hearth_base::sync::Mutex;
 use hearth_raft::PeerAddresses;
 use hearth_transport::cluster::HeartbeatRequest;
 use tokio::sync::Semaphore;
@@ -55,11 +55,11 @@ impl MockGroup {
     }
 
     fn record(&self, what: impl Into<String>) {
-        self.0.operations.lock().unwrap().push(what.into());
+        self.0.operations.lock().push(what.into());
     }
 
     fn operations(&self) -> Vec<String> {
-        self.0.operations.lock().unwrap().clone()
+        self.0.operations.lock().clone()
     }
 }
 
@@ -79,7 +79,7 @@ impl RaftClient for MockGroup {
     }
 
     async fn backoff(&self) {
-        let on_backoff = self.0.on_backoff.lock().unwrap().take();
+        let on_backoff = self.0.on_backoff.lock().take();
         if let Some(on_backoff) = on_backoff {
             on_backoff();
         }
@@ -146,12 +146,12 @@ impl RaftMember for MockGroup {
             leader: Some(ME),
             term: 1,
             last_log: 0,
-            change: *self.0.step.lock().unwrap(),
+            change: *self.0.step.lock(),
         }
     }
 
     fn members(&self) -> Vec<GroupMember> {
-        self.0.listed.lock().unwrap().clone()
+        self.0.listed.lock().clone()
     }
 
     fn peer_addresses(&self) -> &PeerAddresses {
@@ -170,7 +170,7 @@ impl RaftMember for MockGroup {
 
     async fn add_learner(&self, id: NodeId, address: &MemberAddress) -> Result<(), String> {
         self.record(format!("learner {id}"));
-        self.0.listed.lock().unwrap().push(GroupMember {
+        self.0.listed.lock().push(GroupMember {
             id,
             address: Some(address.clone()),
             voter: false,
@@ -180,7 +180,7 @@ impl RaftMember for MockGroup {
 
     async fn change(&self, _: ChangeMembers<NodeId, BasicNode>, _: bool) -> Result<(), String> {
         self.record("change");
-        *self.0.step.lock().unwrap() = MembershipChange::None;
+        *self.0.step.lock() = MembershipChange::None;
         Ok(())
     }
 
@@ -270,7 +270,7 @@ async fn joins_fail_while_leadership_is_unconfirmed_or_a_change_is_in_progress()
             .0
             .leadership_confirmed
             .store(leadership_confirmed, Ordering::Relaxed);
-        *group.0.step.lock().unwrap() = step;
+        *group.0.step.lock() = step;
         for applicant in [newcomer(), outsider.clone()] {
             let result = leader.add_node(&applicant).await;
             assert!(
@@ -294,14 +294,14 @@ async fn an_unknown_node_is_reported_only_when_the_membership_is_certain() {
             .0
             .leadership_confirmed
             .store(leadership_confirmed, Ordering::Relaxed);
-        *group.0.step.lock().unwrap() = step;
+        *group.0.step.lock() = step;
         let result = leader.remove_node(7).await;
         assert!(
             matches!(result, Err(AdminError::Temporary(_))),
             "{result:?}"
         );
     }
-    *group.0.step.lock().unwrap() = MembershipChange::None;
+    *group.0.step.lock() = MembershipChange::None;
     assert!(matches!(
         leader.remove_node(7).await,
         Err(AdminError::Refused(_))
@@ -314,7 +314,7 @@ fn voters(group: &MockGroup, numbers: &[u64]) {
         address: Some(address(u128::from(*id))),
         voter: true,
     };
-    *group.0.listed.lock().unwrap() = numbers.iter().map(voter).collect();
+    *group.0.listed.lock() = numbers.iter().map(voter).collect();
 }
 
 /// The change would need the unreachable voters, and nothing could be committed until they are
@@ -330,7 +330,7 @@ async fn a_voter_is_not_removed_if_too_few_others_answer() {
     );
     assert_eq!(group.operations(), [""; 0]);
     let (heartbeat, heartbeats) = (leader.heartbeats.of(ME).unwrap(), leader.heartbeats.clone());
-    *group.0.on_backoff.lock().unwrap() = Some(Box::new(move || heartbeats.record(2, heartbeat)));
+    *group.0.on_backoff.lock() = Some(Box::new(move || heartbeats.record(2, heartbeat)));
     assert_eq!(
         (leader.remove_node(3).await, group.operations()),
         (Ok(()), vec!["change".to_owned()])
@@ -425,11 +425,11 @@ async fn a_format_that_all_members_read_is_raised() {
 async fn only_an_unfinished_change_is_completed() {
     let (group, leader) = leader();
     for step in [MembershipChange::None, MembershipChange::InProgress] {
-        *group.0.step.lock().unwrap() = step;
+        *group.0.step.lock() = step;
         assert_eq!(leader.finish_joint_change().await, Ok(()));
         assert_eq!(group.operations(), [""; 0], "{step:?}");
     }
-    *group.0.step.lock().unwrap() = MembershipChange::Joint;
+    *group.0.step.lock() = MembershipChange::Joint;
     assert_eq!(leader.finish_joint_change().await, Ok(()));
     assert_eq!(leader.finish_joint_change().await, Ok(()));
     assert_eq!(group.operations(), ["change"]);

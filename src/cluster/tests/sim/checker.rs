@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::Display;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::{Command, LogEntry, Outcome, Reply, RequestId, State, properties};
 use openraft::EntryPayload;
@@ -71,7 +72,7 @@ impl Checker {
     }
 
     fn history(&self) -> MutexGuard<'_, History> {
-        self.0.lock().unwrap()
+        self.0.lock()
     }
 
     pub(crate) fn applied(&self, host: usize, entry: &Entry, outcome: &Outcome, state: &State) {

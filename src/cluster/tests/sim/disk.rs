@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use openraft::AsyncRuntime;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use tokio::sync::{Notify, oneshot};
@@ -104,7 +105,7 @@ impl Disk {
     }
 
     fn state(&self) -> MutexGuard<'_, DiskState> {
-        self.state.lock().unwrap()
+        self.state.lock()
     }
 
     pub(crate) fn set_slow(&self, slow: bool) {

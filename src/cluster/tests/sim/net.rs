@@ -4,9 +4,10 @@
 
 use std::collections::HashMap;
 use std::future::{self, Future};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_raft::NodeId;
 use openraft::AsyncRuntime;
 use tokio::sync::oneshot;
@@ -57,7 +58,7 @@ impl Net {
     }
 
     fn links(&self) -> MutexGuard<'_, LinkTable> {
-        self.links.lock().unwrap()
+        self.links.lock()
     }
 
     /// Routes calls for the server's host to this server.

@@ -3,11 +3,12 @@
 
 use std::future::Future;
 use std::io;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_actors::Views;
+use hearth_base::sync::Mutex;
 use hearth_raft::{
     ApplyProgress, ElectionHints, MemberAddress, NodeId, Payload, PeerAddresses, member_addresses,
 };
@@ -164,7 +165,7 @@ impl Process {
 
     /// Whether its majority lease is valid.
     pub(crate) fn serves(&self) -> bool {
-        now() < *self.lease_end.lock().unwrap()
+        now() < *self.lease_end.lock()
     }
 
     /// Keeps the peer addresses in sync with the Raft membership.
@@ -345,7 +346,7 @@ impl RaftMember for Process {
     }
 
     fn set_lease(&self, end: Option<Duration>) {
-        *self.lease_end.lock().unwrap() = end.unwrap_or_default();
+        *self.lease_end.lock() = end.unwrap_or_default();
         let valid = self.serves();
         if self.lease.set(valid) {
             self.checker.lease_changed(self.host, valid);

@@ -1,9 +1,10 @@
 //! A seeded random number generator, so that a simulation can be repeated.
 
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::sync::Mutex;
 use uuid::Uuid;
 
 /// SplitMix64. Clones share the state.
@@ -16,7 +17,7 @@ impl Rng {
     }
 
     pub(crate) fn draw(&self) -> u64 {
-        let mut state = self.0.lock().unwrap();
+        let mut state = self.0.lock();
         *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

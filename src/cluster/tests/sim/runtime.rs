@@ -7,11 +7,12 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use hearth_base::sync::Mutex;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::Instant;
 use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioWatch};
@@ -60,12 +61,12 @@ impl Executor {
     }
 
     fn next_round(&mut self) -> BTreeSet<u64> {
-        while self.ready.lock().unwrap().is_empty() {
+        while self.ready.lock().is_empty() {
             let ((deadline, _), waker) = self.timers.pop_first().expect("some task can continue");
             self.now = self.now.max(deadline);
             waker.wake();
         }
-        std::mem::take(&mut self.ready.lock().unwrap())
+        std::mem::take(&mut self.ready.lock())
     }
 }
 
@@ -73,7 +74,7 @@ struct TaskWaker(u64, ReadyTasks);
 
 impl Wake for TaskWaker {
     fn wake(self: Arc<Self>) {
-        self.1.lock().unwrap().insert(self.0);
+        self.1.lock().insert(self.0);
     }
 }
 

@@ -4,8 +4,9 @@
 //! run, and `HEARTH_TEST_SEED=n` the first seed. The shorter runs always start at 0.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use hearth_base::sync::Mutex;
 
 use super::run::simulate;
 
@@ -109,20 +110,21 @@ fn simulate_seeds(first: u64, seeds: u64) {
     let work = || {
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            if seed - first >= seeds || bad.lock().unwrap().len() >= 5 {
+            if seed - first >= seeds || bad.lock().len() >= 5 {
                 return;
             }
             let verdict = simulate(seed, false);
-            verdict.counts.iter().for_each(|(what, times)| {
-                *counts.lock().unwrap().entry(*what).or_default() += times
-            });
+            verdict
+                .counts
+                .iter()
+                .for_each(|(what, times)| *counts.lock().entry(*what).or_default() += times);
             if !verdict.violations.is_empty() {
-                bad.lock().unwrap().push((seed, verdict.violations));
+                bad.lock().push((seed, verdict.violations));
             }
         }
     };
     std::thread::scope(|scope| (0..2).for_each(|_| drop(scope.spawn(work))));
-    let (counts, bad) = (counts.into_inner().unwrap(), bad.into_inner().unwrap());
+    let (counts, bad) = (counts.into_inner(), bad.into_inner());
     println!("{seeds} seeds: {counts:?}");
     bad.iter()
         .for_each(|(seed, violations)| show(*seed, violations));

@@ -1,9 +1,10 @@
 //! The hosts of a simulation: each has a disk and at most one process.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::formats;
+use hearth_base::sync::Mutex;
 use hearth_raft::{BOOTSTRAP_NODE_ID, MemberAddress, NodeId};
 use hearth_transport::cluster::{JoinRequest, join_response};
 use openraft::AsyncRuntime;
@@ -64,16 +65,16 @@ impl World {
     }
 
     pub(crate) fn hosts(&self) -> Vec<Host> {
-        self.hosts.lock().unwrap().clone()
+        self.hosts.lock().clone()
     }
 
     fn with<T>(&self, host: usize, act: impl FnOnce(&mut Host) -> T) -> T {
-        act(&mut self.hosts.lock().unwrap()[host])
+        act(&mut self.hosts.lock()[host])
     }
 
     /// Adds a host whose release reads formats up to `newest`. It has not joined yet.
     pub(crate) fn add(&self, newest: u8, zone: Option<String>) -> usize {
-        let mut hosts = self.hosts.lock().unwrap();
+        let mut hosts = self.hosts.lock();
         let number = hosts.len();
         let (disk, uuid) = (Disk::new(self.rng.fork()), self.rng.uuid());
         hosts.push(Host {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
+use hearth_base::telemetry::trace;
 use hearth_migrate::{Options, SecurityFile};
 use hearth_service::Caller;
 use maud::{Markup, html};
@@ -226,7 +227,7 @@ pub(crate) async fn handle_upload(
         options,
     });
     let reading = Arc::clone(&upload);
-    let report = tokio::task::spawn_blocking(move || reading.dump().map(|dump| dump.report));
+    let report = trace::spawn_blocking(move || reading.dump().map(|dump| dump.report));
     let report = report
         .await
         .map_err(|error| PageError::invalid(error.to_string()))?;

@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use encoding_rs::Encoding;
 use hearth_base::ids::random_uuid;
+use hearth_base::telemetry::trace;
 use hearth_migrate::csv_users::{CsvUserList, GeneratedPasswords, encoding_for_label};
 use hearth_service::Caller;
 use hearth_service::csv_import::{AbsentUserPolicy, CsvImportOptions};
@@ -226,8 +227,7 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         .transpose()
         .map_err(PageError::invalid)?;
     let max_bytes = call.service().config().limits.bulk_body_bytes;
-    let user_list =
-        tokio::task::spawn_blocking(move || parse_file(file, max_bytes, encoding)).await;
+    let user_list = trace::spawn_blocking(move || parse_file(file, max_bytes, encoding)).await;
     let user_list = user_list.map_err(|error| PageError::invalid(error.to_string()))??;
     let description = user_list.description();
     let mut users = user_list.users;

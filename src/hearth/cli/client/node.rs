@@ -3,9 +3,10 @@
 //! A timeout on a request cannot tell a frozen node from a slow request, and leaves the outcome of a write unknown. A
 //! liveness probe is always quick, and can be abandoned.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hearth_base::sync::Mutex;
 use ureq::Agent;
 
 use super::Address;
@@ -35,7 +36,7 @@ impl Node {
 
     /// False if a probe times out. An error status or a refused connection costs no time, and is left to the request.
     pub(super) fn is_responsive(&self) -> bool {
-        let mut probed = self.probed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut probed = self.probed.lock();
         if let Some((is_responsive, expiry)) = *probed
             && Instant::now() < expiry
         {

@@ -1,27 +1,58 @@
-//! The panic hook: prints a panic as one line and terminates the process.
+//! The panic hook, which decides whether a panic ends one connection or the process.
 //!
 //! A panic is a bug or a broken invariant. Most panics of sled mean that its files are damaged.
 
 use std::panic::PanicHookInfo;
 
+use hearth_base::panics;
 use hearth_base::telemetry::journal;
 
 /// Identifies sled's source files in a panic's location.
 const SLED_PATH: &str = "sled-0.34";
 
-/// A panic in sled is an error of the recovery that is running, or else exits like any other failure. Every other panic aborts the process, whatever the
-/// build's panic strategy, so that nothing runs after a broken invariant.
+/// The source files of Raft, the store and the apply path. These mostly run in tasks of their own, but a
+/// request can call them too.
+const CORE_PATHS: [&str; 6] = [
+    "src/actors/",
+    "src/raft/",
+    "src/store/",
+    "/openraft-",
+    "/fjall-",
+    "/lsm-tree-",
+];
+
+/// If this is set, no panic is contained. That gives a core dump, and makes a test notice every panic.
+const ABORT_VARIABLE: &str = "HEARTH_ABORT_ON_PANIC";
+
+/// A panic in sled is an error of the recovery that is running, or else exits like any other failure. One
+/// that happens while a connection is served unwinds. Every other panic aborts the process.
 pub(crate) fn install_hook() {
-    std::panic::set_hook(Box::new(|info| {
+    let always_aborts = std::env::var_os(ABORT_VARIABLE).is_some_and(|value| value == "1");
+
+    std::panic::set_hook(Box::new(move |info| {
         if is_from_sled(info) {
-            hearth_raft::report_sled_panic(format!("sled{}: {}", location(info), message(info)));
+            exit_after_sled_panic(info);
         }
-        journal::print_failure(&line(info));
-        if is_from_sled(info) {
-            std::process::exit(1);
+
+        if always_aborts || is_from_core(info) || !panics::try_contain(info) {
+            panics::abort(&format!("{}{}", message(info), location(info)));
         }
-        std::process::abort();
     }));
+}
+
+fn exit_after_sled_panic(info: &PanicHookInfo<'_>) -> ! {
+    let cause = format!("sled{}: {}", location(info), message(info));
+    hearth_raft::report_sled_panic(cause.clone());
+
+    journal::print_failure(&format!(
+        "the store in the data directory is damaged ({cause}): {REMEDY}"
+    ));
+    std::process::exit(1)
+}
+
+fn is_from_core(info: &PanicHookInfo<'_>) -> bool {
+    info.location()
+        .is_some_and(|at| CORE_PATHS.iter().any(|path| at.file().contains(path)))
 }
 
 fn is_from_sled(info: &PanicHookInfo<'_>) -> bool {
@@ -43,18 +74,6 @@ fn location(info: &PanicHookInfo<'_>) -> String {
     info.location().map_or_else(String::new, |at| {
         format!(" at {}:{}", file_name(at.file()), at.line())
     })
-}
-
-fn line(info: &PanicHookInfo<'_>) -> String {
-    let (message, at) = (message(info), location(info));
-    if is_from_sled(info) {
-        return format!(
-            "the store in the data directory is damaged (sled{at}: {message}): {REMEDY}"
-        );
-    }
-    format!(
-        "aborting after an internal error ({message}{at}); the data directory is unchanged since the last write"
-    )
 }
 
 const REMEDY: &str =

@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::{Jid, Localpart};
 use hearth_base::memory::{CacheSize, Charge, Part};
+use hearth_base::sync::Guard;
 use hearth_state::Refusal;
 use hearth_state::messages::room_index_key;
 use quick_cache::sync::{Cache, DefaultLifecycle};
@@ -117,7 +118,7 @@ impl Inboxes {
         summariser: &Summariser,
     ) -> Result<(), ServiceError> {
         if !inbox.is_ahead_of(summariser) {
-            inbox.update(summariser)?;
+            Guard::new(&mut **inbox).update(summariser)?;
         }
         let shared = Arc::clone(OwnedMutexGuard::mutex(inbox));
         self.cache

@@ -1,5 +1,5 @@
-//! The health checks for faults that no single status shows: repeated crashes, elections and server
-//! errors, and the lack of a backup or of a spare voter. Every node runs them.
+//! The health checks for faults that no single status shows: repeated crashes, panics, elections and
+//! server errors, and the lack of a backup or of a spare voter. Every node runs them.
 
 mod rules;
 #[cfg(test)]
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
+use hearth_base::panics;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::requests;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
@@ -82,6 +83,11 @@ impl Task for ReliabilityChecks {
         self.check_rates();
         let (findings, lifecycle) = (self.backend.findings(), self.backend.cluster.lifecycle());
         findings.set_warning(Check::Crashes, rules::crashes(&lifecycle, Timestamp::now()));
+        findings.set_warning(
+            Check::Panics,
+            rules::panics(panics::last(), Timestamp::now()),
+        );
+
         let mut results = self.replicated(&self.backend.local(), &lifecycle);
         // This node may be behind, so a new finding needs the current state.
         if results

@@ -4,12 +4,14 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::{DAY, Timestamp};
+use hearth_base::panics::LastPanic;
 use hearth_cluster::Lifecycle;
 
 use crate::backup::MAX_BACKUP_AGE;
 
 const CRASH_WINDOW: Duration = Duration::from_secs(3600);
 const MIN_CRASHES: usize = 3;
+const PANIC_WINDOW: Duration = Duration::from_secs(3600);
 /// How long a new installation may run without any backup.
 const FIRST_BACKUP_GRACE: Duration = DAY.saturating_mul(7);
 /// How long the seeds of a new cluster, which all run at its bootstrap, may take to become voters.
@@ -36,6 +38,17 @@ pub(super) fn crashes(lifecycle: &Lifecycle, now: Timestamp) -> Option<String> {
         .filter(|at| window.contains(at))
         .count();
     (count >= MIN_CRASHES).then(|| format!("crashed {count} times in the last hour"))
+}
+
+pub(super) fn panics(last: Option<LastPanic>, now: Timestamp) -> Option<String> {
+    let last = last.filter(|last| now < last.at.later(PANIC_WINDOW))?;
+
+    Some(format!(
+        "an internal error ended a connection ({}) at {}: {}",
+        last.protocol.name(),
+        last.at.to_stamp(),
+        last.description
+    ))
 }
 
 pub(super) fn backup(

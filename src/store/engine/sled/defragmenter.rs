@@ -15,9 +15,10 @@ use std::collections::BTreeSet;
 use std::io;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use sled::{Db, IVec};
 use tokio::sync::oneshot;
 
@@ -71,7 +72,7 @@ impl DefragmentationRequests {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Request>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -358,7 +359,7 @@ impl CopyTask {
     }
 
     fn changed(&self) -> MutexGuard<'_, Option<BTreeSet<Vec<u8>>>> {
-        self.changed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.changed.lock()
     }
 }
 

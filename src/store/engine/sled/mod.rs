@@ -42,10 +42,11 @@ use std::fs::{DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use hearth_base::sync::RwLock;
 
 use self::commit_record::CommitRecord;
 use self::defragmenter::Defragmenter;
@@ -343,8 +344,7 @@ impl LogEngine for SledEngine {
         let changes = writes.into_changes()?;
         let (added, removed) = changes.sizes(&db)?;
         self.defragmenter.count(added, removed);
-        let layout = layout.as_deref().map(RwLock::write);
-        let _exclusive = layout.map(|guard| guard.unwrap_or_else(PoisonError::into_inner));
+        let _exclusive = layout.as_deref().map(RwLock::write);
         self.commit.batch += 1;
         self.store(changes)
     }

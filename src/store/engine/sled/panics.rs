@@ -1,12 +1,13 @@
 //! Turns a panic of sled during its recovery into an error. That is how sled reports most damage.
 //!
-//! Release builds abort after a panic instead of unwinding. The recovery therefore runs on its own thread, and the panic
-//! hook stops the panicking thread for good.
+//! sled can also panic on threads of its own, where nothing would catch it. The recovery therefore runs on its own thread,
+//! and the panic hook stops the panicking thread for good.
 
 use std::io;
 use std::sync::mpsc::channel;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
+
+use hearth_base::sync::{Mutex, MutexGuard};
 
 use crate::engine::damaged;
 
@@ -16,7 +17,7 @@ type Listener = Box<dyn FnOnce(String) + Send>;
 static LISTENER: Mutex<Option<Listener>> = Mutex::new(None);
 
 fn listener() -> MutexGuard<'static, Option<Listener>> {
-    LISTENER.lock().unwrap_or_else(PoisonError::into_inner)
+    LISTENER.lock()
 }
 
 /// For the panic hook. During a recovery this reports the panic and never returns.

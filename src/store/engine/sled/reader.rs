@@ -2,9 +2,10 @@
 
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use hearth_base::sync::RwLock;
 use sled::{Db, IVec};
 
 use super::commit_record::CommitRecord;
@@ -34,7 +35,7 @@ impl SledReader {
 
 impl TableReader for SledReader {
     fn get(&self, space: Keyspace, key: u64) -> io::Result<Option<Bytes>> {
-        let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
+        let _shared = self.layout.read();
         let db = self.db()?;
         if space == Keyspace::Meta {
             return Ok(CommitRecord::read(&db)?.meta.remove(&key));
@@ -54,7 +55,7 @@ impl TableReader for SledReader {
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<(u64, Bytes)>> {
-        let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
+        let _shared = self.layout.read();
         let db = self.db()?;
         if keys.is_empty() {
             return Ok(Vec::new());
@@ -77,7 +78,7 @@ impl TableReader for SledReader {
         if keys.is_empty() || space == Keyspace::Meta {
             return self.range(space, keys, Order::Ascending, limit);
         }
-        let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
+        let _shared = self.layout.read();
         let found = Scan::new(&*self.db()?, space, keys, Order::Ascending).run(limit, max_bytes)?;
         Ok(up_to_bytes(found, max_bytes))
     }

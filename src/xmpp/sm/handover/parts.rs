@@ -1,9 +1,10 @@
 //! Session state in transit between nodes. It may include a long roster, so it is sent in chunks.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hearth_base::sync::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, oneshot};
 
@@ -127,11 +128,8 @@ impl Handovers {
         }
     }
 
-    /// Ignores poisoning, because the maps are consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Transfers> {
-        self.transfers
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.transfers.lock()
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::jid::Jid;
+use hearth_base::panics::{Protocol, contain};
 use hearth_service::rosters::visibility::watched;
 use hearth_state::sessions::{self, SessionRef};
 use tokio::time::sleep;
@@ -40,7 +41,8 @@ pub(crate) async fn take_over(
 ) -> Option<Arc<Client>> {
     // Spawned, because the caller may be cancelled in the meantime.
     let taking = move_session_here(Arc::clone(server), Arc::clone(session));
-    server.node.runtime.spawn(taking).await.ok().flatten()
+    let task = server.node.runtime.spawn(contain(Protocol::Client, taking));
+    task.await.ok()?.ok()?
 }
 
 /// Takes over a session from a node that is shutting down.
@@ -56,7 +58,8 @@ pub(super) fn accept_offer(server: &Arc<Server>, from: Uuid, named: SessionRef) 
             .filter(is_match)
             .filter(|_| !server.node.is_stopping())
         {
-            move_session_here(Arc::clone(&server), Arc::clone(session)).await;
+            let taking = move_session_here(Arc::clone(&server), Arc::clone(session));
+            let _ = contain(Protocol::Client, taking).await; // a panic has been recorded
         }
     });
 }
@@ -180,5 +183,5 @@ fn spawn_detached(
     // The client's address is set when it resumes.
     let unspecified = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     let session = Session::new(Arc::clone(server), user, unspecified, bound);
-    server.node.runtime.spawn(session.run(None, progress));
+    session.spawn(None, progress);
 }

@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasher;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use hearth_base::sync::Mutex;
 use hearth_xml::StanzaText;
 
 /// The table starts again when it is full.
@@ -15,7 +16,7 @@ pub(crate) struct SharedTexts(Mutex<HashMap<u64, Weak<StanzaText>>>);
 
 impl SharedTexts {
     pub(super) fn share(&self, text: String) -> Arc<StanzaText> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         if all.len() >= MAX_TEXTS {
             all.clear();
         }

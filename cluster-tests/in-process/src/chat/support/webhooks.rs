@@ -5,7 +5,6 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::{fs, thread};
 
-use rustls::crypto::ring::default_provider;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
@@ -37,7 +36,7 @@ impl Receiver {
         let certificate = NamedTempFile::new().unwrap();
         fs::write(&certificate, identity.cert.pem()).unwrap();
         let key = identity.signing_key.serialize_der().try_into().unwrap();
-        let tls = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        let tls = ServerConfig::builder_with_provider(Arc::new(hearth_base::tls::provider()))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()
