@@ -42,7 +42,11 @@ pub fn trusting(certificate: &Path) -> Arc<ClientConfig> {
         let one = one.expect("a certificate in PEM");
         roots.add(one).expect("a certificate that can be trusted");
     }
-    let config = ClientConfig::builder();
+    #[allow(deprecated, reason = "the server uses this provider too")]
+    let provider = tokio_rustls::rustls::crypto::ring::default_provider();
+    let config = ClientConfig::builder_with_provider(Arc::new(provider))
+        .with_safe_default_protocol_versions()
+        .expect("the provider supports them");
     let config = config.with_root_certificates(roots).with_no_client_auth();
     Arc::new(config)
 }
