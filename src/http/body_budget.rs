@@ -100,11 +100,20 @@ fn meter(
 /// What an unfinished request holds beside its counted body. Its head stays in a buffer that may be
 /// twice as large.
 fn overhead(request: &HttpRequest) -> usize {
+    CONNECTION_BYTES + 2 * head_bytes(request)
+}
+
+/// The size of a request's head as clients usually write it.
+pub(crate) fn head_bytes(request: &HttpRequest) -> usize {
+    let request_line = request.method().as_str().len()
+        + request.path().len()
+        + request.query_string().len()
+        + " ? HTTP/1.1\r\n\r\n".len();
+
     let headers = request.headers().iter();
-    let headers: usize = headers
-        .map(|(name, value)| name.as_str().len() + value.len())
-        .sum();
-    CONNECTION_BYTES + 2 * (request.path().len() + request.query_string().len() + headers)
+    let lines = headers.map(|(name, value)| name.as_str().len() + value.len() + ": \r\n".len());
+
+    request_line + lines.sum::<usize>()
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@
 //! body, reading   request and response bodies; reading one within size and time limits
 //! body_budget     reads bodies from parties that have not logged in, within the memory budget
 //! stream          rewrites bytes between the socket and the HTTP parser
+//! read_ahead      bounds what the HTTP parser buffers
 //! target          percent-encodes what clients leave unescaped in the request target
 //! refusal         explains the error responses that actix-http sends on its own
 //! trust           the CA certificates for outgoing HTTPS requests
@@ -26,6 +27,7 @@ mod connections;
 mod encryption;
 mod forwarded;
 pub mod local;
+mod read_ahead;
 pub mod reading;
 mod refusal;
 mod server;

@@ -31,6 +31,7 @@ use super::body::{GuardedBody, share};
 use super::connections::{Connection, Connections};
 use super::encryption::{self, CertificateSource, Handshakes};
 use super::local::LocalUser;
+use super::read_ahead;
 use super::stream::Stream;
 
 /// The name of the listener in logs.
@@ -257,6 +258,7 @@ impl Http {
                 LocalUser::attach(&stream.io, data);
                 encryption::mark(&stream.io, data);
                 data.insert(stream.end_of_input.clone());
+                data.insert(Rc::clone(&stream.read_ahead.requests));
             })
             .graceful_shutdown_signal(move || {
                 let stopping = stopping.clone();
@@ -275,7 +277,11 @@ async fn serve(
 ) -> actix_web::Result<ServiceResponse> {
     let (request, mut payload) = request.into_parts();
     let payload = Payload::from_request(&request, &mut payload).await?;
-    let response = response(&request, payload, &services).await?;
+
+    read_ahead::start_request(&request);
+    let mut response = response(&request, payload, &services).await?;
+    read_ahead::finish_request(&request, &mut response);
+
     Ok(ServiceResponse::new(request, response))
 }
 

@@ -12,15 +12,17 @@ use hearth_base::panics::failpoint;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 
+use super::read_ahead::ReadAhead;
 use super::refusal;
 use super::target::TargetEscaper;
 
-/// A connection that percent-encodes request targets and adds explanations to the parser's error
-/// responses.
+/// A connection that percent-encodes request targets, limits how far the parser reads ahead, and adds
+/// explanations to its error responses.
 #[derive(Debug)]
 pub(crate) struct Stream<T> {
     pub io: T,
     targets: TargetEscaper,
+    pub read_ahead: ReadAhead,
     /// Escaped bytes that did not fit into the read buffer yet.
     pending: Bytes,
     peer: Option<SocketAddr>,
@@ -47,6 +49,7 @@ impl<T> Stream<T> {
         Self {
             io,
             targets: TargetEscaper::default(),
+            read_ahead: ReadAhead::new(peer),
             pending: Bytes::new(),
             peer,
             refusal: Bytes::new(),
@@ -63,14 +66,21 @@ impl<T: AsyncRead + Unpin> AsyncRead for Stream<T> {
     ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         if this.pending.is_empty() {
+            ready!(this.read_ahead.poll_ready(cx, this.targets.heads));
+
             let before = buffer.filled().len();
-            let result = ready!(Pin::new(&mut this.io).poll_read(cx, buffer));
+            let Poll::Ready(result) = Pin::new(&mut this.io).poll_read(cx, buffer) else {
+                this.read_ahead.end_burst();
+                return Poll::Pending;
+            };
             if buffer.filled().len() == before && buffer.remaining() > 0 {
                 this.end_of_input.0.notify_one();
             }
             result?;
             failpoint("http-read");
+
             let read = buffer.filled().get(before..).unwrap_or_default();
+            this.read_ahead.count(read.len());
             let Some(escaped) = this.targets.escape(read) else {
                 return Poll::Ready(Ok(()));
             };

@@ -37,6 +37,14 @@ enum BodyLength {
     Unknown,
 }
 
+/// The request heads that a connection has sent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Heads {
+    pub complete: u64,
+    /// The size of the largest after escaping, also if it is unfinished. Bytes whose place in a request is unknown count as one head.
+    pub largest: usize,
+}
+
 /// Tracks the request boundaries of one connection.
 #[derive(Debug)]
 pub(crate) struct TargetEscaper {
@@ -44,6 +52,9 @@ pub(crate) struct TargetEscaper {
     /// The start of a method or line that an earlier read left incomplete.
     line: Vec<u8>,
     length: BodyLength,
+    /// The size of the current head so far.
+    head_bytes: usize,
+    pub heads: Heads,
 }
 
 impl Default for TargetEscaper {
@@ -52,6 +63,8 @@ impl Default for TargetEscaper {
             state: ScanState::Method,
             line: Vec::new(),
             length: BodyLength::None,
+            head_bytes: 0,
+            heads: Heads::default(),
         }
     }
 }
@@ -68,6 +81,7 @@ impl TargetEscaper {
                     .position(|&byte| ends_target(byte) || needs_escape(byte))
                 && let Some((&byte, tail)) = rest.get(at..).and_then(<[u8]>::split_first)
             {
+                self.count_head(rest.len() - tail.len());
                 rest = tail;
                 if ends_target(byte) {
                     self.state = ScanState::Head;
@@ -76,10 +90,23 @@ impl TargetEscaper {
                 let before = kept.len() - tail.len() - 1;
                 escaped.extend_from_slice(kept.get(..before).unwrap_or_default());
                 let _ = write!(escaped, "%{byte:02X}"); // writing to a Vec cannot fail
+                self.count_head(2);
                 kept = tail;
                 continue;
             }
+
+            let before = self.state;
             let consumed = self.pass(rest);
+            if matches!(
+                before,
+                ScanState::Method | ScanState::Target | ScanState::Head | ScanState::PassThrough
+            ) {
+                self.count_head(consumed);
+            }
+            if before == ScanState::Head && self.state != ScanState::Head {
+                self.heads.complete += 1;
+                self.head_bytes = 0;
+            }
             rest = rest.get(consumed..).unwrap_or_default();
         }
         if kept.len() == bytes.len() {
@@ -87,6 +114,11 @@ impl TargetEscaper {
         }
         escaped.extend_from_slice(kept);
         Some(escaped)
+    }
+
+    fn count_head(&mut self, bytes: usize) {
+        self.head_bytes = self.head_bytes.saturating_add(bytes);
+        self.heads.largest = self.heads.largest.max(self.head_bytes);
     }
 
     /// Skips bytes that stay unchanged. Returns how many, at least one.
@@ -254,6 +286,20 @@ mod tests {
             let sent = format!("{odd}{between}{odd}");
             assert_eq!(escaped(&sent), format!("{right}{between}{right}"));
         }
+    }
+
+    #[test]
+    fn heads_are_counted_without_their_bodies() {
+        let head = "POST /ü HTTP/1.1\r\nContent-Length: 1000\r\n\r\n";
+        let request = format!("{head}{}", "a".repeat(1000));
+        let mut targets = TargetEscaper::default();
+
+        for chunk in format!("{request}{request}GET /").as_bytes().chunks(7) {
+            targets.escape(chunk);
+        }
+
+        assert_eq!(targets.heads.complete, 2);
+        assert_eq!(targets.heads.largest, escaped(head).len());
     }
 
     #[test]

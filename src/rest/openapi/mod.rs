@@ -20,8 +20,7 @@ pub(crate) mod yaml;
 use std::sync::OnceLock;
 
 use document::DocumentBuilder;
-pub(crate) use page::DOCS;
-pub(crate) use page::{File, file};
+pub(crate) use page::{DOCS, file};
 
 use super::request::Call;
 use super::routes::Base;

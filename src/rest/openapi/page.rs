@@ -1,5 +1,7 @@
 //! The API documentation page: Swagger UI, embedded in the binary so that it needs no other server.
 
+use std::sync::OnceLock;
+
 use bytes::Bytes;
 use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED as ARCHIVE;
@@ -20,44 +22,67 @@ pub(crate) struct File {
     pub gzipped: bool,
 }
 
-impl File {
-    /// The file, decompressed.
-    pub(crate) fn decompressed(self) -> Option<Self> {
-        if !self.gzipped {
-            return Some(self);
+/// A file of Swagger UI. All responses share each form of it, or every client that does not read would hold a copy.
+struct Asset {
+    name: &'static str,
+    content_type: &'static str,
+    gzipped: OnceLock<Option<Bytes>>,
+    plain: OnceLock<Option<Bytes>>,
+}
+
+static ASSETS: [Asset; 2] = [
+    Asset::new("swagger-ui.css", "text/css"),
+    Asset::new("swagger-ui-bundle.js", "text/javascript"),
+];
+
+impl Asset {
+    const fn new(name: &'static str, content_type: &'static str) -> Self {
+        Self {
+            name,
+            content_type,
+            gzipped: OnceLock::new(),
+            plain: OnceLock::new(),
         }
-        let packed = self.bytes.get(GZIP_HEADER.len()..)?;
-        let (packed, end) = packed.split_last_chunk::<8>()?;
-        let length = u32::from_le_bytes(*end.last_chunk()?);
-        let length = usize::try_from(length).ok()?;
-        let bytes = decompress_to_vec_with_limit(packed, length).ok()?;
-        Some(Self {
-            bytes: bytes.into(),
-            gzipped: false,
-            ..self
-        })
+    }
+
+    fn gzipped(&self) -> Option<Bytes> {
+        let extract = || gzip(ARCHIVE, &format!("/dist/{}", self.name));
+        self.gzipped.get_or_init(extract).clone()
+    }
+
+    fn plain(&self) -> Option<Bytes> {
+        self.plain.get_or_init(|| gunzip(&self.gzipped()?)).clone()
     }
 }
 
 /// The file of this name below [`DOCS`].
-pub(crate) fn file(name: &str) -> Option<File> {
-    let content_type = match name {
-        "" | "index.html" => {
-            return Some(File {
-                content_type: "text/html; charset=utf-8",
-                bytes: Bytes::from_static(INDEX.as_bytes()),
-                gzipped: false,
-            });
-        }
-        "swagger-ui.css" => "text/css",
-        "swagger-ui-bundle.js" => "text/javascript",
-        _ => return None,
+pub(crate) fn file(name: &str, accepts_gzip: bool) -> Option<File> {
+    if matches!(name, "" | "index.html") {
+        return Some(File {
+            content_type: "text/html; charset=utf-8",
+            bytes: Bytes::from_static(INDEX.as_bytes()),
+            gzipped: false,
+        });
+    }
+
+    let asset = ASSETS.iter().find(|asset| asset.name == name)?;
+    let bytes = match accepts_gzip {
+        true => asset.gzipped()?,
+        false => asset.plain()?,
     };
+
     Some(File {
-        content_type,
-        bytes: gzip(ARCHIVE, &format!("/dist/{name}"))?,
-        gzipped: true,
+        content_type: asset.content_type,
+        bytes,
+        gzipped: accepts_gzip,
     })
+}
+
+fn gunzip(gzipped: &[u8]) -> Option<Bytes> {
+    let (packed, trailer) = gzipped.get(GZIP_HEADER.len()..)?.split_last_chunk::<8>()?;
+    let length = usize::try_from(u32::from_le_bytes(*trailer.last_chunk()?)).ok()?;
+
+    Some(decompress_to_vec_with_limit(packed, length).ok()?.into())
 }
 
 /// Extracts a file from a ZIP archive as gzip without recompressing it: both formats hold the same

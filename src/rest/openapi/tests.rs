@@ -196,7 +196,7 @@ fn errors_are_described_with_their_body() {
 
 #[test]
 fn the_page_has_all_its_files_and_no_others() {
-    let index = file("").unwrap();
+    let index = file("", true).unwrap();
     let index = String::from_utf8(index.bytes.into()).unwrap();
     let files = index
         .split(['"', '\''])
@@ -204,13 +204,13 @@ fn the_page_has_all_its_files_and_no_others() {
     let files: Vec<&str> = files.collect();
     assert_eq!(files, ["swagger-ui.css", "swagger-ui-bundle.js"]);
     for name in files {
-        let file = file(name).unwrap();
-        assert!(file.gzipped && file.bytes.len() > 10_000, "{name}");
-        let plain = file.decompressed().unwrap();
+        let packed = file(name, true).unwrap();
+        assert!(packed.gzipped && packed.bytes.len() > 10_000, "{name}");
+        let plain = file(name, false).unwrap();
         assert!(plain.bytes.is_ascii() || std::str::from_utf8(&plain.bytes).is_ok());
     }
     for name in ["nothing", "swagger-ui.js", "../Cargo.toml"] {
-        assert!(file(name).is_none(), "{name}");
+        assert!(file(name, true).is_none(), "{name}");
     }
 }
 

@@ -12,7 +12,7 @@ use hearth_http::HttpService;
 use super::request_metrics;
 use super::respond::{RequestInfo, error_response};
 use crate::error::ErrorKind;
-use crate::openapi::{DOCS, File, file};
+use crate::openapi::{DOCS, file};
 
 /// Whether the page is served.
 pub(crate) struct Docs(pub bool);
@@ -43,12 +43,7 @@ fn page(request: &HttpRequest) -> HttpResponse {
             .insert_header((header::LOCATION, "docs/")) // relative, so that it keeps a path prefix
             .finish();
     };
-    let found = file(name);
-    let found = match accepts_gzip(request) {
-        true => found,
-        false => found.and_then(File::decompressed),
-    };
-    let Some(file) = found else {
+    let Some(file) = file(name, accepts_gzip(request)) else {
         let error = ErrorKind::NotFound.about(path);
         return error_response(&error, &RequestInfo::of(request));
     };
