@@ -1,13 +1,12 @@
 """A takeover never sends a webhook's receiver more than it got before, unless the administrator says so."""
 
-import os
-
 import pytest
 
 from harness.chat_api import account, call, create_key, failure, get, ready, send, succeeds
 from harness.cli import cli_output, run_cli
 from harness.console import Console, text
-from harness.node import OLD, Node
+from harness.formats import FORMAT_4, WRITERS_OF_FORMAT_4, upgrade_from_format_4
+from harness.node import Node
 from harness.servers.webhooks import Receiver, allowing
 from harness.waiting import eventually
 
@@ -25,8 +24,8 @@ def receiver(tmp_path):
 def start(receiver):
     nodes = []
 
-    def start(**more):
-        nodes.append(Node(allowing(receiver), **more).serving())
+    def start(config="", **more):
+        nodes.append(Node(allowing(receiver) + config, **more).serving())
         return ready(nodes)[-1]
 
     yield start
@@ -93,16 +92,16 @@ def test_a_webhook_keeps_the_scopes_of_its_deleted_key(start, receiver):
     succeeds(call(node, "PUT", f"/webhooks/{webhook}", json=wider))
 
 
-@pytest.mark.needs("release")
-def test_the_reach_of_a_key_that_the_last_release_deleted_must_be_stated(start, receiver):
-    node = start(binary=OLD)
+@pytest.mark.parametrize("binary", WRITERS_OF_FORMAT_4)
+def test_the_reach_of_a_key_that_was_deleted_in_format_4_must_be_stated(start, receiver, binary):
+    node = start(FORMAT_4, binary=binary)
     user = account(node)
     (first, by_cli), (second, by_console), (surviving, known) = (vendor(node, receiver, user) for _ in range(3))
     for key in (first, second):
         succeeds(call(node, "DELETE", f"/keys/{key}"))
-    assert "upgrade the cluster" in run_cli(node, "webhook", "take-over", by_cli, "--account", user).stderr
-    node.halt()
-    node.resume(os.environ["HEARTH_BIN"])
+    refusal = "upgrade the cluster" if binary else "store format 5"
+    assert refusal in run_cli(node, "webhook", "take-over", by_cli, "--account", user).stderr
+    upgrade_from_format_4(node)
     eventually(lambda: get(ready([node])[0], "/cluster")["format"] >= 5, "store format 5")
 
     assert get(node, f"/webhooks/{by_cli}")["reach"] is None

@@ -13,7 +13,7 @@ def metrics_page(node: Node) -> str:
 
 
 def memory_parts(page: str) -> dict[str, float]:
-    """The bytes of each part of a node's memory. Release 0.4 reports none."""
+    """The bytes of each part of a node's memory."""
     return {part: float(size) for part, size in re.findall(r'^hearth_memory_bytes\{part="([^"]+)"\} (\S+)$', page, re.MULTILINE)}
 
 

@@ -9,6 +9,7 @@ import pytest
 from harness import uploads
 from harness.cli import cli_output, run_cli
 from harness.cluster import leader_and_follower, start_cluster
+from harness.formats import FORMAT_4, WRITERS_OF_FORMAT_4, upgrade_from_format_4
 from harness.node import OLD, Node, jid
 from harness.rest import create_user
 from harness.waiting import eventually
@@ -104,6 +105,19 @@ def test_what_the_last_release_backed_up_and_deleted_returns_after_the_upgrade(c
     delete(node)
     node.halt()
     node.resume(os.environ["HEARTH_BIN"])
+
+    assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
+    assert_returned(node)
+
+
+@pytest.mark.parametrize("binary", WRITERS_OF_FORMAT_4)
+def test_what_was_backed_up_and_deleted_in_format_4_returns_after_the_upgrade(cleanup, tmp_path, binary):
+    node = Node(FORMAT_4, binary=binary).serving()
+    cleanup.callback(node.kill)
+    populate(node)
+    (tmp_path / "backup").write_bytes(node.api("GET", "/backup", own=True).content)
+    delete(node)
+    upgrade_from_format_4(node)
     eventually(lambda: node.api("POST", "/undelete", own=True, data=bytes(4)).ok, "the new store format")
 
     assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")

@@ -13,7 +13,7 @@ from harness.cluster import start_cluster
 from harness.faults.disk import Disk, Operation
 from harness.faults.files import flip
 from harness.health import expect, finding
-from harness.node import OLD, Node
+from harness.node import OLD_0_4, Node
 from harness.offline import rejoin_empty, start_all, stored_bytes, succeeds
 from harness.process import crash
 from harness.uploads import LISTENER
@@ -161,15 +161,16 @@ def test_a_loss_locks_nobody_out_and_no_command_hides_it():
     node.kill()
 
 
-@pytest.mark.upgrade
+@pytest.mark.slow
+@pytest.mark.needs("release-0.4")
 def test_a_gap_that_0_4_has_left_is_found(tmp_path):
-    node = Node(binary=OLD).serving()
+    node = Node(binary=OLD_0_4).serving()
     add_reader(node)
     bodies = fill(node, 300, 200)
     compact(node)
     node.halt()
     flip(segments(node)[0])
-    subprocess.run([OLD, "recover", "--yes", "--data-dir", node.data], check=True)
+    subprocess.run([OLD_0_4, "recover", "--yes", "--data-dir", node.data], check=True)
     node.resume()
     kept = eventually(lambda: archive(node), "the messages")
     assert 0 < len(kept) < len(bodies)

@@ -15,7 +15,7 @@ from harness.faults.clock import Clock
 from harness.health import overview
 from harness.imports import EXTERNAL_USERS, message
 from harness.metrics import is_leader, metric
-from harness.node import OLD, Node, jid
+from harness.node import OLD_0_4, Node, jid
 from harness.openfire import run, write_dump
 from harness.rest import create_user
 from harness.waiting import eventually
@@ -109,9 +109,10 @@ def test_a_restored_cluster_deletes_more_only_after_a_confirmation(cleanup, tmp_
     assert "archive_days" not in warnings(node)
 
 
-@pytest.mark.needs("release")
+@pytest.mark.slow
+@pytest.mark.needs("release-0.4")
 def test_nothing_is_purged_while_a_member_is_too_old_to_state_its_limits(cleanup, tmp_path):
-    node, *_ = cluster_with_history(cleanup, tmp_path, OLD)
+    node, *_ = cluster_with_history(cleanup, tmp_path, OLD_0_4)
     restart_as_leader(node, "")
     assert kept(node) == list(AGES)
     assert "runs a release before 0.5" in warnings(node)

@@ -8,17 +8,19 @@ import pytest
 from harness.alerts import fired, scrape
 from harness.cli import run_cli
 from harness.cluster import start_cluster
+from harness.formats import LAST_RELEASE, RELEASE_0_4
 from harness.health import overview
-from harness.node import OLD
+from harness.node import OLD_0_4
 from harness.waiting import eventually
 
 # The health metrics are refreshed this often, in seconds.
 REFRESH = 5
 
 
-@pytest.mark.needs("release", "promtool")
-def test_a_rolling_upgrade_raises_no_critical_alert(cleanup):
-    nodes, scrapes = start_cluster(binary=OLD), []
+@pytest.mark.needs("promtool")
+@pytest.mark.parametrize("binary", [LAST_RELEASE, RELEASE_0_4])
+def test_a_rolling_upgrade_raises_no_critical_alert(cleanup, binary):
+    nodes, scrapes = start_cluster(binary=binary), []
     for node in nodes:
         cleanup.callback(node.kill)
 
@@ -38,4 +40,11 @@ def test_a_rolling_upgrade_raises_no_critical_alert(cleanup):
         hold()
     alerts = fired(scrapes)
     assert [one for one in alerts if one["severity"] == "critical"] == []
-    assert "HearthNodeUnreachable" in {one["alertname"] for one in alerts}
+    # Release 0.4 reports a drained node that is away like any other.
+    assert ("HearthNodeUnreachable" in {one["alertname"] for one in alerts}) == (binary == OLD_0_4)
+
+    # The same scrapes do raise that alert for a node that stops without a drain.
+    assert run_cli(nodes[0], "cluster", "undrain").returncode == 0
+    nodes[0].halt()
+    hold()
+    assert "HearthNodeUnreachable" in {one["alertname"] for one in fired(scrapes)}

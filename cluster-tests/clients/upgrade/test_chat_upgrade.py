@@ -32,8 +32,8 @@ from harness.chat_api import (
 )
 from harness.cli import cli_environment
 from harness.cluster import start_cluster
-from harness.formats import FORMAT_3, RELEASE_0_3, WRITERS_OF_FORMAT_3, upgrade_from_format_3
-from harness.node import OLD, jid
+from harness.formats import FORMAT_3, LAST_RELEASE, RELEASE_0_3, RELEASE_0_4, WRITERS_OF_FORMAT_3, upgrade_from_format_3
+from harness.node import jid
 from harness.servers.webhooks import Receiver, allowing
 from harness.waiting import TIMEOUT, eventually
 from harness.xmpp import component
@@ -136,7 +136,7 @@ def test_new_writes_wait_for_format_4_and_the_messages_of_format_3_have_a_state(
         assert get(nodes[2], f"/users/{talk.bob.user}/conversations")["unread"] == 1
 
 
-@pytest.mark.parametrize("binary", [pytest.param(OLD, id="the last release", marks=pytest.mark.needs("release")), RELEASE_0_3])
+@pytest.mark.parametrize("binary", [LAST_RELEASE, RELEASE_0_4, RELEASE_0_3])
 def test_the_command_line_of_an_earlier_release_lists_conversations(node, binary):
     ann, bob = account(node), account(node)
     send(ready([node])[0], ann, "unread text", bob)

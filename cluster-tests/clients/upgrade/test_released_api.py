@@ -21,7 +21,7 @@ def promises(value, path=()):
         yield (*path, value)
 
 
-@pytest.mark.upgrade
+@pytest.mark.needs("release")
 def test_every_released_route_parameter_field_and_error_remains(node, cleanup):
     released = Node(binary=OLD).serving()
     cleanup.callback(released.kill)

@@ -5,6 +5,7 @@ use std::thread;
 
 use cluster_tests::Response;
 use cluster_tests::browser::form;
+use hearth_base::formats::NEWEST;
 use serde_json::{Value, json};
 
 use crate::harness::{Api, Checked, DOMAIN, TestNode, eventually};
@@ -189,7 +190,7 @@ fn the_delivery_status_is_not_part_of_a_webhooks_version() {
 
 #[test]
 fn the_console_saves_a_form_only_if_it_is_current() {
-    for format in [4, 5] {
+    for format in [4, NEWEST] {
         let node = start(format);
         let (room, user) = (node.create_room("admin"), node.account());
         node.api()
@@ -263,7 +264,7 @@ fn one_of_several_simultaneous_console_edits_is_saved() {
 
 #[test]
 fn a_users_version_covers_the_role_and_the_lockout_from_format_5() {
-    for format in [4, 5] {
+    for format in [4, NEWEST] {
         let node = start(format);
         let name = node.account();
         let (rights, lockout) = (format!("/users/{name}/rights"), format!("/lockouts/{name}"));

@@ -15,19 +15,12 @@ CHECKS = {"kill": "members", "freeze": "members", "partition": "members", "stall
 FORGETFUL = ("replacement", "power_cut", "io_error", "upgrade")
 
 
-def is_same(one: Event, other: Event) -> bool:
-    """The last release sends no id, and may not know the name of a node."""
-    if one.id and other.id:
-        return one.id == other.id
-    return one.check == other.check and (one.node == other.node or None in (one.node, other.node))
-
-
 def alarms(history: History) -> Iterator[tuple[Event, float]]:
     """Each alarm, and the time of its all-clear."""
     received = history.of("notification")
     for position, alarm in enumerate(received):
         if alarm.status == "firing":
-            yield alarm, next((one.at for one in received[position:] if one.status == "resolved" and is_same(one, alarm)), math.inf)
+            yield alarm, next((one.at for one in received[position:] if one.status == "resolved" and one.id == alarm.id), math.inf)
 
 
 def left_open(history: History, failing_checks: list[str]) -> list[Event]:

@@ -23,8 +23,6 @@ class Workload(Base):
         return [self.repeat(8, lambda: asyncio.wait([self.company.spawn(self.regroup())]))]
 
     async def regroup(self) -> None:
-        # Release 0.4 ends sessions when a shared group changes in bulk.
-        await self.company.is_upgraded.wait()
         async with self.company.regrouping.passing():
             group, consultant = self.rng.choice(list(self.consultants.items()))
             members, moved = set(self.company.groups[group]), [*self.rng.sample(self.names, len(self.names) // 2), consultant.name]

@@ -100,8 +100,6 @@ class Workload(Base):
         return [self.add_phones(), *alerts]
 
     async def add_phones(self) -> None:
-        # Release 0.4 needs too much memory for many sleeping phones, and loses some in a handover.
-        await self.company.is_upgraded.wait()
         for owner in self.company.phone_owners:
             self.phones.append(phone := Phone(self.company, owner.name, "phone", owner.group))
             phone.may_sleep.set()
