@@ -16,7 +16,7 @@ use hearth_state::{Context, Refusal, State};
 use super::ServiceError;
 use crate::Backend;
 pub use crate::backend::quota_limits::limit;
-use crate::backend::quota_limits::limits;
+use crate::backend::quota_limits::{is_exempt, limits};
 
 /// The maximum number of accounts in a list of the largest consumers.
 pub const TOP_MAX: usize = 1000;
@@ -45,7 +45,7 @@ fn rank(state: &State, domain: &Domain, quota: Quota, top: usize) -> Vec<Usage> 
     let usage = |(Reverse(used), name): (Reverse<u64>, &Localpart)| Usage {
         account: name.clone(),
         used,
-        is_exempt: state.properties.is_admin(name, domain),
+        is_exempt: is_exempt(state, domain, name),
     };
     largest.into_sorted_vec().into_iter().map(usage).collect()
 }
@@ -67,7 +67,7 @@ impl QuotaManager {
         Usage {
             account: account.clone(),
             used: state.quota_usage(self.backend.domain(), &jid, quota, Timestamp::now()),
-            is_exempt: state.properties.is_admin(account, self.backend.domain()),
+            is_exempt: is_exempt(state, self.backend.domain(), account),
         }
     }
 

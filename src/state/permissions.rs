@@ -1,4 +1,8 @@
-//! The permissions of a delegated administrator or an API key.
+//! The permissions of a delegated administrator, a limited administrator or an API key.
+//!
+//! A limited administrator is one whose role expires, or holds only from some addresses. The role is
+//! stored and checked like that of a delegated administrator, and is not in `admin.authorizedJIDs`. So
+//! code that reads only that list denies access, instead of overlooking the limits.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -6,9 +10,11 @@ use std::net::IpAddr;
 use hearth_base::addresses::AddressList;
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{Domain, Localpart};
 use hearth_base::scopes::{Area, Scope};
 use serde::{Deserialize, Serialize};
+
+use crate::State;
 
 /// An API key's rate limit: requests per time window, across all nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,18 +35,33 @@ pub struct Permissions {
     /// An API key can be limited to the messages of one account. It keeps that limit, and ends with the account.
     #[serde(with = "Since::<4>")]
     pub account: Option<Localpart>,
+    /// Set for a limited administrator, whom no scopes restrict. An API key never has it.
+    #[serde(with = "Since::<6>")]
+    pub administrator: bool,
 }
 
 impl Permissions {
     pub fn allows(&self, scope: Scope) -> bool {
         let is_about_messages = matches!(scope.area, Area::Chat | Area::Archive);
         (self.account.is_none() || is_about_messages)
-            && self.scopes.iter().any(|own| own.includes(scope))
+            && (self.administrator || self.scopes.iter().any(|own| own.includes(scope)))
     }
 
-    /// Whether they are valid at this time and from this address.
-    pub fn is_valid(&self, at: Timestamp, from: IpAddr) -> bool {
-        !self.is_expired(at) && AddressList::parse(&self.addresses).allows(from)
+    /// Whether they are valid at this time and from this address. Without an address, they are valid
+    /// only if they allow any.
+    pub fn is_valid(&self, at: Timestamp, from: impl Into<Option<IpAddr>>) -> bool {
+        let allowed = AddressList::parse(&self.addresses);
+        let is_allowed = match from.into() {
+            Some(address) => allowed.allows(address),
+            None => allowed.is_empty(),
+        };
+        is_allowed && !self.is_expired(at)
+    }
+
+    /// Whether a caller must [cover](Self::covers) them to change their holder's account. No scopes cover
+    /// an administrator's role, so an expired one would otherwise keep API keys from ever deleting the account.
+    pub fn protects_account(&self, at: Timestamp) -> bool {
+        !(self.administrator && self.is_expired(at))
     }
 
     pub fn is_expired(&self, at: Timestamp) -> bool {
@@ -90,9 +111,31 @@ impl Permissions {
     pub fn covers(&self, other: &Self) -> bool {
         let ends_before = |expire: Timestamp| other.expires.is_some_and(|other| other <= expire);
         self.has_scopes_of(other)
+            && (self.administrator || !other.administrator)
             && (self.account.is_none() || self.account == other.account)
             && self.expires.is_none_or(ends_before)
             && AddressList::parse(&self.addresses).covers(&AddressList::parse(&other.addresses))
+    }
+}
+
+impl State {
+    /// Whether a user can act as an administrator at this time and from this address. Pass `None` where
+    /// there is no client address.
+    pub fn is_administrator(
+        &self,
+        name: &Localpart,
+        domain: &Domain,
+        at: Timestamp,
+        from: Option<IpAddr>,
+    ) -> bool {
+        let limits = self.users.limited_admin(name);
+        limits.is_some_and(|limits| limits.is_valid(at, from))
+            || self.properties.is_admin(name, domain)
+    }
+
+    /// Whether a user has the administrator role, whatever its limits. This is not an access check.
+    pub fn has_administrator_role(&self, name: &Localpart, domain: &Domain) -> bool {
+        self.users.limited_admin(name).is_some() || self.properties.is_admin(name, domain)
     }
 }
 
@@ -118,6 +161,7 @@ pub mod arbitrary {
                 addresses: addresses.into(),
                 rate: rate.map(|(requests, seconds)| Rate { requests, seconds }),
                 account: None,
+                administrator: false,
             })
     }
 }

@@ -32,9 +32,10 @@ impl Reach {
         account: None,
     };
 
-    /// The reach of a caller with these permissions. An administrator has `None`.
+    /// The reach of a caller with these permissions. An administrator without limits has `None`.
     pub fn of(permissions: Option<&Permissions>) -> Self {
-        permissions.map_or(Self::Unlimited, |permissions| Self::Limited {
+        let scoped = permissions.filter(|permissions| !permissions.administrator);
+        scoped.map_or(Self::Unlimited, |permissions| Self::Limited {
             scopes: permissions.scopes.clone(),
             account: permissions.account.clone(),
         })

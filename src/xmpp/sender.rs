@@ -1,11 +1,12 @@
 //! The sender of a stanza, for the handlers that also serve components and users of other servers.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
 use hearth_service::domains::DomainOwner;
 use hearth_service::{Caller, Service};
+use hearth_state::State;
 use hearth_state::rooms::remote_serial;
 
 use crate::delivery::outbox::Outgoing;
@@ -39,6 +40,12 @@ impl Sender {
 
     pub(crate) fn service(&self) -> &Arc<Service> {
         &self.server.service
+    }
+
+    /// The address of a local client's current connection.
+    pub(crate) fn client_address(&self, state: &State) -> Option<IpAddr> {
+        let session = state.sessions.get(&self.jid);
+        session.filter(|one| one.serial == self.serial)?.address
     }
 
     /// The sender as the audit log names it.

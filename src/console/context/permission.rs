@@ -14,7 +14,9 @@ use super::errors::{PageError, Result};
 pub(crate) enum RequiredPermission {
     Nothing,
     Scope(Scope),
-    /// Only full administrators have access.
+    /// An administrator, also one with an expiry or allowed addresses.
+    AnyAdministrator,
+    /// An administrator without limits.
     Administrator,
 }
 
@@ -34,6 +36,7 @@ impl Call {
         match need {
             RequiredPermission::Nothing => true,
             RequiredPermission::Scope(scope) => operator.has_scope(scope),
+            RequiredPermission::AnyAdministrator => operator.has_administrator_role(),
             RequiredPermission::Administrator => operator.permissions.is_none(),
         }
     }
@@ -76,6 +79,9 @@ impl Call {
         let text = match need {
             _ if self.has(need) => return Ok(()),
             RequiredPermission::Scope(scope) => format!("This action requires the scope {scope}."),
+            _ if self.viewer.operator.has_administrator_role() => {
+                "This action requires an administrator whose role has no expiry and no allowed addresses.".into()
+            }
             _ => "This action requires full administrator access.".into(),
         };
         Err(PageError::new(StatusCode::FORBIDDEN, text))

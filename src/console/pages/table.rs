@@ -16,7 +16,7 @@ use super::sessions::{self, announce};
 use super::settings::{directory, directory_form, properties, topic};
 use super::users::{self, csv_import, files, quotas, user};
 use super::{audit, compliance, federation, messages};
-use crate::context::permission::RequiredPermission::{Administrator, Nothing};
+use crate::context::permission::RequiredPermission::{Administrator, AnyAdministrator, Nothing};
 use crate::context::permission::{read, write};
 use crate::context::site::{Entry, Group, Page, Site};
 
@@ -182,7 +182,7 @@ const COMPLIANCE: Group = Group {
             "Allow or deny contact between users, groups and domains (packet filter)",
             &[
                 page!("rules", read(Area::Groups); groups::rules::show, groups::rules::act)
-                    .forms_require(Administrator),
+                    .forms_require(AnyAdministrator),
             ],
         ),
         Entry::link(
@@ -223,7 +223,7 @@ const SECURITY: Group = Group {
             "Inspect, install or renew the TLS (SSL, HTTPS) certificate",
             &[page!("certificates", read(Area::Cluster);
                     certificates::show, certificates::act, certificates::install)
-            .forms_require(Administrator)],
+            .forms_require(AnyAdministrator)],
         ),
         Entry::link(
             "Single sign-on",

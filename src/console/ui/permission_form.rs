@@ -1,4 +1,4 @@
-//! The form fields that grant permissions to a delegated administrator or an API key.
+//! The form fields that grant permissions to a delegated or limited administrator, or to an API key.
 
 use std::time::Duration;
 
@@ -41,15 +41,29 @@ const AREAS: [(Area, &str); Area::ALL.len()] = [
 ];
 
 pub(crate) fn scope_list(permissions: &Permissions) -> String {
+    if permissions.administrator {
+        return "full access".to_owned();
+    }
+
     let scopes = permissions.scopes.iter().map(Scope::to_string);
     scopes.collect::<Vec<_>>().join(", ")
 }
 
-/// Describes the scopes and their expiry.
+/// The role of a user with these permissions.
+pub(crate) fn role(permissions: &Permissions) -> &'static str {
+    match permissions.administrator {
+        true => "limited administrator",
+        false => "delegated administrator",
+    }
+}
+
+/// Describes the scopes and their limits.
 pub(crate) fn describe(permissions: &Permissions) -> Markup {
     html! {
         (scope_list(permissions))
         @if let Some(end) = permissions.expires { ", until " (last_day(end)) }
+        @if permissions.is_expired(Timestamp::now()) { " (expired)" }
+        @if !permissions.addresses.is_empty() { ", only from " (permissions.addresses) }
     }
 }
 
@@ -73,7 +87,9 @@ pub(crate) fn fields(call: &Call, current: &Permissions) -> Markup {
     };
     let ends = current.expires.map(date).unwrap_or_default();
     // An expiry that is left as it is keeps its time of day. Without scopes, it is only a suggestion.
-    let saved = current.expires.filter(|_| !current.scopes.is_empty());
+    let saved = current
+        .expires
+        .filter(|_| current.administrator || !current.scopes.is_empty());
     let choice = |area: Area, writes: bool, label: &str| {
         let scope = Scope { area, writes };
         html! {
@@ -120,8 +136,7 @@ pub(crate) fn parse_form(call: &Call) -> Result<Permissions> {
         scopes,
         expires,
         addresses: call.form.get("addresses").trim().to_owned(),
-        rate: None,
-        account: None,
+        ..Permissions::default()
     })
 }
 

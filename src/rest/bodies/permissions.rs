@@ -18,12 +18,11 @@ pub(crate) struct PermissionsRequest {
     /// What the delegated administrator may do, such as `users:read`.
     #[serde(default)]
     pub scopes: Vec<String>,
-    /// When the delegated permissions expire.
+    /// When the role expires.
     #[serde(default)]
     #[schemars(with = "Option<DateTime>")]
     pub expires: Value,
-    /// The IP addresses and networks that the delegated administrator may call from; any if the
-    /// list is empty.
+    /// The IP addresses and networks from which the user has the role; any if the list is empty.
     #[serde(default)]
     pub addresses: Vec<String>,
 }
@@ -41,7 +40,7 @@ pub(crate) struct PermissionsList {
 pub(crate) struct UserPermissions {
     /// The username, or the JID of an administrator of another domain.
     pub username: String,
-    /// Whether the user may do everything. Administrators have no scopes.
+    /// Whether the user is an administrator. Administrators have no scopes, but can have `expires` and `addresses`.
     pub administrator: bool,
     #[serde(flatten)]
     pub grant: Grant,

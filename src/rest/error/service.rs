@@ -82,6 +82,7 @@ impl From<Refusal> for ApiError {
             Refusal::RequestMismatch => IdempotencyKeyReused.about("Idempotency-Key"),
             Refusal::PreconditionFailed => PreconditionFailed.about(""),
             Refusal::AdministratorsOnly
+            | Refusal::AdministratorLimited
             | Refusal::KeyRevoked
             | Refusal::DelegationRevoked
             | Refusal::AdministratorRevoked

@@ -15,8 +15,8 @@ use crate::bodies::permissions::{
 
 /// List administrators and delegated administrators with their permissions.
 ///
-/// Administrators have all permissions. Delegated administrators log in with their own username and password, and are
-/// restricted by `scopes`, `expires` and `addresses`, like API keys.
+/// Administrators have all permissions, and delegated administrators those of their `scopes`. Both log in with their own
+/// username and password, and `expires` and `addresses` restrict both. An expired role is listed until it is revoked.
 #[endpoint(GET "/hearth/v1/rights", PERMISSIONS, key("username"), duplicate_keys)]
 async fn list(call: &Call) -> Result<JsonListing<PermissionsList>> {
     let (state, domain) = (call.state().await?, call.service.domain());
@@ -31,7 +31,8 @@ async fn list(call: &Call) -> Result<JsonListing<PermissionsList>> {
         of(name, true, &Permissions::default())
     });
     let delegates = state.users.delegated_admins();
-    let delegates = delegates.map(|(name, permissions)| of(name.to_string(), false, permissions));
+    let delegates = delegates
+        .map(|(name, permissions)| of(name.to_string(), permissions.administrator, permissions));
     let rights = administrators.chain(delegates).collect();
     Ok(JsonListing(PermissionsList { rights }))
 }
@@ -42,7 +43,7 @@ async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
     let permissions = call.caller.permissions();
     Ok(Json(CallerIdentity {
         name: call.caller.name.clone(),
-        restricted: permissions.is_some(),
+        restricted: permissions.is_some_and(|own| !own.administrator),
         grant: Grant::from(permissions.unwrap_or(&Permissions::default())),
     }))
 }
@@ -50,8 +51,9 @@ async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
 /// Make a user an administrator, or a delegated administrator with scopes.
 ///
 /// Makes the user a delegated administrator with the given API key `scopes`, replacing any previous ones, or a full
-/// administrator with `{"administrator":true}`. `expires` and `addresses` are optional. Only administrators can create
-/// administrators, and callers cannot grant permissions that they lack.
+/// administrator with `{"administrator":true}`. `expires` and `addresses` are optional for both. An administrator with
+/// either of them is a limited administrator, who cannot change who has access beyond those limits. Only administrators
+/// can create administrators, and callers cannot grant permissions that they lack.
 ///
 /// ```json
 /// {"scopes": ["users:write", "rooms:read"], "expires": "2099-03-01T00:00:00Z", "addresses": ["127.0.0.0/8"]}
@@ -60,7 +62,7 @@ async fn whoami(call: &Call) -> Result<Json<CallerIdentity>> {
 /// # Errors
 /// - `Forbidden`: the caller has fewer permissions than those requested, or than the user already has.
 /// - `UserNotFound`
-/// - `NotAllowed`, `an administrator already has every permission: …`: revoke those first.
+/// - `NotAllowed`, `an administrator already has every permission: …`: the user has the role without limits; revoke it first.
 #[endpoint(PUT "/hearth/v1/users/{username}/rights", PERMISSIONS, version(users::item))]
 async fn grant(
     call: &Call,
@@ -68,16 +70,22 @@ async fn grant(
     Json(body): Json<PermissionsRequest>,
 ) -> Result<Done> {
     let (auth, caller) = (&call.service.auth, &call.caller);
-    let granted = if !body.administrator {
-        let permissions = parse(&body.scopes, &body.expires, &body.addresses, &user.text)?;
-        auth.set_delegated_permissions(caller, &user.name, Some(permissions))
-            .await
-    } else if body.scopes.is_empty() {
+    if body.administrator && !body.scopes.is_empty() {
+        let message = "An administrator can do everything, and needs no scopes";
+        return Err(IllegalArgument.with(message, user.text));
+    }
+
+    let has_limits = !body.expires.is_null() || !body.addresses.is_empty();
+    let granted = if body.administrator && !has_limits {
         user.find(&*call.service.read_for(caller).await?)?;
         auth.set_admin(caller, &user.name, true).await
     } else {
-        let message = "An administrator can do everything, and needs no scopes";
-        return Err(IllegalArgument.with(message, user.text));
+        let permissions = Permissions {
+            administrator: body.administrator,
+            ..parse(&body.scopes, &body.expires, &body.addresses, &user.text)?
+        };
+        auth.set_delegated_permissions(caller, &user.name, Some(permissions))
+            .await
     };
     granted.reword(|error| permission_error(error, &user))?;
     Ok(Done)
@@ -85,7 +93,7 @@ async fn grant(
 
 /// Revoke a user's administrative permissions.
 ///
-/// Takes effect immediately on all nodes. API keys that the delegated administrator created are revoked too.
+/// Takes effect immediately on all nodes. API keys that a delegated or limited administrator created are revoked too.
 ///
 /// # Errors
 /// - `UserNotFound`
@@ -101,6 +109,10 @@ fn permission_error(error: &ServiceError, user: &LocalUser) -> Option<ApiError> 
     match error {
         ServiceError::Invalid(Invalid::Key(reason)) => {
             Some(IllegalArgument.with(*reason, &user.text))
+        }
+        ServiceError::Refused(refusal @ Refusal::IsAdministrator(_)) => {
+            let message = format!("{refusal}; to limit their access, revoke that role first");
+            Some(NotAllowed.with(message, ""))
         }
         _ => user.missing()(error),
     }
@@ -134,7 +146,6 @@ pub(super) fn parse(
         scopes: scopes.iter().map(scope).collect::<Result<_>>()?,
         expires,
         addresses: addresses.join(", "),
-        rate: None,
-        account: None,
+        ..Permissions::default()
     })
 }

@@ -97,7 +97,7 @@ impl ArchiveManager {
         caller: &Caller,
         on_progress: impl Fn(),
     ) -> Result<u64, ServiceError> {
-        if !caller.authority.is_administrator() {
+        if !caller.has_administrator_role() {
             return Err(Refusal::AdministratorsOnly.into());
         }
         if !self.backend.read().await?.rules().unlists_all_unarchived() {

@@ -17,7 +17,7 @@ use crate::{AuditText, Caller, Invalid, ServiceError};
 const WINDOW_MAX: u32 = 86_400;
 
 impl AuthManager {
-    /// Grants or revokes the administrator role.
+    /// Grants or revokes the administrator role without limits.
     ///
     /// # Errors
     /// The cluster is unavailable, or not all nodes support this command yet.
@@ -39,10 +39,10 @@ impl AuthManager {
             .await
     }
 
-    /// Makes a user a delegated administrator with these permissions; `None` revokes them all.
+    /// Makes a user a delegated or limited administrator with these permissions; `None` revokes them all.
     ///
     /// # Errors
-    /// [`Invalid::Key`], there is no such user, or the user is an administrator.
+    /// [`Invalid::Key`], there is no such user, or the user is an administrator without limits.
     pub async fn set_delegated_permissions(
         &self,
         caller: &Caller,
@@ -50,16 +50,30 @@ impl AuthManager {
         permissions: Option<Permissions>,
     ) -> Result<(), ServiceError> {
         let jid = self.backend.jid(name);
+        let was_administrator = self
+            .backend
+            .local_for(caller)
+            .users
+            .limited_admin(name)
+            .is_some();
         let text = match &permissions {
+            None if was_administrator => {
+                AuditText::new(format!("took the rights of an administrator from {jid}"))
+            }
             None => AuditText::new(format!("took the rights of an assistant from {jid}")),
             Some(permissions) if permissions.rate.is_some() => {
                 return Err(Invalid::Key("only an API key can have a rate limit").into());
             }
             Some(permissions) => {
                 check(permissions)?;
-                AuditText::with_details(format!("made {jid} an assistant"), describe(permissions))
+                let role = match permissions.administrator {
+                    true => "an administrator",
+                    false => "an assistant",
+                };
+                AuditText::with_details(format!("made {jid} {role}"), describe(permissions))
             }
         };
+
         let command = Command::Users(User::SetDelegation(Delegation { jid, permissions }));
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -92,7 +106,9 @@ impl AuthManager {
 /// The permissions are invalid. The error names the violated rule.
 pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
     let invalid = |what| Err(Invalid::Key(what));
-    if permissions.scopes.is_empty() {
+    if permissions.administrator {
+        check_limited_admin(permissions)?;
+    } else if permissions.scopes.is_empty() {
         return invalid("scopes are missing");
     }
     if !permissions
@@ -128,6 +144,20 @@ pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
     Ok(())
 }
 
+fn check_limited_admin(permissions: &Permissions) -> Result<(), Invalid> {
+    if !permissions.scopes.is_empty() {
+        return Err(Invalid::Key("an administrator needs no scopes"));
+    }
+
+    // A blank address, as from an unset variable, must not grant the role without limits.
+    if permissions.expires.is_none() && AddressList::parse(&permissions.addresses).is_empty() {
+        return Err(Invalid::Key(
+            "a limited administrator needs an expiry or an address",
+        ));
+    }
+    Ok(())
+}
+
 /// Describes permissions for the audit log.
 pub(crate) fn describe(permissions: &Permissions) -> Vec<String> {
     let scopes: Vec<String> = permissions.scopes.iter().map(Scope::to_string).collect();
@@ -140,12 +170,11 @@ pub(crate) fn describe(permissions: &Permissions) -> Vec<String> {
         .account
         .iter()
         .map(|name| format!("account = {name}"));
-    [
-        format!("scopes = {}", scopes.join(", ")),
+
+    let scopes = (!permissions.administrator).then(|| format!("scopes = {}", scopes.join(", ")));
+    let limits = [
         format!("expires = {}", until.as_deref().unwrap_or("never")),
         format!("addresses = {addresses}"),
-    ]
-    .into_iter()
-    .chain(account)
-    .collect()
+    ];
+    scopes.into_iter().chain(limits).chain(account).collect()
 }

@@ -1,6 +1,7 @@
 //! The quota limits that a proposal carries into the log.
 
-use hearth_base::jid::{BareJid, Domain};
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::quotas::{self, Quota, QuotaLimits};
 use hearth_state::{Command, State};
 
@@ -20,6 +21,12 @@ pub fn limit(state: &State, quota: Quota) -> Option<u64> {
     u64::try_from(property.get(state)).ok()
 }
 
+/// Administrators have no quotas. An account is charged without regard to a client's address, so a role
+/// that is limited to addresses does not count.
+pub(crate) fn is_exempt(state: &State, domain: &Domain, account: &Localpart) -> bool {
+    state.is_administrator(account, domain, Timestamp::now(), None)
+}
+
 /// The limits to put into the log entry of a command.
 pub(super) fn limits_for(state: &State, domain: &Domain, command: &Command) -> QuotaLimits {
     let payer = quotas::payer(command);
@@ -34,7 +41,7 @@ pub(crate) fn limits(
     account: &BareJid,
     quotas: &[Quota],
 ) -> QuotaLimits {
-    let is_admin = |name| state.properties.is_admin(&name, domain);
+    let is_admin = |name| is_exempt(state, domain, &name);
     if !state.rules().enforces_quotas() || account.local_user(domain).is_some_and(is_admin) {
         return QuotaLimits::default();
     }

@@ -12,7 +12,7 @@ use hearth_base::jid::{Domain, Localpart};
 use hearth_base::scopes::Scope;
 use hearth_state::keys::Key;
 use hearth_state::permissions::Permissions;
-use hearth_state::{Authority, Precondition, State};
+use hearth_state::{Authority, Precondition, Refusal, State};
 use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
@@ -35,8 +35,8 @@ pub struct Caller {
     pub api_key: Option<NamedKey>,
     /// When the JWT that authenticated the caller expires. It ends the caller's event streams.
     pub token_expires: Option<Timestamp>,
-    /// The permissions of a delegated administrator. These and an API key's are checked again when
-    /// the log entry is applied.
+    /// The permissions of a delegated or limited administrator. These and an API key's are checked again
+    /// when the log entry is applied.
     pub delegated_permissions: Option<Arc<Permissions>>,
     pub authority: Authority,
     /// What made the caller's credentials valid. `None` if they do not depend on the state.
@@ -134,10 +134,31 @@ impl Caller {
         }
     }
 
-    /// The permissions of an API key or a delegated administrator. Other callers are not restricted.
+    /// The permissions of an API key, or of a delegated or limited administrator. Other callers are not
+    /// restricted.
     pub fn permissions(&self) -> Option<&Permissions> {
         let of_key = self.api_key.as_ref().map(|(_, key)| &key.permissions);
         of_key.or(self.delegated_permissions.as_deref())
+    }
+
+    /// Whether the caller is an administrator, with or without limits.
+    pub fn has_administrator_role(&self) -> bool {
+        let permissions = self.delegated_permissions.as_deref();
+        self.authority.is_administrator() || permissions.is_some_and(|own| own.administrator)
+    }
+
+    /// For actions that could give a limited administrator access beyond their limits.
+    ///
+    /// # Errors
+    /// The caller is not an administrator, or has limits.
+    pub(crate) fn check_unlimited(&self) -> Result<(), Refusal> {
+        if self.authority.is_administrator() {
+            Ok(())
+        } else if self.has_administrator_role() {
+            Err(Refusal::AdministratorLimited)
+        } else {
+            Err(Refusal::AdministratorsOnly)
+        }
     }
 
     /// The account to which the caller's API key is limited.
@@ -169,14 +190,14 @@ pub type NamedKey = (String, Arc<Key>);
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operator {
     pub name: Localpart,
-    /// The permissions of a delegated administrator; `None` for an administrator, who can do
-    /// everything.
+    /// The permissions of a delegated or limited administrator; `None` for an administrator without
+    /// limits, who can do everything.
     pub permissions: Option<Arc<Permissions>>,
 }
 
 impl Operator {
     /// The account with this name, unless it is locked or has no administrative permissions. Those of a
-    /// delegated administrator may have expired, or exclude the caller's address.
+    /// delegated or limited administrator may have expired, or exclude the caller's address.
     pub(crate) fn named(name: &Localpart, state: &State, domain: &Domain) -> Option<Self> {
         let user = state
             .users
@@ -190,6 +211,13 @@ impl Operator {
             name: name.clone(),
             permissions,
         })
+    }
+
+    /// Whether this is an administrator, with or without limits.
+    pub fn has_administrator_role(&self) -> bool {
+        self.permissions
+            .as_ref()
+            .is_none_or(|permissions| permissions.administrator)
     }
 
     pub fn has_scope(&self, scope: Scope) -> bool {

@@ -21,9 +21,7 @@ pub const PERSONAL_DATA_NS: &str = "urn:hearth:person:0";
 pub(crate) fn write(account: &Account, xml: &mut XmlWriter) -> io::Result<()> {
     let state = account.state();
     let since = state.lockouts.since(account.username);
-    let is_admin = state
-        .properties
-        .is_admin(account.username, &account.source.domain);
+    let is_admin = state.has_administrator_role(account.username, &account.source.domain);
     let user = state.users.get(account.username);
     let time = |at: Option<Timestamp>| at.map(Timestamp::to_stamp).unwrap_or_default();
     let attributes = [

@@ -65,7 +65,7 @@ impl LdapManager {
     /// Whether a local account has this name, and keeps it in a sync.
     pub(super) fn is_shadowed(&self, settings: &Settings, state: &State, name: &Localpart) -> bool {
         let is_local = state.users.get(name).is_some_and(|user| user.is_local());
-        is_local && (!settings.adopts || state.properties.is_admin(name, self.backend.domain()))
+        is_local && (!settings.adopts || state.has_administrator_role(name, self.backend.domain()))
     }
 
     pub(super) async fn rename_entry(

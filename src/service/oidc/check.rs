@@ -72,7 +72,7 @@ impl OidcManager {
         token: Option<Secret>,
     ) -> Result<Check, ServiceError> {
         // The steps describe the internal network and name API keys.
-        if !caller.authority.is_administrator() {
+        if !caller.has_administrator_role() {
             return Err(Refusal::AdministratorsOnly.into());
         }
         let state = self.backend.read().await?;

@@ -1,5 +1,8 @@
 //! PubSub access control: who may read a node, and who may create one.
 
+use std::net::IpAddr;
+
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::State;
 use hearth_state::pubsub::config::AVATAR_DATA;
@@ -18,16 +21,26 @@ pub fn is_pep_enabled(state: &State) -> bool {
 }
 
 /// Whether a user may create nodes at the service.
-pub fn may_create(state: &State, domain: &Domain, requester: &BareJid) -> bool {
+pub fn may_create(
+    state: &State,
+    domain: &Domain,
+    requester: &BareJid,
+    from: Option<IpAddr>,
+) -> bool {
     PUBSUB_ANYONE_CREATES.get(state)
         || list_contains_user(state, &PUBSUB_CREATORS, requester)
-        || is_administrator(state, domain, requester)
+        || is_administrator(state, domain, requester, from)
 }
 
-/// Whether a user has owner privileges on all nodes of the service.
-pub fn is_administrator(state: &State, domain: &Domain, requester: &BareJid) -> bool {
+/// Whether a user has owner privileges on all nodes of the service. `from` is the client's address.
+pub fn is_administrator(
+    state: &State,
+    domain: &Domain,
+    requester: &BareJid,
+    from: Option<IpAddr>,
+) -> bool {
     let name = requester.local_user(domain);
-    name.is_some_and(|name| state.properties.is_admin(&name, domain))
+    name.is_some_and(|name| state.is_administrator(&name, domain, Timestamp::now(), from))
         || list_contains_user(state, &PUBSUB_SYSADMINS, requester)
 }
 

@@ -94,9 +94,8 @@ impl Undeleter {
         body: Body<'a>,
     ) -> LocalBoxFuture<'a, Result<UndeleteResult, ServiceError>> {
         Box::pin(async move {
-            if !caller.authority.is_administrator() {
-                return Err(Refusal::AdministratorsOnly.into());
-            }
+            caller.check_unlimited()?;
+
             if !self.backend.read().await?.rules().has_undeletion() {
                 return Err(temporary(
                     "Undeleting requires store format 5; finish the cluster's upgrade first",

@@ -81,9 +81,8 @@ impl WebhookManager {
         id: u64,
         stated: StatedReach,
     ) -> Result<(), ServiceError> {
-        if !caller.authority.is_administrator() {
-            return Err(Refusal::AdministratorsOnly.into());
-        }
+        caller.check_unlimited()?;
+
         let state = self.backend.read().await?;
         let webhook = state.webhooks.get(id).ok_or(Refusal::WebhookNotFound(id))?;
         let reach = stated.parse(self.backend.domain())?;

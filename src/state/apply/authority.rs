@@ -65,10 +65,10 @@ pub enum Authority {
     Key(String),
     /// An unauthenticated client that registers an account.
     Anonymous,
-    /// The delegated administrator with this name.
+    /// The delegated or [limited](crate::permissions) administrator with this name.
     #[serde(serialize_with = "Since::<2>::variant")]
     DelegatedAdmin(Localpart),
-    /// The administrator with this name.
+    /// The administrator with this name, whose role has no limits.
     #[serde(serialize_with = "Since::<4>::variant")]
     Administrator(Localpart),
     /// An account or an API key that was deleted. It may do nothing.
@@ -77,7 +77,7 @@ pub enum Authority {
 }
 
 impl Authority {
-    /// Whether no scopes limit this caller.
+    /// Whether nothing limits this caller: no scopes, no expiry and no addresses.
     pub fn is_administrator(&self) -> bool {
         matches!(self, Self::Full | Self::Administrator(_))
     }
@@ -156,18 +156,7 @@ impl Authority {
             Self::Key(_) | Self::DelegatedAdmin(_) | Self::Anonymous => {}
         }
         let accounts = accounts(cx, command);
-        let is_admin_account = |name| reads.is(&is_admin(name, &cx.domain));
-        // Joining the administrators' group makes a user an administrator.
-        let makes_admins = |name: &String| reads.is(&Lookup::IsAdminGroup(name.clone()));
-        if groups(command).any(makes_admins) {
-            return Err(Refusal::AdministratorsOnly);
-        }
-        if accounts.iter().any(is_admin_account) || is_guarded(command, cx.rules()) {
-            return Err(Refusal::AdministratorsOnly);
-        }
-        if can_remove_files(command, cx.rules()) && RETENTIONS.iter().any(|one| reads.is(one)) {
-            return Err(Refusal::AdministratorsOnly);
-        }
+        self.check_role(command, &accounts, reads, cx)?;
         let Some(own) = self.permissions(reads, cx)? else {
             return Ok(());
         };
@@ -195,9 +184,13 @@ impl Authority {
         // A caller who sets a delegated administrator's password can log in as them, bypassing an
         // API key's rate limit.
         let permissions = |name| reads.user(name)?.permissions.as_deref();
-        let mut theirs = accounts.iter().filter_map(permissions);
-        let escalates = !only_chats(command, cx.rules())
-            && theirs.any(|theirs| own.rate.is_some() || !own.covers(theirs));
+        let escalates = accounts
+            .iter()
+            .filter_map(permissions)
+            .filter(|theirs| theirs.protects_account(cx.at))
+            // An administrator has privileges in XMPP too, so chatting as one is not harmless.
+            .filter(|theirs| theirs.administrator || !only_chats(command, cx.rules()))
+            .any(|theirs| own.rate.is_some() || !own.covers(theirs));
         let keys = changed_keys(command, cx.rules());
         let keys = keys.iter().flat_map(|lookup| reads.keys(lookup));
         let mut concerned = keys
@@ -207,6 +200,49 @@ impl Authority {
             return Err(Refusal::ExceedsOwnPermissions);
         }
         Ok(())
+    }
+
+    /// Refuses what no scope allows. A limited administrator is refused only what controls access,
+    /// because they could otherwise lift their own limits.
+    fn check_role(
+        &self,
+        command: &Command,
+        accounts: &[Localpart],
+        reads: &ReadSet,
+        cx: &Context,
+    ) -> Result<(), Refusal> {
+        let is_admin_account = |name| reads.is(&is_admin(name, &cx.domain));
+        // Joining the administrators' group makes a user an administrator.
+        let makes_admins = |name: &String| reads.is(&Lookup::IsAdminGroup(name.clone()));
+        let controls_access = groups(command).any(makes_admins)
+            || accounts.iter().any(is_admin_account)
+            || is_guarded(command, cx.rules());
+
+        if self.is_limited_admin(reads, cx) {
+            return match controls_access {
+                true => Err(Refusal::AdministratorLimited),
+                false => Ok(()),
+            };
+        }
+
+        let removes_retained_files =
+            can_remove_files(command, cx.rules()) && RETENTIONS.iter().any(|one| reads.is(one));
+        match controls_access || removes_retained_files || needs_administrator(command) {
+            true => Err(Refusal::AdministratorsOnly),
+            false => Ok(()),
+        }
+    }
+
+    /// Whether the caller has that role. It may have expired.
+    fn is_limited_admin(&self, reads: &ReadSet, cx: &Context) -> bool {
+        let Self::DelegatedAdmin(name) = self else {
+            return false;
+        };
+
+        let permissions = reads
+            .user(name)
+            .and_then(|user| user.permissions.as_deref());
+        cx.rules().limits_administrators() && permissions.is_some_and(|own| own.administrator)
     }
 
     /// The caller's current permissions. `None` if scopes do not apply: for full authority and for
@@ -327,13 +363,21 @@ fn groups(command: &Command) -> impl Iterator<Item = &String> {
     named.iter()
 }
 
+/// Whether the command needs an administrator, who may be a limited one.
+fn needs_administrator(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Certificates(_)
+            | Command::CommunicationRules(_)
+            | Command::Nodes(crate::nodes::Command::SetRetention(_))
+    )
+}
+
+/// Whether the command needs an administrator without limits.
 fn is_guarded(command: &Command, rules: FormatRules) -> bool {
     let command = match command {
         Command::Properties(command) => command,
-        Command::Certificates(_)
-        | Command::CommunicationRules(_)
-        | Command::Nodes(crate::nodes::Command::SetRetention(_))
-        | Command::Undeletions(_)
+        Command::Undeletions(_)
         | Command::Webhooks(
             webhooks::Command::TakeOver(_) | webhooks::Command::TakeOverWithin(_),
         ) => {
@@ -386,7 +430,7 @@ fn guarded(rules: FormatRules) -> impl Iterator<Item = &'static str> {
         .chain(rules.has_recording().then_some(properties::RECORD_ALL))
 }
 
-/// Whether only administrators can change this property.
+/// Whether only administrators without limits can change this property.
 pub fn is_guarded_property(key: &str) -> bool {
     guarded(FormatRules::of(formats::NEWEST)).any(|guarded| is_below(key, guarded))
 }

@@ -60,7 +60,9 @@ pub enum Effect {
         before: Vec<BareJid>,
         after: Vec<BareJid>,
     },
-    /// A user is no longer a delegated administrator.
+    /// A user has become a limited administrator.
+    AdminAppointed(Localpart),
+    /// A user is no longer a delegated or limited administrator.
     DelegationRevoked(Localpart),
     /// An administrator or a delegated administrator has logged in by single sign-on.
     ConsoleLoginBegun {
@@ -402,6 +404,7 @@ impl Effect {
             Self::UserLoggedOut(_) => &[Sessions, Logins, Identities],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
             Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities, Messages],
+            Self::AdminAppointed(_) => &[LoginTokens],
             Self::DelegationRevoked(_) => &[Logins, Keys],
             Self::AdminsChanged { .. } => &[Users, Logins, Keys, LoginTokens],
             Self::ConsoleLoginBegun { .. } => &[Logins],
@@ -431,7 +434,9 @@ impl Effect {
                 SharedBookmarks,
                 Undeletions,
             ],
-            Self::FormatRaised { .. } => &[Properties, Changes, Users, Webhooks, Jobs, Rooms],
+            Self::FormatRaised { .. } => {
+                &[Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit]
+            }
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } => &[PubSub],
             Self::RoomEnded(_) => &[PubSub, SharedBookmarks],

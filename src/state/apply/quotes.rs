@@ -58,6 +58,7 @@ impl Refusal {
             | TooMany(_)
             | PreconditionFailed
             | AdministratorsOnly
+            | AdministratorLimited
             | KeyRevoked
             | ExceedsOwnPermissions
             | Blocked

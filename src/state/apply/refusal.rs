@@ -243,6 +243,9 @@ pub enum Refusal {
     #[error("the room {0} ends when its last occupant leaves; make it persistent first")]
     #[serde(serialize_with = "Since::<4>::variant")]
     RoomNotPersistent(String),
+    #[error("only an administrator whose role has no expiry and no allowed addresses can do that")]
+    #[serde(serialize_with = "Since::<6>::unit")]
+    AdministratorLimited,
 }
 
 impl Refusal {

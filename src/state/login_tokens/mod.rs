@@ -272,6 +272,7 @@ impl Collection for LoginTokens {
                 }
                 output
             }
+            Effect::AdminAppointed(user) => self.revoke(Revocation { user, id: None }),
             _ => Output::default(),
         }
     }

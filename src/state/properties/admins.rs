@@ -54,6 +54,8 @@ impl Properties {
 
     /// Whether a local user is one of [`Properties::admins`]. This runs on every request, so names
     /// that are already in canonical form are not parsed.
+    ///
+    /// [`State::is_administrator`](crate::State::is_administrator) also admits limited administrators.
     pub fn is_admin(&self, username: &Localpart, domain: &Domain) -> bool {
         let jid = LazyCell::new(|| BareJid::new(Some(username), domain));
         let is_same = |name: &str| {

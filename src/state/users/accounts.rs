@@ -53,6 +53,11 @@ impl Accounts {
         self.delegated_admins.iter()
     }
 
+    /// Faster than reading the account, because few have permissions.
+    pub(crate) fn has_permissions(&self, name: &Localpart) -> bool {
+        self.delegated_admins.contains(name)
+    }
+
     /// Adds an account, or replaces it.
     pub(crate) fn insert(&mut self, name: Localpart, user: Arc<User>) {
         self.without_sha256 += usize::from(user.lacks_sha256());

@@ -1,4 +1,4 @@
-//! Delegated administrators: users with a subset of an administrator's permissions.
+//! Delegated and limited administrators: users whose account holds their [`Permissions`].
 
 use std::sync::Arc;
 
@@ -18,10 +18,20 @@ pub struct Delegation {
 }
 
 impl Users {
-    /// All delegated administrators, ordered by username.
+    /// All delegated and limited administrators, ordered by username.
     pub fn delegated_admins(&self) -> impl Iterator<Item = (&Localpart, &Arc<Permissions>)> {
         let names = self.by_name.delegated_admins();
         names.filter_map(|name| Some((name, self.get(name)?.permissions.as_ref()?)))
+    }
+
+    /// The limits of an administrator who has any. They may have expired.
+    pub fn limited_admin(&self, name: &Localpart) -> Option<&Permissions> {
+        if !self.by_name.has_permissions(name) {
+            return None;
+        }
+
+        let permissions = self.get(name)?.permissions.as_deref();
+        permissions.filter(|permissions| permissions.administrator)
     }
 
     pub(super) fn delegate(
@@ -36,19 +46,28 @@ impl Users {
         if reads.is(&Lookup::IsAdmin(jid)) {
             return Err(Refusal::IsAdministrator(username.to_string()));
         }
+
         let ending = self.delegation_ending(cx, &username);
+        let limits = self.limited_admin(&username);
+        let was_administrator = limits.is_some_and(|limits| !limits.is_expired(cx.at));
         user.permissions = permissions.map(Arc::new);
         let permissions = user.permissions.clone();
         self.by_name.insert(username.clone(), Arc::new(user));
+
         let effects = match permissions {
             None => ending
                 .into_iter()
                 .chain([Effect::DelegationRevoked(username)])
                 .collect(),
-            Some(permissions) => vec![Effect::PermissionsGranted {
-                user: username,
-                permissions,
-            }],
+            Some(permissions) => {
+                let is_appointed = permissions.administrator && !was_administrator;
+                let appointed = is_appointed.then(|| Effect::AdminAppointed(username.clone()));
+                let granted = Effect::PermissionsGranted {
+                    user: username,
+                    permissions,
+                };
+                [granted].into_iter().chain(appointed).collect()
+            }
         };
         Ok(Output {
             effects,
@@ -61,7 +80,7 @@ impl Users {
         reach::ending(cx, Authority::DelegatedAdmin(username.clone()), permissions)
     }
 
-    /// Drops the delegated permissions of a user who has become a full administrator.
+    /// Drops the scopes and limits of a user who has become an administrator without any.
     pub(super) fn promote(&mut self, username: &Localpart) {
         let user = self.get(username).filter(|user| user.permissions.is_some());
         let Some(user) = user.cloned() else {

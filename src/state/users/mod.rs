@@ -55,7 +55,7 @@ pub struct User {
     pub modified: Timestamp,
     /// Properties, sorted by key, each key once.
     pub properties: Box<[Property]>,
-    /// The user's permissions as a delegated administrator.
+    /// The user's permissions as a delegated or limited administrator.
     #[serde(with = "Since::<2>")]
     pub permissions: Option<Arc<Permissions>>,
     /// The LDAP entry, if the account comes from the directory.
@@ -143,7 +143,7 @@ pub enum Command {
     /// refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
     Import(AccountImport),
-    /// Grants or revokes the permissions of a delegated administrator.
+    /// Grants or revokes the permissions of a delegated or limited administrator.
     #[serde(serialize_with = "Since::<2>::variant")]
     SetDelegation(Delegation),
     /// Syncs users from the LDAP directory.

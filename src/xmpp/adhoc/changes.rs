@@ -33,13 +33,13 @@ impl IqRequest<'_> {
             email: submitted.first("email"),
             properties: None,
         };
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         service.users.create_users(&caller, vec![account]).await?;
         Ok(None)
     }
 
     pub(super) async fn delete_users(&self, submitted: Submitted<'_>) -> IqResult {
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         for user in self.users(submitted)? {
             service.users.delete_user(&caller, user).await?;
         }
@@ -47,7 +47,7 @@ impl IqRequest<'_> {
     }
 
     pub(super) async fn disable_users(&self, submitted: Submitted<'_>) -> IqResult {
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         for user in self.users(submitted)? {
             service.auth.lock_user(&caller, user).await?;
         }
@@ -55,7 +55,7 @@ impl IqRequest<'_> {
     }
 
     pub(super) async fn enable_users(&self, submitted: Submitted<'_>) -> IqResult {
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         for user in self.users(submitted)? {
             service.auth.unlock_user(&caller, user).await?;
         }
@@ -64,7 +64,7 @@ impl IqRequest<'_> {
 
     /// A full JID ends one session, a bare JID all sessions of the user.
     pub(super) async fn end_sessions(&self, submitted: Submitted<'_>) -> IqResult {
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         self.users(submitted)?; // validates all JIDs before ending any session
         for address in submitted.all("accountjids") {
             let jid = Jid::parse(&address).map_err(|_| StanzaCondition::JidMalformed)?;
@@ -89,7 +89,7 @@ impl IqRequest<'_> {
             password: Some(Secret::new(password)),
             ..Account::default()
         };
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         let user = self.user(&jid)?;
         service.users.update_user(&caller, user, account).await?;
         Ok(None)
@@ -97,7 +97,7 @@ impl IqRequest<'_> {
 
     pub(super) async fn announce(&self, submitted: Submitted<'_>) -> IqResult {
         let text = submitted.all("announcement").join("\n");
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         let subject = submitted.first("subject");
         service.messages.announce(&caller, subject, &text).await?;
         Ok(None)
@@ -122,7 +122,7 @@ impl IqRequest<'_> {
         if lines.is_empty() {
             return Err(missing("message text"));
         }
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         let text = lines.join("\n");
         service
             .sessions
@@ -134,7 +134,7 @@ impl IqRequest<'_> {
     /// Online users receive the message of the day immediately, all others when they log in.
     pub(super) async fn set_and_send_motd(&self, submitted: Submitted<'_>) -> IqResult {
         self.set_greeting(Greeting::Motd, submitted).await?;
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         let title = greetings::motd_subject(&service.local());
         let text = submitted.all("motd").join("\n");
         service.messages.announce(&caller, title, &text).await?;
@@ -142,12 +142,12 @@ impl IqRequest<'_> {
     }
 
     pub(super) async fn delete_greeting(&self, greeting: Greeting) -> IqResult {
-        let (service, caller) = (self.session.service(), self.session.caller());
+        let (service, caller) = (self.session.service(), self.admin_caller()?);
         service.sessions.delete_greeting(&caller, greeting).await?;
         Ok(None)
     }
 
-    /// The current administrators.
+    /// The current administrators, except limited ones: submitting the form would lift their limits.
     pub(super) fn admins(&self) -> Vec<String> {
         let service = self.session.service();
         let state = service.local();
@@ -163,7 +163,7 @@ impl IqRequest<'_> {
         let service = self.session.service();
         let address = |jid: &String| Ok(self.session.account(&self.user(jid)?).to_string());
         let admins: Result<Vec<String>, StanzaError> = addresses.iter().map(address).collect();
-        let (caller, admins) = (self.session.caller(), admins?.join(","));
+        let (caller, admins) = (self.admin_caller()?, admins?.join(","));
         service
             .properties
             .set_property(&caller, ADMINS, admins)

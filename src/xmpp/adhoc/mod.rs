@@ -12,12 +12,14 @@ use catalog::{ALL, Action, Command};
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Jid, Localpart};
 use hearth_service::sessions::greetings::Greeting;
+use hearth_service::{Caller, oidc};
 use hearth_xml::Element;
 use hearth_xml::forms::{Submitted, form};
 use hearth_xml::ns;
 
 use super::iq::{IqRequest, IqResult, IqTarget};
 use crate::disco_info;
+use crate::session::{Session, VIA};
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The `FORM_TYPE` of all forms.
@@ -46,10 +48,30 @@ pub(crate) fn items(address: &BareJid) -> impl Iterator<Item = Element> {
     })
 }
 
+/// The session's user as the caller of commands, if they can act as an administrator now and from the
+/// session's address.
+pub(crate) fn administrator(session: &Session) -> Option<Caller> {
+    let service = session.service();
+    let state = service.local();
+    let operator = service
+        .auth
+        .operator(&state, &session.user, session.address)?;
+
+    let is_admitted = operator.has_administrator_role()
+        && session.has_full_credentials()
+        && !oidc::Settings::is_required_for(&state, &session.user);
+    is_admitted.then(|| Caller::operator(&operator, session.address, VIA))
+}
+
 impl IqRequest<'_> {
+    /// Changes are made in the administrator's name, so that the state machine applies their limits.
+    fn admin_caller(&self) -> Result<Caller, StanzaError> {
+        Ok(administrator(self.session).ok_or(StanzaCondition::Forbidden)?)
+    }
+
     pub(crate) async fn command(&self) -> IqResult {
         self.require_target(&[IqTarget::Server, IqTarget::Account])?;
-        if !self.is_by_admin() {
+        if administrator(self.session).is_none() {
             return Err(StanzaCondition::Forbidden.into());
         }
         let command = find_command(self.payload.attr("node"))?;

@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 use hearth_service::domains::{pubsub_service, user_search_service};
-use hearth_service::oidc;
 use hearth_service::profiles::vcard4;
 use hearth_service::pubsub::access::is_pep_enabled;
 use hearth_service::rosters::visibility::{is_blocked, is_granted};
@@ -223,13 +222,7 @@ impl PublicRequest<'_> {
         Some(item(&jid, search::NAME))
     }
 
-    pub(crate) fn is_by_admin(&self) -> bool {
-        let service = self.sender.service();
-        self.session.is_some_and(|session| {
-            let state = service.local();
-            state.properties.is_admin(&session.user, service.domain())
-                && session.has_full_credentials()
-                && !oidc::Settings::is_required_for(&state, &session.user)
-        })
+    fn is_by_admin(&self) -> bool {
+        self.session.and_then(super::adhoc::administrator).is_some()
     }
 }

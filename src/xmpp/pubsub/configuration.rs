@@ -27,6 +27,7 @@ impl NodeRequest<'_> {
                 &self.state,
                 self.sender.service().domain(),
                 &self.sender.jid.bare,
+                self.sender.client_address(&self.state),
             )
         {
             return Err(StanzaCondition::Forbidden.into());

@@ -97,7 +97,7 @@ fn check_readable(
 ) -> Result<(), Fault> {
     let requester = &sender.jid.bare;
     let is_service = address.host == Host::Service;
-    if is_service && is_administrator(state, sender.service().domain(), requester) {
+    if is_service && administers_service(sender, state) {
         return Ok(());
     }
     match admit(state, sender.service().domain(), (address, node), requester) {
@@ -106,6 +106,11 @@ fn check_readable(
         }
         other => other,
     }
+}
+
+fn administers_service(sender: &Sender, state: &State) -> bool {
+    let from = sender.client_address(state);
+    is_administrator(state, sender.service().domain(), &sender.jid.bare, from)
 }
 
 /// A PubSub request to one host.
@@ -187,12 +192,7 @@ impl NodeRequest<'_> {
     /// affiliation.
     fn owner(&self) -> Option<Actor> {
         let is_service = self.host == Host::Service;
-        let is_admin = is_service
-            && is_administrator(
-                &self.state,
-                self.sender.service().domain(),
-                &self.sender.jid.bare,
-            );
+        let is_admin = is_service && administers_service(self.sender, &self.state);
         (!is_admin).then(|| self.sender.actor())
     }
 

@@ -15,7 +15,7 @@ use crate::pages::cluster::health::health;
 use crate::pages::cluster::nodes;
 use crate::ui::chart::sparkline;
 use crate::ui::format::{number, time};
-use crate::ui::permission_form::describe;
+use crate::ui::permission_form::{describe, role};
 
 /// The number of audit entries shown.
 const RECENT_ENTRIES: usize = 5;
@@ -32,7 +32,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
             Some(overview) => (health(call, overview)),
             None => h1 { "Overview" },
         }
-        @if let Some(permissions) = &call.viewer.operator.permissions { p { "You are a delegated administrator: " (describe(permissions)) "." } }
+        @if let Some(permissions) = &call.viewer.operator.permissions { p { "You are a " (role(permissions)) ": " (describe(permissions)) "." } }
         (first_steps::checklist(call))
         (figures(call))
         (installation::panels(call))

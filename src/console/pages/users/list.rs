@@ -22,6 +22,7 @@ use crate::ui::format::{count, id, time};
 use crate::ui::ldap_managed;
 use crate::ui::listing::{Fields, Listing, Row, search};
 use crate::ui::names::{self, shown};
+use crate::ui::permission_form::role;
 
 /// Sorts after every real time. Unlike the clock, it is the same for all pages of a list.
 const ONLINE_NOW: i64 = 253_402_300_799_000;
@@ -153,7 +154,7 @@ pub(crate) fn state(call: &Call, name: &Localpart) -> Markup {
         }
         @if ldap_managed::user(call, name).is_some() { " " span.tag { "directory" } }
         @if is_admin { " " span.tag { "administrator" } }
-        @if user.is_some_and(|user| user.permissions.is_some()) { " " span.tag { "delegated administrator" } }
+        @if let Some(permissions) = user.and_then(|user| user.permissions.as_deref()) { " " span.tag { (role(permissions)) } }
     }
 }
 

@@ -18,7 +18,7 @@ pub(super) const EXPIRES: Override = ("/expires", |arg| {
 const ADMINISTRATOR: Override = ("/administrator", |arg| {
     arg.required_unless_present(SCOPES.0)
         .conflicts_with(SCOPES.0)
-        .help("Grant full administrator access")
+        .help("Grant administrator access, which --expires and --address can limit")
 });
 
 pub(crate) static LIST: Verb = verb(

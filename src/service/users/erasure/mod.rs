@@ -109,8 +109,7 @@ impl UserManager {
         include_sent: bool,
         on_progress: impl Fn(),
     ) -> Result<UserDataCounts, ServiceError> {
-        if !caller.authority.is_administrator() && self.backend.read().await?.messages.has_record()
-        {
+        if !caller.has_administrator_role() && self.backend.read().await?.messages.has_record() {
             return Err(Refusal::AdministratorsOnly.into());
         }
         // An empty erasure is refused while nodes run an old release, so this fails before anything
