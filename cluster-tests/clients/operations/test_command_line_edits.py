@@ -9,6 +9,7 @@ import pytest
 import requests
 
 from harness.cli import cli_output, run_cli
+from harness.formats import NEWEST_FORMAT
 from harness.node import Node
 from harness.rest import create_user
 
@@ -52,7 +53,7 @@ def race(node, command):
         return run_cli(None, *f"{command}99".split(), environment={"HEARTH_URL": url}), len(writes)
 
 
-@pytest.mark.parametrize("store_format", [4, 5])
+@pytest.mark.parametrize("store_format", [4, NEWEST_FORMAT])
 def test_an_edit_is_applied_again_after_a_concurrent_one(store_format):
     node = Node(f"[cluster]\nformat = {store_format}\n[webhooks]\nallow = ['127.0.0.1']").serving()
     create_user(node, "ann")
@@ -79,6 +80,46 @@ def test_an_edit_is_applied_again_after_a_concurrent_one(store_format):
         assert (result.returncode, writes) == (0, 2 if since <= store_format else 1), (command, result.stderr)
     assert node.api("GET", "/keys/portal", own=True).json()["rate"] == {"requests": 99, "seconds": 60}
     assert node.api("GET", "/bookmarks/tea", own=True).json()["everyone"]
+    assert node.stop() == 0
+
+
+def test_each_option_of_a_webhook_edit_changes_only_what_it_names():
+    node = Node("[webhooks]\nallow = ['127.0.0.1']").serving()
+    for name in ("ann", "desk"):
+        create_user(node, name)
+    cli_output(node, "room", "create", "tea", "--log-enabled")
+    receiver = node.url.replace("http:", "https:")
+    webhook = str(json.loads(cli_output(node, "webhook", "create", receiver, "--messages", "--to=desk", "--json"))["id"])
+
+    def settings():
+        stored = node.api("GET", f"/webhooks/{webhook}", own=True).json()
+        messages = stored.get("messages", {})
+        rooms = [room.partition("@")[0] for room in messages.get("room", [])]
+        flags = {name: messages.get(name, False) for name in ("offline", "updates")}
+        return {"url": stored["url"], "types": stored["types"], "messages": bool(messages), "to": messages.get("to", []), "room": rooms} | flags
+
+    for options, status, change in (
+        ("--updates", 0, {"updates": True}),
+        ("--messages", 0, {}),
+        ("--messages --offline", 0, {"offline": True}),
+        ("--room=tea", 0, {"room": ["tea"]}),
+        ("--to=ann", 0, {"to": ["ann"]}),
+        (f"--receiver={receiver}/other", 0, {"url": f"{receiver}/other"}),
+        ("--no-authorization", 0, {}),
+        ("--updates=false", 0, {"updates": False}),
+        ("--offline=false", 0, {"offline": False}),
+        ("--to=", 3, {}),
+        ("--no-to", 0, {"to": []}),
+        ("--no-room --to=desk", 0, {"room": [], "to": ["desk"]}),
+        ("--types=users --updates", 2, {}),
+        ("--types=users", 0, {"types": ["users"], "messages": False, "to": []}),
+        ("--updates", 2, {}),
+        ("--no-to", 2, {}),
+        ("--messages --to=ann", 0, {"types": [], "messages": True, "to": ["ann"]}),
+    ):
+        before = settings()
+        result = run_cli(node, "webhook", "edit", webhook, *options.split())
+        assert (result.returncode, settings()) == (status, before | change), (options, result.stderr)
     assert node.stop() == 0
 
 

@@ -39,9 +39,9 @@ static VERBS: &[Verb] = &[
     .more(|| vec![messages_flag()])
     .prepare(apply_flags)
     .prints("secret"),
-    verb("edit", "Change a webhook, and re-enable it", &api::webhooks::UPDATE)
+    verb("edit", "Change the given settings of a webhook, and re-enable it", &api::webhooks::UPDATE)
         .overrides(DELIVERY)
-        .more(|| vec![messages_flag(), no_authorization_flag()])
+        .more(edit_flags)
         .form(BodySource::Changed(current))
         .prepare(apply_flags)
         .run(edit),
@@ -76,6 +76,8 @@ const COLUMNS: &[Column] = &[
 
 const MESSAGES: &str = "messages";
 const NO_AUTHORIZATION: &str = "no-authorization";
+/// The flags that empty a list of the message filter, each with the field of that list.
+const CLEARING_FLAGS: [(&str, &str); 2] = [("no-to", "to"), ("no-room", "room")];
 
 const DELIVERY: &[Override] = &[
     // `--url` is the cluster's address.
@@ -88,14 +90,8 @@ const DELIVERY: &[Override] = &[
     ("/authorization", |arg| {
         secret_file(arg).help("File with the Authorization header to send; - for standard input")
     }),
-    ("/messages/to", |arg| {
-        comma_separated(arg, "USER").requires(MESSAGES)
-    }),
-    ("/messages/room", |arg| {
-        comma_separated(arg, "ROOM").requires(MESSAGES)
-    }),
-    ("/messages/offline", |arg| arg.requires(MESSAGES)),
-    ("/messages/updates", |arg| arg.requires(MESSAGES)),
+    ("/messages/to", |arg| comma_separated(arg, "USER")),
+    ("/messages/room", |arg| comma_separated(arg, "ROOM")),
 ];
 
 const REACH: &[Override] = &[
@@ -116,25 +112,62 @@ fn messages_flag() -> Arg {
         .help("Deliver messages instead of changes")
 }
 
-fn no_authorization_flag() -> Arg {
-    Arg::new(NO_AUTHORIZATION)
-        .long(NO_AUTHORIZATION)
-        .action(ArgAction::SetTrue)
+fn edit_flags() -> Vec<Arg> {
+    let flag = |name| Arg::new(name).long(name).action(ArgAction::SetTrue);
+    let no_authorization = flag(NO_AUTHORIZATION)
         .conflicts_with("/authorization")
-        .help("Stop sending an Authorization header")
+        .help("Stop sending an Authorization header");
+    let clearing = CLEARING_FLAGS.map(|(name, field)| {
+        flag(name)
+            .conflicts_with(format!("/{MESSAGES}/{field}"))
+            .help(format!("Remove the --{field} filter; without --to and --room, the webhook gets everybody's messages"))
+    });
+
+    [messages_flag(), no_authorization]
+        .into_iter()
+        .chain(clearing)
+        .collect()
 }
 
+/// Prepares the body for the options of its fields. In an edit, it has the current settings.
 fn apply_flags(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    // An empty filter selects everybody's messages, so it must not replace an existing one.
     if matches.get_flag(MESSAGES) {
-        body.insert(MESSAGES.to_owned(), json!({}));
+        body.entry(MESSAGES).or_insert_with(|| json!({}));
         body.remove("types");
     } else if matches.contains_id("/types") {
         body.remove(MESSAGES);
     }
-    if let Ok(Some(true)) = matches.try_get_one::<bool>(NO_AUTHORIZATION) {
+
+    if changes_filter(matches) && !body.contains_key(MESSAGES) {
+        let text = "--to, --room, --offline and --updates apply only to a webhook that delivers messages; add --messages to make it one";
+        return Err(refusal(Status::Usage, text));
+    }
+
+    if let Some(filter) = body.get_mut(MESSAGES).and_then(Value::as_object_mut) {
+        for (flag, field) in CLEARING_FLAGS {
+            if is_set(matches, flag) {
+                filter.remove(field);
+            }
+        }
+    }
+
+    if is_set(matches, NO_AUTHORIZATION) {
         body.insert("authorization".to_owned(), "".into());
     }
     Ok(())
+}
+
+fn changes_filter(matches: &ArgMatches) -> bool {
+    matches
+        .ids()
+        .any(|id| id.as_str().starts_with("/messages/"))
+        || CLEARING_FLAGS.iter().any(|(flag, _)| is_set(matches, flag))
+}
+
+/// Whether a flag is set that only some of the verbs have.
+fn is_set(matches: &ArgMatches, flag: &str) -> bool {
+    matches!(matches.try_get_one::<bool>(flag), Ok(Some(true)))
 }
 
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
