@@ -1,8 +1,6 @@
 //! LDAP directory check and sync, in JSON: `/hearth/v1/directory`.
 
 use hearth_service::ldap::Summary;
-use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
 
 use super::prelude::*;
 use crate::bodies::directory::{DirectoryCheck, DirectoryLogin};
@@ -18,7 +16,7 @@ use crate::bodies::directory::{DirectoryCheck, DirectoryLogin};
 #[endpoint(POST "/hearth/v1/directory/check", DIRECTORY, no_dry_run)]
 async fn check(
     call: &Call,
-    NullableJson(login): NullableJson<DirectoryLogin>,
+    OptionalJson(login): OptionalJson<DirectoryLogin>,
 ) -> Result<Json<DirectoryCheck>> {
     let login = login.map(|login| (login.username, login.password));
     let check = call.service.ldap.check(&call.caller, login).await?;
@@ -45,15 +43,4 @@ async fn sync(
 ) -> Result<Json<Summary>> {
     let running = call.service.ldap.sync(Some(&call.caller), confirm.0);
     Ok(Json(call.deadline.extend_during(running).await?))
-}
-
-/// Like [`OptionalJson`], but `null` also counts as no body.
-pub(super) struct NullableJson<T>(pub Option<T>);
-
-impl<T: DeserializeOwned + JsonSchema> Extract for NullableJson<T> {
-    const INPUTS: &[Input] = OptionalJson::<T>::INPUTS;
-
-    fn extract(call: &Call) -> Result<Self> {
-        OptionalJson::<Option<T>>::extract(call).map(|body| Self(body.0.flatten()))
-    }
 }

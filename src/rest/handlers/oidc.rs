@@ -1,6 +1,5 @@
 //! The OpenID Connect check and the bindings of accounts, in JSON: `/hearth/v1/oidc`.
 
-use super::directory::NullableJson;
 use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::oidc::{OidcBinding, OidcBindings, OidcCheck, OidcCheckRequest};
@@ -17,7 +16,7 @@ use crate::bodies::oidc::{OidcBinding, OidcBindings, OidcCheck, OidcCheckRequest
 #[endpoint(POST "/hearth/v1/oidc/check", OIDC_CHECK, no_dry_run)]
 async fn check(
     call: &Call,
-    NullableJson(request): NullableJson<OidcCheckRequest>,
+    OptionalJson(request): OptionalJson<OidcCheckRequest>,
 ) -> Result<Json<OidcCheck>> {
     let token = request.map(|request| request.token);
     let running = call.service.oidc.check(&call.caller, token);

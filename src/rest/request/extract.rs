@@ -112,7 +112,7 @@ impl<T: DeserializeOwned + JsonSchema> Extract for Json<T> {
     }
 }
 
-/// A JSON body that the client may omit.
+/// A JSON body that the client may omit. The pipeline has already dropped a body that is blank or `null`.
 pub(crate) struct OptionalJson<T>(pub Option<T>);
 
 impl<T: DeserializeOwned + JsonSchema> Extract for OptionalJson<T> {
