@@ -1,0 +1,28 @@
+"""The only list of what the last release's callers may notice, and of what its recordings lack."""
+
+import dataclasses
+import re
+
+from upgrade.callers.replay import Difference
+
+
+@dataclasses.dataclass(frozen=True)
+class Intended:
+    # The name of a recording, and regular expressions for the whole of a call and the start of its difference, as the replay reports them.
+    recording: str
+    call: str
+    difference: str
+    # A quotation from the line that announces it, in the newest release's section of docs/operations/upgrading.md.
+    note: str
+
+    def excuses(self, difference: Difference) -> bool:
+        return bool(re.fullmatch(self.call, difference.call) and re.match(self.difference, difference.what))
+
+
+INTENDED: list[Intended] = []
+
+# What has no successful call, and why.
+NOT_RECORDED = {
+    "hearth federation check": "succeeds only with another server and its DNS records; its failing run is recorded",
+    "hearth oidc check": "succeeds only with an OpenID Connect provider; its failing run is recorded",
+}
