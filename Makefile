@@ -133,24 +133,28 @@ proto: ## Generate the Rust code for the protobuf messages in proto/
 
 # Tests. CONTRIBUTING.md says which test belongs to which tier, and .ci/suites has the steps of each.
 
-test: ## Run the tests that need neither root nor another server
+test: ## Run the quick tests: unit, in-process and architecture tests, and a few with real processes
 	$(SUITES) quick
 
-test-extended: ## Run the other tests of CI (needs root and .ci/install)
+check: ## Run those, and a test of each guarantee that needs neither root nor another server
+	$(SUITES) quick standard
+
+test-extended: ## Run all tests of CI that `make test` leaves out (needs root and .ci/install)
 	$(SUITES) extended
 
 test-slow: ## Run the slow tests (also needs Go, Java and Maven)
 	$(SUITES) slow
 
-test-all: ## Run all three tiers
+test-all: ## Run all tiers
 	$(SUITES) quick extended slow
 
 test-one: ## Build what has changed and run one test, file or directory (T; REPEAT=20 repeats it under CPU load)
 	@$(WITH_MAKE) CARGO_TEST='$(CARGO_TEST)' PYTEST='$(PYTEST)' .ci/test-one "$${T:-}" "$${REPEAT:-}"
 
 # A variable in the environment must not make the tests start another binary than the one that was just built.
-WITH_SERVER := test-one crate-tests in-process smoke clients clients-slow black-box black-box-extended rust-slow upgrade-test
-WITH_SERVER += crate-tests-extended rust-timing rust-timing-extended smoke-timing clients-timing clients-slow-timing
+WITH_SERVER := test-one unit-tests in-process architecture clients-quick crate-tests smoke clients clients-slow black-box
+WITH_SERVER += crate-tests-extended black-box-extended rust-slow upgrade-test
+WITH_SERVER += rust-timing rust-timing-extended smoke-timing clients-timing clients-slow-timing
 WITH_SERVER += soak power-cut damage pictures fuzz-api collector-test docs
 $(WITH_SERVER): export HEARTH_BIN := $(SERVER)
 $(WITH_SERVER): export TEST_KEY_CACHE := $(TARGET)/test-keys
@@ -167,20 +171,39 @@ THREADS := --test-threads 3
 ignored = $(shell grep -rhA1 --include='*.rs' 'ignore = "$(1)' src cluster-tests | sed -nE 's/.*fn ([a-z0-9_]+).*/\1/p')
 EXTENDED = --ignored $(addprefix --skip ,$(call ignored,slow) $(call ignored,writes))
 
-# Also compiles the black-box and in-process tests, which run later.
-crate-tests:
-	$(ALL_TESTS) --tests --no-run
-	$(ALL_TESTS) --exclude in-process --lib -- $(THREADS) --skip timing::
+# Most of the time of `make test` is compilation, so it builds no test program that it does not run. It leaves the tests
+# of the test tools to `crate-tests`, as well as those in .ci/long-tests.
+TOOLS := cluster-tests benchmarks fuzz-targets
+LONG_TESTS = $(shell grep '^[a-z]' .ci/long-tests)
+QUICK_ONLY = --skip timing:: $(addprefix --skip ,$(LONG_TESTS))
+WITHOUT_TOOLS := $(ALL_TESTS) $(addprefix --exclude ,$(TOOLS))
+BLACK_BOX := features $(filter-out architecture,$(notdir $(wildcard cluster-tests/tests/*)))
+
+unit-tests:
+	@$(WITHOUT_TOOLS) --exclude in-process --lib -- $(THREADS) $(QUICK_ONLY)
 
 # Cargo runs one test program at a time, so the longest has a step of its own, beside the others.
 in-process:
-	$(CARGO_TEST) --package in-process --lib -- $(THREADS) --skip timing::
+	@$(CARGO_TEST) --package in-process --lib -- $(THREADS) $(QUICK_ONLY)
+
+architecture: server
+	$(CARGO_TEST) --package cluster-tests --test architecture -- $(THREADS) --skip timing::
+
+# Names the files, because collecting all tests would take longer than running these.
+clients-quick: server venv
+	LEFT_OUT= $(PYTEST) -q -m quick $$(grep -rlE --include='test_*.py' '^(@|pytestmark = .*)pytest.mark.quick' cluster-tests/clients)
+
+# Also compiles the black-box tests, which run later.
+crate-tests:
+	$(ALL_TESTS) --tests --no-run
+	$(CARGO_TEST) $(addprefix --package ,$(TOOLS)) --lib -- $(THREADS) --skip timing::
+	@$(WITHOUT_TOOLS) --lib -- $(THREADS) --skip timing:: $(LONG_TESTS)
 
 crate-tests-extended:
 	$(ALL_TESTS) --lib -- $(EXTENDED) --skip timing::
 
 black-box: server
-	$(ALL_TESTS) --test '*' -- $(THREADS) --skip timing::
+	$(ALL_TESTS) $(addprefix --test ,$(BLACK_BOX)) -- $(THREADS) --skip timing::
 
 black-box-extended: server
 	$(ALL_TESTS) --test '*' -- $(THREADS) $(EXTENDED) --skip timing::
@@ -194,20 +217,25 @@ rust-timing-extended: server
 rust-slow: server
 	$(ALL_TESTS) --tests -- --ignored $(call ignored,slow) --test-threads 1
 
-# Collects first, so that the workers do not all compile the same files.
+# Runs first, so that the workers do not all compile the same files.
+COLLECT := $(PYTEST) -q --collect-only cluster-tests/clients | tail -n 1
+
 smoke: server venv
-	$(PYTEST) -q --collect-only cluster-tests/clients | tail -n 1
+	$(COLLECT)
 	$(PYTEST_SUITE) -m 'smoke and not timing'
 
 # `smoke` has reported what the tier leaves out.
 smoke-timing: server venv
 	LEFT_OUT= $(PYTEST_SUITE) -m 'smoke and timing'
 
+# Includes the tests of `smoke`, so that each file starts its nodes once.
 clients: server venv
-	$(PYTEST_SUITE) -m 'not (timing or smoke or slow or upgrade)'
+	$(COLLECT)
+	$(PYTEST_SUITE) -m 'not (timing or quick or slow or upgrade)'
 
+# Includes the tests of `smoke-timing`, which run while the longest file waits.
 clients-timing: server venv
-	$(PYTEST_SUITE) -m 'timing and not (smoke or slow or upgrade)'
+	$(PYTEST_SUITE) -m 'timing and not (slow or upgrade)'
 
 clients-slow: server venv otelcol
 	$(PYTEST_SUITE) -m 'slow and not timing'
@@ -216,18 +244,21 @@ clients-slow-timing: server venv
 	$(PYTEST_SUITE) -m 'slow and timing'
 
 # The commit of the last release. Set OLD to use an existing binary instead.
-RELEASE := c26cfe0
+RELEASE := 826b1c9
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 upgrade-test: export OLD := $(abspath $(OLD))
 test-one: export OLD := $(wildcard $(abspath $(OLD)))
 # A few slow tests check what differs in older releases.
 OLD_0_2 ?= $(TARGET)/released/9f64f86/hearth
 OLD_0_3 ?= $(TARGET)/released/a744702/hearth
-clients-slow: $(OLD_0_2) $(OLD_0_3)
+OLD_0_4 ?= $(TARGET)/released/c26cfe0/hearth
+clients-slow: $(OLD_0_2) $(OLD_0_3) $(OLD_0_4)
 clients-slow: export OLD_0_2 := $(abspath $(OLD_0_2))
 clients-slow: export OLD_0_3 := $(abspath $(OLD_0_3))
+clients-slow: export OLD_0_4 := $(abspath $(OLD_0_4))
 test-one: export OLD_0_2 := $(wildcard $(abspath $(OLD_0_2)))
 test-one: export OLD_0_3 := $(wildcard $(abspath $(OLD_0_3)))
+test-one: export OLD_0_4 := $(wildcard $(abspath $(OLD_0_4)))
 
 release-binary: $(OLD)
 
@@ -283,7 +314,7 @@ venv: $(CLIENTS)/.installed
 $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	rm -rf $(CLIENTS)
 	$(PYTHON) -m venv $(CLIENTS)
-	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: --requirement $<
+	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes --only-binary :all: --requirement $<
 	touch $@
 
 bench bench-cluster bench-overload bench-storage: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(DIST)))

@@ -14,8 +14,8 @@ concurrency:
 
 jobs:
   # As a newcomer runs it: without root, and with nothing but what the README names.
-  test:
-    name: make test
+  check:
+    name: make check
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -24,11 +24,11 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/rust
       - uses: Swatinem/rust-cache@v2
-      - run: make test
+      - run: make check
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: output-test
+          name: output-check
           path: target/test-output
 
   # The rest of .ci/run. Network namespaces and loop devices need root and a privileged container. In it, Ubuntu's AppArmor

@@ -1,4 +1,4 @@
-"""A pytest plugin that appends to the files from which `make test` prints its summary.
+"""A pytest plugin that appends to the files from which a tier prints its summary.
 
 | Variable    | One line for each                                                     |
 | `SKIPPED`   | skipped test: `path: reason`                                          |
@@ -30,8 +30,8 @@ def _left_out(items: Sequence[pytest.Item], expression: str) -> list[str]:
     others: collections.Counter[str] = collections.Counter()
     is_smoke_tier = expression.removesuffix(" and not timing") == "smoke"
     for item in items:
-        if is_smoke_tier and item.get_closest_marker("smoke"):
-            continue  # a later step runs the timing tests
+        if is_smoke_tier and (item.get_closest_marker("quick") or item.get_closest_marker("smoke")):
+            continue  # other steps run the quick tests and the timing tests
         if item.get_closest_marker("slow"):
             others["are marked slow"] += 1
         elif names := needs_of(item):

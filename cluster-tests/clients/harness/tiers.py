@@ -6,6 +6,12 @@ import pytest
 
 from harness import needs
 
+# The markers of the tests that must run on every machine, and the markers that such a test cannot also have.
+CONFLICTS = {
+    "quick": ("needs", "slow", "skip", "skipif", "smoke", "timing"),
+    "smoke": ("needs", "slow", "skip", "skipif"),
+}
+
 
 def needs_of(item: pytest.Item) -> list[str]:
     return sorted({name for marker in item.iter_markers("needs") for name in marker.args})
@@ -14,9 +20,10 @@ def needs_of(item: pytest.Item) -> list[str]:
 def _marker_error(item: pytest.Item) -> str:
     if unknown := [name for name in needs_of(item) if name not in needs.NEEDS]:
         return f"needs {', '.join(unknown)}, which harness/needs.py does not define"
-    for other in ("needs", "slow", "skip", "skipif"):
-        if item.get_closest_marker("smoke") and item.get_closest_marker(other):
-            return f"is marked both smoke and {other}"
+    for tier, others in CONFLICTS.items():
+        for other in others:
+            if item.get_closest_marker(tier) and item.get_closest_marker(other):
+                return f"is marked both {tier} and {other}"
     return ""
 
 
@@ -48,6 +55,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if report.skipped and item.get_closest_marker("smoke"):
-        report.outcome, report.longrepr = "failed", f"a smoke test must not skip: {report.longrepr}"
+    for tier in CONFLICTS:
+        if report.skipped and item.get_closest_marker(tier):
+            report.outcome, report.longrepr = "failed", f"a {tier} test must not skip: {report.longrepr}"
     return report

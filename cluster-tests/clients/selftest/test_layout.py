@@ -1,4 +1,4 @@
-"""The rules of this suite: what may import what, and which tests `make test` must include."""
+"""The rules of this suite: what may import what, and which tests `make check` must include."""
 
 import ast
 import os

@@ -1,4 +1,4 @@
-"""The markers select and skip the right tests, and the reports for `make test` count each test once."""
+"""The markers select and skip the right tests, and the reports for `make check` count each test once."""
 
 import os
 import re
@@ -73,7 +73,8 @@ def test_each_test_gets_the_timers_of_its_marker_also_from_a_shared_fixture(run)
 
 def test_the_smoke_tier_says_why_it_left_tests_out(run, tmp_path):
     timing = "@pytest.mark.smoke\n@pytest.mark.timing\ndef test_timing(): pass"
-    assert "1 passed, 4 deselected" in run(TIERS + timing, "-m", "smoke and not timing")
+    quick = "\n@pytest.mark.quick\ndef test_quick(): pass"
+    assert "1 passed, 5 deselected" in run(TIERS + timing + quick, "-m", "smoke and not timing")
     reasons = ("need release", "are not marked smoke", "are marked slow")
     assert (tmp_path / "LEFT_OUT").read_text().splitlines() == [f"1\tPython tests that {reason}" for reason in reasons]
 
@@ -84,9 +85,11 @@ def test_the_smoke_tier_says_why_it_left_tests_out(run, tmp_path):
         ('pytestmark = pytest.mark.needs("root")\n@pytest.mark.smoke\ndef test_it(): pass', "is marked both smoke and needs"),
         ('@pytest.mark.needs("typo")\ndef test_it(): pass', "needs typo, which harness/needs.py does not define"),
         ('@pytest.mark.smoke\ndef test_it(): pytest.skip("no")', "a smoke test must not skip"),
+        ('@pytest.mark.quick\n@pytest.mark.timing\ndef test_it(): pass', "is marked both quick and timing"),
+        ('@pytest.mark.quick\ndef test_it(): pytest.skip("no")', "a quick test must not skip"),
         ('def test_it(): require("root")', "the test uses root; declare that"),
     ],
-    ids=["smoke with needs", "unknown need", "skipping smoke test", "undeclared need"],
+    ids=["smoke with needs", "unknown need", "skipping smoke test", "quick with timing", "skipping quick test", "undeclared need"],
 )
 def test_a_wrong_marker_fails_the_run(run, tests, error):
     output = run(tests)

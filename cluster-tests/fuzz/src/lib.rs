@@ -1,4 +1,4 @@
-//! Fuzz targets for every parser of untrusted input. `make fuzz` runs them at length, `make test`
+//! Fuzz targets for every parser of untrusted input. `make fuzz` runs them at length, `make check`
 //! on a few inputs.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 

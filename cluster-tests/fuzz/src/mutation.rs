@@ -1,4 +1,4 @@
-//! A short mutation run without coverage guidance, for `make test`. `HEARTH_FUZZ_RUNS` sets the
+//! A short mutation run without coverage guidance, for `make check`. `HEARTH_FUZZ_RUNS` sets the
 //! number of inputs for each target.
 
 use std::panic::catch_unwind;

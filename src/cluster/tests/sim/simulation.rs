@@ -14,7 +14,7 @@ use super::run::simulate;
 const SEEDS: u64 = 200;
 /// How many seeds run in CI. They contain all expected events.
 const DOZENS_OF_SEEDS: u64 = 40;
-/// How many seeds run in `make test`.
+/// How many seeds run in `make check`.
 const FEW_SEEDS: u64 = 6;
 /// How many lines of the trace are printed after a failure.
 const TRACE_TAIL_LINES: usize = 80;
