@@ -54,7 +54,16 @@ impl Notes {
     }
 }
 
-/// A property of the target cluster that makes a decision unnecessary.
+/// What a note of the report does to the import.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Severity {
+    /// It stops, unless the operator accepts the note.
+    Decision,
+    /// It goes on, and shows the note prominently.
+    Warning,
+}
+
+/// A property of the target cluster that settles a decision or a warning.
 #[derive(Clone, Debug)]
 pub(crate) struct Remedy {
     pub key: &'static str,
@@ -130,7 +139,8 @@ pub struct Report {
     tables: BTreeMap<String, Balance>,
     lost: Notes,
     decisions: Notes,
-    /// The remedies, keyed by the reason of the decision that each clears.
+    warnings: Notes,
+    /// The remedies, keyed by the reason of the decision or warning that each clears.
     remedies: Vec<(&'static str, Remedy)>,
     /// Whether the current part is skipped, so that nothing is recorded.
     is_silent: bool,
@@ -248,35 +258,56 @@ impl Report {
         }
     }
 
-    /// Records a decision that the operator must make before importing.
+    /// Records a decision that the operator must make before importing. That is for a restriction which
+    /// the site has set itself and imported accounts would escape, and for a dump that is not usable as it is.
     pub(crate) fn require_decision(
         &mut self,
         subject: impl Into<String>,
         reason: impl Into<String>,
     ) {
+        self.note(Severity::Decision, subject, reason);
+    }
+
+    /// Records something that works differently after the import, and that the operator should act on.
+    pub(crate) fn warn(&mut self, subject: impl Into<String>, reason: impl Into<String>) {
+        self.note(Severity::Warning, subject, reason);
+    }
+
+    pub(crate) fn note(
+        &mut self,
+        severity: Severity,
+        subject: impl Into<String>,
+        reason: impl Into<String>,
+    ) {
+        let notes = match severity {
+            Severity::Decision => &mut self.decisions,
+            Severity::Warning => &mut self.warnings,
+        };
         if !self.is_silent {
-            self.decisions.add(subject.into(), reason.into());
+            notes.add(subject.into(), reason.into());
         }
     }
 
-    /// Like [`Report::require_decision`], for a decision that [`Report::apply_remedies`] can clear.
-    pub(crate) fn require_decision_unless(
+    /// Like [`Report::note`], for a note that [`Report::apply_remedies`] can clear.
+    pub(crate) fn note_unless(
         &mut self,
+        severity: Severity,
         remedy: Remedy,
         subject: &str,
         reason: &'static str,
     ) {
         if !self.is_silent {
-            self.require_decision(subject, reason);
+            self.note(severity, subject, reason);
             self.remedies.push((reason, remedy));
         }
     }
 
-    /// Clears the decisions that the properties of the target cluster have already settled.
+    /// Clears the decisions and warnings that the properties of the target cluster have already settled.
     pub fn apply_remedies(&mut self, property: impl Fn(&str) -> Option<String>) {
         for (reason, remedy) in &self.remedies {
             if property(remedy.key).is_some_and(|value| remedy.accepts(value.trim())) {
                 self.decisions.remove(reason);
+                self.warnings.remove(reason);
             }
         }
     }
@@ -298,9 +329,27 @@ impl Report {
             "counts": self.counts,
             "tables": self.tables,
             "passwords": { "readable": readable, "keysOnly": hashed_only, "onlyScramSha1": weak, "none": none },
-            "notTakenOver": self.lost.to_json(),
+            "notTakenOver": self.not_taken_over(),
             "decideFirst": self.decisions.to_json(),
         })
+    }
+
+    /// The warnings, which are marked as such, and then all that is skipped or changed.
+    pub fn not_taken_over(&self) -> Value {
+        let warnings = self.warnings.all.iter();
+        let warnings = warnings
+            .map(|(reason, subject)| json!({ "what": subject, "why": reason, "warning": true }));
+
+        let losses = self.lost.all.iter();
+        let losses = losses.filter(|(reason, _)| !self.warnings.positions.contains_key(reason));
+        let losses = losses.map(|(reason, subject)| json!({ "what": subject, "why": reason }));
+        warnings.chain(losses).collect()
+    }
+
+    pub fn warnings(&self) -> Option<Section> {
+        let lines = self.warnings.lines();
+        let title = "Warnings: not taken over";
+        (!lines.is_empty()).then_some(Section { title, lines })
     }
 
     /// What must be decided first, if anything.
@@ -356,7 +405,7 @@ impl Passwords {
 /// The human-readable report.
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(section) = self.to_decide() {
+        for section in self.to_decide().into_iter().chain(self.warnings()) {
             writeln!(f, "{section}")?;
         }
         writeln!(f, "{}, {}", self.server, self.domain)?;

@@ -146,9 +146,9 @@ def test_the_preview_and_the_result_of_an_import_agree():
         eventually(lambda: "The import has finished" in text(console.get("import")), "the outcome")
         result = text(console.get("import"))
         for label in ("accounts", "chat services", "last-seen times", "private XML storage elements", "properties", "PubSub nodes", "rosters"):
-            counts = re.search(rf" {label}((?: \d+){{7}})", result)[1]
+            counts = re.search(rf" {label}((?: \d+){{8}})", result)[1]
             assert f" {sum(map(int, counts.split()))} {label}" in preview, label
-        counts = [int(count) for count in re.search(r"offline messages((?: \d+){7})", result)[1].split()]
+        counts = [int(count) for count in re.search(r"offline messages((?: \d+){8})", result)[1].split()]
         assert sum(counts) == 25 and counts[-1] >= 2, "the messages of 2019 have expired"
     finally:
         node.kill()

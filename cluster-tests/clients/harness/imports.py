@@ -39,6 +39,11 @@ def decisions(dump):
     return found
 
 
+def warnings(dump):
+    report = json.loads(run_import("--check", "--json", dump)[1])
+    return {what for note in report["notTakenOver"] if note.get("warning") for what in note["what"]}
+
+
 def login(node, user):
     return Raw(node).start_tls().login(user)
 

@@ -29,8 +29,8 @@ EXPECTED = json.loads((DATA / "expected.json").read_text("utf-8"))
 AUTH, CHATS, ROOMS = "plugin.restapi.httpAuth", "conversation.messageArchiving", "conversation.roomArchiving"
 
 
-def undecided(found):
-    return {what for note in found["decideFirst"] for what in note["what"]}
+def warned(found):
+    return {what for note in found["notTakenOver"] if note.get("warning") for what in note["what"]}
 
 
 def report(path, *arguments):
@@ -50,8 +50,8 @@ def folders(tmp_path_factory):
 def moved():
     """A cluster into which the company has moved, through its first node."""
     nodes = start_cluster(2)
-    status, out, error = run_import("--yes", DUMP, *SECURITY, url=nodes[0].url)
-    assert status == 0, out + error
+    status, out, error = run_import(DUMP, *SECURITY, url=nodes[0].url)
+    assert status == 0 and AUTH in error and ROOMS in error, out + error
     yield nodes
     for node in nodes:
         assert node.stop() == 0, "".join(node.log)
@@ -59,7 +59,7 @@ def moved():
 
 def test_all_kinds_of_dumps_say_the_same(folders):
     status, first = report(DUMP)
-    assert status == 1 and undecided(first) == {AUTH, ROOMS}
+    assert status == 0 and warned(first) == {AUTH, ROOMS}
     assert first["domain"] == DOMAIN
     counts = first["counts"]
     assert counts["accounts"] == EXPECTED["counts"]["users"]
@@ -72,10 +72,10 @@ def test_all_kinds_of_dumps_say_the_same(folders):
     assert "yet" not in json.dumps(first["notTakenOver"])
     others = ("pg_dump-inserts", "mysqldump", "mysqldump-complete-insert")
     for path in [*(DATA / f"openfire-{name}.sql.gz" for name in others), folders / "hsqldb"]:
-        assert report(path) == (1, first), path
+        assert report(path) == (0, first), path
     for name in ("openfire-4.2-pg_dump.sql.gz", "openfire-5.2-pg_dump.sql.gz"):
         status, other = report(DATA / name)
-        assert status == 1 and undecided(other) == {AUTH, CHATS if "4.2" in name else ROOMS}, name
+        assert status == 0 and warned(other) == {AUTH, CHATS if "4.2" in name else ROOMS}, name
         assert other["passwords"] == first["passwords"], name
         assert other["counts"]["accounts"] == counts["accounts"]
 
@@ -84,8 +84,8 @@ def test_what_has_to_be_decided_comes_first(folders):
     status, accounts_in_ldap = report(DATA / "openfire-ldap-pg_dump.sql.gz")
     assert status == 1 and "ldap.adminPassword" in json.dumps(accounts_in_ldap["decideFirst"])
     status, fresh = report(folders / "new-installation", "--security-xml", folders / "new-installation/conf/security.xml")
-    assert status == 1 and undecided(fresh) == {AUTH, CHATS} and fresh["passwords"]["readable"] == 1
-    assert undecided(report(folders / "hsqldb-copied-while-running")[1]) == {AUTH, CHATS}
+    assert status == 0 and warned(fresh) == {AUTH, CHATS} and fresh["passwords"]["readable"] == 1
+    assert warned(report(folders / "hsqldb-copied-while-running")[1]) == {AUTH, CHATS}
 
 
 def test_a_file_that_cannot_be_read_names_its_cause(tmp_path):
@@ -260,9 +260,9 @@ def test_a_second_import_changes_nothing(moved):
     assert status == 0, out + error
     before = moved[0].api("GET", "/users/carol").json()
     status, out, error = run_import("--yes", "--json", DUMP, *SECURITY, url=moved[1].url)
-    assert status == 0, error
+    assert status == 0 and warned(json.loads(out)) == {AUTH, ROOMS}, error
     for kind, done in json.loads(out)["kinds"].items():
-        assert done["new"] == done["replaced"] == done["refused"] == 0, (kind, done)
+        assert done["new"] == done["replaced"] == done["refused"] == done["removed"] == 0, (kind, done)
     assert moved[0].api("GET", "/users/carol").json() == before
 
 

@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from harness.cli import cli_output, run_cli
-from harness.imports import EXTERNAL_USERS, LDAP, ROOM, SERVICE, compare, counts, decisions, notes
+from harness.imports import EXTERNAL_USERS, LDAP, ROOM, SERVICE, compare, counts, decisions, notes, warnings
 from harness.node import DOMAIN, Node
 from harness.openfire import ADMIN, run, run_import, write_dump
 from harness.rest import create_user
@@ -63,7 +63,7 @@ def value(node, key):
     return node.api("GET", f"/system/properties/{key}").json().get("value")
 
 
-def test_packet_filter_rules_keep_their_order_and_replace_others_only_on_request(node, tmp_path):
+def test_packet_filter_rules_keep_their_order_and_stay_deleted(node, tmp_path):
     rows = packet_filter(
         rule("Pass", ANN, PUPILS, "Presence"),
         rule("Pass", PUPILS, ANN, "Message"),
@@ -87,8 +87,15 @@ def test_packet_filter_rules_keep_their_order_and_replace_others_only_on_request
     assert [counts(run(node, dump, "--yes")[RULES]) for _ in range(2)] == [{"new": 5}, {"same": 5}]
     assert rules(node) == expected and counts(compare(node, dump)[1][RULES]) == {"same": 5}
     cli_output(node, "rule", "delete", 1, "--yes")
-    assert counts(run(node, dump, "--yes")[RULES]) == {"different": 5} and rules(node) == expected[1:]
-    assert counts(run(node, dump, "--yes", "--replace")[RULES]) == {"replaced": 5} and rules(node) == expected
+    for options in ((), ("--replace",)):
+        assert counts(run(node, dump, "--yes", *options)[RULES]) == {"same": 4, "removed": 1} and rules(node) == expected[1:]
+
+
+def test_other_rules_are_replaced_only_on_request(node, tmp_path):
+    dump = write_dump(tmp_path, {}, **SCHOOL, ofpfrules=packet_filter(rule("Reject", PUPILS, PUPILS)))
+    cli_output(node, "rule", "add", "deny", "guests", "anyone")
+    assert counts(run(node, dump)[RULES]) == {"different": 1} and rules(node) == [("deny", "guests", "anyone", True)]
+    assert counts(run(node, dump, "--replace")[RULES]) == {"replaced": 1} and rules(node) == [("deny", "group:Pupils", "group:Pupils", True)]
 
 
 @pytest.mark.parametrize(
@@ -128,6 +135,8 @@ def test_room_bookmarks_become_shared_bookmarks(node, tmp_path):
     assert [counts(run(node, dump)[BOOKMARKS]) for _ in range(2)] == [{"new": 2}, {"same": 2}]
     assert bookmarks(node) == {ROOM: ("Tea", True, False, ["Pupils"], ["ann"]), remote: ("Lobby", False, True, [], [])}
     cli_output(node, "bookmark", "set", "tea", "--name", "Tea", "--user", "ann")
+    assert counts(run(node, dump, "--replace")["groups of bookmarks"]) == {"removed": 1} and bookmarks(node)[ROOM][3] == []
+    cli_output(node, "bookmark", "set", "tea", "--name", "Coffee", "--user", "ann")
     assert run(node, dump)[BOOKMARKS]["differing"] == compare(node, dump)[1][BOOKMARKS]["differing"] == [ROOM]
 
 
@@ -158,7 +167,7 @@ def test_a_later_import_adds_the_users_and_groups_that_were_missing(node, tmp_pa
 def test_the_archiving_switch_is_applied_and_the_retention_is_only_reported(node, tmp_path):
     unsupported = {"conversation.roomArchiving": "false", "conversation.roomsArchived": "tea", "conversation.maxRetrievable": "7"}
     dump = write_dump(tmp_path, {ARCHIVING: "false", MAX_AGE: "30", **unsupported}, ofuser=[ADMIN])
-    assert decisions(dump) == {MAX_AGE, *unsupported} and f"hearth property set {MAX_AGE} 30" in notes(dump)[MAX_AGE]
+    assert not decisions(dump) and warnings(dump) == {MAX_AGE, *unsupported} and f"hearth property set {MAX_AGE} 30" in notes(dump)[MAX_AGE]
     assert MAX_AGE in dict(run(node, dump, "--yes", "--replace")["properties"]["reasons"])
     assert (value(node, ARCHIVING), value(node, MAX_AGE)) == ("false", None)
     assert compare(node, dump)[0] == 0

@@ -99,12 +99,14 @@ def test_skipped_messages_do_not_reach_the_second_holder_of_a_name(empty, tmp_pa
     assert (archive(empty, "ann"), archive(empty, "bob")) == (["for the first Bob"], [])
 
 
-def test_a_deleted_account_that_the_import_recreates_gets_its_data_back(empty, tmp_path):
+def test_a_deleted_account_is_left_out_with_its_data(empty, tmp_path):
     dump = write_dump(tmp_path, {}, ofuser=[{"username": "bob", "plainpassword": "secret"}], **data_of("bob"))
     run(empty, dump, "--yes")
     assert empty.api("DELETE", "/users/bob").status_code == 200
-    run(empty, dump, "--yes")
-    assert contacts(empty, "bob") == ["friend@elsewhere.example"]
+    kinds = run(empty, dump, "--replace")
+    assert [counts(kinds[kind]) for kind in ("users", "rosters", "vcards", "private")] == [{"removed": 1}] * 4
+    assert empty.api("GET", "/users/bob").status_code == 404
+    assert compare(empty, dump)[0] == 0
 
 
 @pytest.mark.needs("slapd")

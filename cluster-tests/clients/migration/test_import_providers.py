@@ -9,7 +9,7 @@ import pytest
 import requests
 
 from harness.console import console_session
-from harness.imports import LDAP, decisions, message
+from harness.imports import LDAP, decisions, message, warnings
 from harness.node import DOMAIN, PASSWORD, Node
 from harness.openfire import ADMIN, DUMP, SECURITY, run, run_import, write_dump
 from harness.rest import create_user
@@ -104,8 +104,8 @@ def test_the_default_password_is_never_imported(empty, tmp_path, is_hashed):
     keys = {"salt": salt, "storedkey": hashlib.sha1(client).digest(), "serverkey": server}
     hashed = {"iterations": 4096, **{name: base64.b64encode(value).decode() for name, value in keys.items()}}
     dump = write_dump(tmp_path, {}, ofuser=[{"username": "admin", **(hashed if is_hashed else {"plainpassword": "admin"})}])
-    assert decisions(dump) == {"admin"}
-    run(empty, dump, "--yes", "--replace")
+    assert warnings(dump) == {"admin"}
+    run(empty, dump, "--replace")
     assert can_log_in(empty, "admin", PASSWORD) and not can_log_in(empty, "admin", "admin")
 
 
@@ -134,9 +134,9 @@ def test_a_bind_password_that_is_set_in_hearth_needs_no_decision(slapd, trusting
     assert status == 1 and "ldap.adminPassword" in out and "add --yes" in error, out + error
     set_property(trusting, "ldap.adminPassword", password)
     (tmp_path / "other").mkdir()
-    other = write_dump(tmp_path / "other", {**properties, "xmpp.auth.iqauth": "true"})
+    other = write_dump(tmp_path / "other", {**properties, "clients.allowed": "spark"})
     status, out, error = run_import(other, url=trusting.url)
-    assert status == 1 and "xmpp.auth.iqauth" in out and "ldap.adminPassword" not in out, out + error
+    assert status == 1 and "clients.allowed" in out and "ldap.adminPassword" not in out, out + error
     run(trusting, dump)
     assert can_log_in(trusting, "ann", "secret")
 
@@ -187,29 +187,34 @@ def test_rows_about_users_and_groups_of_the_directory_are_applied(slapd, trustin
 
 
 @pytest.mark.parametrize(
-    ("key", "value", "harmless"),
+    ("key", "value", "harmless", "stops"),
     [
-        ("sasl.mechs", "GSSAPI", ""),
-        ("httpbind.enabled", "true", "false"),
-        ("xmpp.component.socket.active", "true", "false"),
-        ("xmpp.server.socket.active", "true", "false"),
-        ("xmpp.server.permission", "open", "whitelist"),
-        ("xmpp.server.permission-apply-recursive", "false", "true"),
-        ("xmpp.server.certificate.accept-selfsigned", "true", "false"),
-        ("xmpp.client.login.allowed", "10.0.0.*", ""),
-        ("xmpp.client.cert.policy", "needed", "disabled"),
-        ("xmpp.socket.plain.port", "15222", "5222"),
-        ("xmpp.offline.type", "bounce", "store"),
-        ("xmpp.client.idle", "soon", "1000000"),
-        ("ldap.findUsersFromGroupsEnabled", "true", "false"),
-        ("ldap.override.avatar", "true", "false"),
-        ("ldap.sslEnabled", "false", "true"),
+        ("sasl.mechs", "GSSAPI", "", True),
+        ("httpbind.enabled", "true", "false", False),
+        ("xmpp.component.socket.active", "true", "false", False),
+        ("xmpp.server.socket.active", "true", "false", False),
+        ("xmpp.server.permission", "open", "whitelist", False),
+        ("xmpp.server.permission-apply-recursive", "false", "true", False),
+        ("xmpp.server.certificate.accept-selfsigned", "true", "false", False),
+        ("xmpp.client.login.allowed", "10.0.0.*", "", True),
+        ("xmpp.client.cert.policy", "needed", "disabled", True),
+        ("xmpp.client.cert.policy", "wanted", "disabled", False),
+        ("plugin.restapi.allowedIPs", "192.0.2.1", "", False),
+        ("plugin.search.groupOnly", "true", "false", True),
+        ("xmpp.socket.plain.port", "15222", "5222", False),
+        ("xmpp.offline.type", "bounce", "store", False),
+        ("xmpp.client.idle", "soon", "1000000", False),
+        ("ldap.findUsersFromGroupsEnabled", "true", "false", True),
+        ("ldap.override.avatar", "true", "false", False),
+        ("ldap.sslEnabled", "false", "true", True),
     ],
 )
-def test_settings_that_hearth_does_not_honour_are_decisions(tmp_path, key, value, harmless):
+def test_settings_that_hearth_does_not_honour_stop_the_import_only_if_they_restrict_accounts(tmp_path, key, value, harmless, stops):
     base = {**LDAP, "ldap.host": "dc1.corp.example", "ldap.adminPassword": "secret"}
-    assert decisions(write_dump(tmp_path, {**base, key: value})) == {key}
-    assert not decisions(write_dump(tmp_path, {**base, key: harmless}))
+    dump = write_dump(tmp_path, {**base, key: value})
+    assert (decisions(dump), warnings(dump)) == (({key}, set()) if stops else (set(), {key}))
+    dump = write_dump(tmp_path, {**base, key: harmless})
+    assert not decisions(dump) and not warnings(dump)
 
 
 def test_room_creation_rules_of_further_services_are_decisions(tmp_path):

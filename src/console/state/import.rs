@@ -119,6 +119,7 @@ impl Upload {
             let mut import = Import {
                 id: batch.import,
                 replaces: false,
+                assumes_new: false,
                 message_offset: batch.before,
             };
             state.set(Step::Running(

@@ -135,7 +135,7 @@ impl Openfire {
             let password = filled("plainpassword").map(str::to_owned).or(decrypted);
             if has_default_password(&name, password.as_deref(), &credentials) {
                 let reason = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
-                self.report.require_decision(name.to_string(), reason);
+                self.report.warn(name.to_string(), reason);
                 self.report.lose("ofuser", 1, name.to_string(), reason);
                 self.names.insert(name);
                 continue;

@@ -153,13 +153,13 @@ impl Openfire {
                     "its shared bookmark is left out, because it names more than {MAX_AUDIENCE} groups and users: put the users in a group, and run hearth bookmark set"
                 );
                 self.report.settle(&rows, room.as_str(), Some(&reason));
-                self.report.require_decision(room.as_str(), reason);
+                self.report.warn(room.as_str(), reason);
             } else if count == MAX_BOOKMARKS {
                 let reason = format!(
                     "its shared bookmark is left out, because Hearth takes up to {MAX_BOOKMARKS}"
                 );
                 self.report.settle(&rows, room.as_str(), Some(&reason));
-                self.report.require_decision(room.as_str(), reason);
+                self.report.warn(room.as_str(), reason);
             } else {
                 count += 1;
                 self.report.settle(&rows, room.as_str(), None);

@@ -6,6 +6,7 @@ use hearth_state::properties::ADMIN_GROUP;
 
 use super::Openfire;
 use crate::Part;
+use crate::report::Severity;
 use crate::row::Row;
 
 /// Prefixes of the provider classes that only delegate, and of their properties.
@@ -129,7 +130,7 @@ impl Openfire {
             let reason = format!(
                 "{subject} of {domain} are stored outside this database ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
             );
-            self.report.require_decision("accounts", reason);
+            self.report.warn("accounts", reason);
         } else if self.names.is_empty() && !self.is_in_directory() {
             let reason = "this dump contains none: check that you dumped the right database";
             self.report.require_decision("accounts", reason);
@@ -138,7 +139,7 @@ impl Openfire {
             let reason = format!(
                 "also verified by an external provider ({classes}): users whose password is only stored there need a new one"
             );
-            self.report.require_decision("passwords", reason);
+            self.report.warn("passwords", reason);
         }
         if self.uses_directory("auth") && !self.uses_directory("user") {
             let reason = "Openfire used LDAP only to check the passwords of its own accounts, but Hearth gives every LDAP user an account: restrict them with ldap.searchFilter";
@@ -146,8 +147,7 @@ impl Openfire {
                 .require_decision("provider.auth.className", reason);
         } else if self.uses_directory("user") && !self.uses_directory("auth") {
             let reason = "Openfire did not check passwords against LDAP, but Hearth does: LDAP users need their directory password";
-            self.report
-                .require_decision("provider.auth.className", reason);
+            self.report.warn("provider.auth.className", reason);
         }
         for (kind, part) in OTHER_KINDS {
             self.begin_part(part);
@@ -155,15 +155,21 @@ impl Openfire {
                 let reason = format!(
                     "Hearth cannot use {classes}: data that it kept outside this database is not imported"
                 );
+
+                // The accounts that it has locked could log in.
+                let severity = match kind {
+                    "lockout" => Severity::Decision,
+                    _ => Severity::Warning,
+                };
                 self.report
-                    .require_decision(format!("provider.{kind}.className"), reason);
+                    .note(severity, format!("provider.{kind}.className"), reason);
             }
         }
         self.begin_part(Part::Groups);
         if let Some(classes) = self.unsupported_providers("group") {
             let reason =
                 format!("some come from an external provider ({classes}): create those in Hearth");
-            self.report.require_decision("groups", reason);
+            self.report.warn("groups", reason);
         }
         self.begin_part(Part::Settings);
         let admins = self.unsupported_providers("admin");
@@ -171,7 +177,7 @@ impl Openfire {
             let reason = format!(
                 "defined by an external provider ({classes}): grant them the role in Hearth"
             );
-            self.report.require_decision("administrators", reason);
+            self.report.warn("administrators", reason);
         }
         self.report.set_recording(true);
     }

@@ -14,7 +14,7 @@ use super::unsupported::WEB_LISTENERS;
 use super::{Openfire, components};
 use crate::api_access::API_ACCESS_PROPERTIES;
 use crate::passwords::SecretDecryptor;
-use crate::report::Remedy;
+use crate::report::{Remedy, Severity};
 use crate::row::Row;
 use crate::{Part, archiving};
 
@@ -213,7 +213,8 @@ impl Openfire {
                 key: LDAP_ADMIN_PASSWORD.key,
                 value: None,
             };
-            self.report.require_decision_unless(
+            self.report.note_unless(
+                Severity::Decision,
                 remedy,
                 "ldap.adminPassword of the LDAP directory",
                 reason,

@@ -506,7 +506,7 @@ fn valid_damaged_and_orphaned_rows_add_up_in_every_table_and_part() {
 }
 
 #[test]
-fn restrictions_are_decisions_whether_stored_or_defaults() {
+fn defaults_api_access_and_the_archive_policy_are_warnings() {
     let (chats, rooms) = (
         "conversation.messageArchiving",
         "conversation.roomArchiving",
@@ -532,7 +532,9 @@ fn restrictions_are_decisions_whether_stored_or_defaults() {
         let file = write_dump(&[more]);
         let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
         let report = dump.report.to_json();
-        let notes = report["decideFirst"].as_array().unwrap().iter();
+        assert!(!dump.report.is_undecided(), "{report}");
+        let notes = report["notTakenOver"].as_array().unwrap().iter();
+        let notes = notes.filter(|note| note["warning"] == true);
         assert_eq!(
             Vec::from_iter(notes.map(|note| note["what"][0].as_str().unwrap())),
             expected
@@ -541,13 +543,20 @@ fn restrictions_are_decisions_whether_stored_or_defaults() {
 }
 
 #[test]
-fn a_restriction_that_the_cluster_has_needs_no_decision() {
-    let file = write_dump(&[("ofversion", "monitoring\t10")]);
+fn a_restriction_that_the_cluster_has_is_not_reported() {
+    let search = "plugin.search.groupOnly";
+    let row = format!("{search}\ttrue");
+    let file = write_dump(&[("ofversion", "monitoring\t10"), ("ofproperty", &row)]);
     let mut dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
-    for records in [false, true] {
-        dump.report
-            .apply_remedies(|key| (key == "conversation.recordAll").then(|| records.to_string()));
-        assert_eq!(dump.report.is_undecided(), !records);
+    for is_set in [false, true] {
+        let value = |key: &str| {
+            [search, "conversation.recordAll"]
+                .contains(&key)
+                .then(|| is_set.to_string())
+        };
+        dump.report.apply_remedies(value);
+        assert_eq!(dump.report.is_undecided(), !is_set);
+        assert_eq!(dump.report.warnings().is_some(), !is_set);
     }
 }
 

@@ -1,5 +1,5 @@
 //! Openfire settings that change who can log in or what clients can do, and that Hearth does not
-//! honour. Each is reported as a decision.
+//! honour. Each is reported: as a decision if it restricts the accounts, or else as a warning.
 
 use std::net::IpAddr;
 
@@ -10,7 +10,7 @@ use hearth_service::properties::{
 };
 
 use super::{Openfire, components, federation};
-use crate::report::Remedy;
+use crate::report::{Remedy, Severity};
 
 /// The values of a setting that make a difference.
 #[derive(Clone, Copy)]
@@ -184,6 +184,24 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     ),
 ];
 
+/// Those of the unsupported settings that imported accounts would escape, and the values that restrict.
+const RESTRICTIONS: &[(&str, When)] = &[
+    ("sasl.mechs", Set),
+    ("xmpp.client.cert.policy", Is("needed")),
+    ("xmpp.client.login.allowed", Set),
+    ("xmpp.client.login.blocked", Set),
+    ("xmpp.client.login.allowedAnonym", Set),
+    ("adminConsole.access.ip-allowlist", Set),
+    ("adminConsole.access.ip-blocklist", Set),
+    ("clients.allowed", Set),
+    ("ldap.findUsersFromGroupsEnabled", ON),
+    ("xmpp.muc.allowpm.blockall", ON),
+    ("xmpp.client.roster.active", OFF),
+    ("xmpp.privateStorageEnabled", OFF),
+    ("plugin.contentFilter.patterns.enabled", ON),
+    ("plugin.subscription.type", Is("reject")),
+];
+
 impl When {
     pub(super) fn matches(self, value: &str) -> bool {
         let value = value.trim();
@@ -217,6 +235,11 @@ impl Openfire {
         values.any(|value| when.matches(value))
     }
 
+    fn is_restriction(&self, key: &str) -> bool {
+        let mut restrictions = RESTRICTIONS.iter();
+        restrictions.any(|(other, when)| *other == key && self.has_setting(key, *when))
+    }
+
     pub(super) fn report_unsupported(&mut self) {
         for (key, when, reason) in UNSUPPORTED {
             let was_used = !key.starts_with("ldap.") || self.used_directory_setting(key);
@@ -224,7 +247,8 @@ impl Openfire {
                 // A feature that is merely on by default restricts nobody, and may never have been used.
                 match self.applied_default(key) {
                     Some("true") => self.report.record_loss(*key, *reason),
-                    _ => self.report.require_decision(*key, *reason),
+                    None if self.is_restriction(key) => self.report.require_decision(*key, *reason),
+                    _ => self.report.warn(*key, *reason),
                 }
             }
         }
@@ -268,7 +292,7 @@ impl Openfire {
         let declared = ALL.iter().find(|property| property.key() == key);
         if let Some(Err(expected)) = declared.map(|property| property.validate(value)) {
             let reason = format!("Hearth refuses the value in the dump: it must be {expected}");
-            self.report.require_decision(key, reason);
+            self.report.warn(key, reason);
         }
     }
 
@@ -289,7 +313,7 @@ impl Openfire {
                     value: Some(true.to_string()),
                 };
                 self.report
-                    .require_decision_unless(remedy, "ldap.sslEnabled", reason);
+                    .note_unless(Severity::Decision, remedy, "ldap.sslEnabled", reason);
             }
         }
     }

@@ -17,6 +17,8 @@ struct ImportOptions {
     before: Count,
     /// Whether existing items are replaced if they differ.
     replace: Flag,
+    /// Whether a missing item counts as never imported, if neither a receipt nor the audit log says otherwise.
+    assume_new: Flag,
 }
 
 /// Import data from another server.
@@ -28,6 +30,9 @@ struct ImportOptions {
 /// `replace=true`. The property `conversation.maxAge` is never set. The response reports the outcome for each kind of
 /// record.
 ///
+/// What an earlier import has stored and the cluster no longer has is left out and counted as `removed`, even with
+/// `replace=true`. An import before store format 6 has left no receipt, so what it could have stored is presumed removed.
+///
 /// Messages must be in chronological order, and `before` is the number sent in earlier requests. In the response to
 /// `begin`, `messages` is the number that need not be sent again. Messages that were `skipped` because their account or
 /// room did not exist are added when they are sent again.
@@ -37,6 +42,7 @@ struct ImportOptions {
 /// # Errors
 /// - `IllegalArgument`, `Line 3: …`: no part of the request was applied.
 /// - `IllegalArgument`: the other server has a different domain, or the archive already contains other messages.
+/// - `IllegalArgument`, `cannot tell whether…`: the audit entries about earlier imports have expired; see `assumeNew`.
 #[endpoint(POST "/hearth/v1/import", IMPORT)]
 async fn submit(
     call: &Call,
@@ -46,6 +52,7 @@ async fn submit(
     let mut import = Import {
         id: options.id.0,
         replaces: options.replace.0,
+        assumes_new: options.assume_new.0,
         message_offset: options.before.0,
     };
     let (importer, on_progress) = (&call.service.import, || call.deadline.extend());

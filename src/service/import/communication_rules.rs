@@ -6,6 +6,7 @@ use hearth_state::Command;
 use hearth_state::communication_rules::{Command as Rules, Party, Rule};
 
 use super::holders::skipped;
+use super::inventory::rule_key;
 use super::line::{ImportedRule, ImportedRules};
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, ServiceError, check};
 use crate::communication_rules::check_rule;
@@ -76,10 +77,10 @@ impl ImportRun<'_> {
         if old().eq(new) {
             return ImportOutcome::Same;
         }
-        let was_skipped = |party: &Party| matches!(party, Party::User(jid) if self.is_newer_than_import(jid, KIND));
+        let own = self.importer.backend.domain();
         let earlier = new
             .iter()
-            .filter(|rule| !rule.parties().into_iter().any(was_skipped));
+            .filter(|rule| !self.findings.was_skipped(rule_key(rule, own)));
         let earlier: Vec<_> = earlier.collect();
         let is_incomplete = earlier.len() == old().len()
             && old()
@@ -87,6 +88,8 @@ impl ImportRun<'_> {
                 .all(|(old, new)| lacks_only_groups(old, new));
         match is_incomplete || old().next().is_none() {
             true => ImportOutcome::New,
+            // A rule that was edited, or has followed a rename, would be lost together with its original.
+            false if self.findings.has_removals => ImportOutcome::Different,
             false => self.planned_outcome(Some(false)),
         }
     }

@@ -55,7 +55,10 @@ impl ImportRun<'_> {
                 outcomes.push((key, outcome));
             }
         }
-        if self.caller.is_dry_run() {
+
+        // The cluster may have left the directory since an earlier import.
+        let has_host = outcomes.iter().any(|(key, _)| key == LDAP_HOST.key);
+        if self.caller.is_dry_run() || (self.findings.has_removals && !has_host) {
             return Ok(outcomes);
         }
         match self.importer.ldap.sync(Some(self.caller), false).await {

@@ -9,9 +9,9 @@ use hearth_state::rooms::{Command as Rooms, Definition, Room as StoredRoom, User
 use hearth_state::services::Command as Services;
 use hearth_state::{Command, Refusal, groups};
 
-use super::holders::{REASSIGNED, skipped};
+use super::holders::{NO_SUCH_ROOM, REASSIGNED, skipped};
+use super::item::{AFFILIATIONS, Kind};
 use super::line::{ChatService, Group, Room, RoomName, RoomVcard};
-use super::room_affiliations::AFFILIATIONS;
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 
 impl ImportRun<'_> {
@@ -71,7 +71,7 @@ impl ImportRun<'_> {
         let outcome = self.planned_outcome(Some(is_same_group(old, &definition)));
         let (outcome, definition) = match outcome {
             ImportOutcome::Replaced => (ImportOutcome::Replaced, Some(definition)),
-            ImportOutcome::Different => match self.complete_group(old, &definition) {
+            ImportOutcome::Different => match self.complete_group(&name, old, &definition) {
                 Some(completed) => (ImportOutcome::New, Some(completed)),
                 None => (ImportOutcome::Different, None),
             },
@@ -82,9 +82,16 @@ impl ImportRun<'_> {
     }
 
     /// The stored group plus the members that an earlier run skipped, if there are any.
-    fn complete_group(&self, old: &Stored, new: &GroupDefinition) -> Option<GroupDefinition> {
-        let was_skipped =
-            |jid: &&BareJid| old.role(jid).is_none() && self.is_newer_than_import(jid, "groups");
+    fn complete_group(
+        &self,
+        name: &str,
+        old: &Stored,
+        new: &GroupDefinition,
+    ) -> Option<GroupDefinition> {
+        let was_skipped = |jid: &&BareJid| {
+            self.findings
+                .was_skipped(Kind::Member.within(name, jid).key())
+        };
         let completed = |role, wanted: &Option<Vec<BareJid>>| -> Vec<BareJid> {
             let added = wanted.iter().flatten().filter(was_skipped).cloned();
             old.with_role(role).cloned().chain(added).collect()
@@ -188,6 +195,16 @@ impl ImportRun<'_> {
             let name = label(&one.room);
             plans.push(
                 match check::room_vcard(&one, self.importer.backend.domain()) {
+                    Ok((room, _))
+                        if self.state.rooms.get(&room.service, &room.room).is_none()
+                            && !self.assumes_holders() =>
+                    {
+                        (
+                            name,
+                            ImportOutcome::Skipped(Some(NO_SUCH_ROOM.into())),
+                            Vec::new(),
+                        )
+                    }
                     Ok((room, vcard)) => {
                         let old = self
                             .importer

@@ -1,10 +1,12 @@
-//! The history of earlier imports, and of names reassigned since, as read from the audit log.
+//! The history of earlier imports, and of what was removed or reassigned since, as read from the audit log.
 //!
 //! A dump identifies users and groups only by name. Once the holder of a name has been renamed or
-//! deleted, the dump's data under that name does not belong to the next holder.
+//! deleted, the dump's data under that name does not belong to the next holder. The history also stands
+//! in for the receipt of an import that has left none.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::single_line::one_line;
@@ -12,23 +14,95 @@ use hearth_state::State;
 use hearth_state::audit::Entry;
 use hearth_state::users::User;
 
-use super::Importer;
-use super::ServiceError;
+use super::inventory::logged_affiliation;
+use super::item::{Holder, Key, Kind};
+use super::report::parse_tally;
+use super::{Import, Importer, ServiceError};
 
 /// The summaries of an import's two audit entries. The first is followed by the source.
 pub(crate) const BEGIN_SUMMARY: &str = "began to import ";
 pub(crate) const END_SUMMARY: &str = "ended an import";
 
+/// The summaries that record the removal of the item whose name follows.
+const REMOVALS: [(&str, Kind); 7] = [
+    ("destroyed MUC room ", Kind::Room),
+    ("deleted the shared bookmark for ", Kind::Bookmark),
+    ("deleted component ", Kind::Component),
+    ("deleted the federation rule for ", Kind::FederationRule),
+    ("deleted server property ", Kind::Property),
+    ("deleted server property ", Kind::Value),
+    ("Updated server property ", Kind::Value),
+];
+/// The summaries that record that somebody has added it again.
+const ADDITIONS: [(&str, Kind); 8] = [
+    ("created new user ", Kind::Account),
+    ("undeleted user ", Kind::Account),
+    ("created new group ", Kind::Group),
+    ("undeleted group ", Kind::Group),
+    ("set the shared bookmark for ", Kind::Bookmark),
+    ("created component ", Kind::Component),
+    ("set the federation rule for ", Kind::FederationRule),
+    ("Updated server property ", Kind::Property),
+];
+
+/// Kinds of line that precede the messages of an import, each with its label in the first audit entry.
+const BEFORE_MESSAGES: [(&str, &str); 7] = [
+    ("users", "accounts"),
+    ("vcards", "vCards"),
+    ("private", "elements of private storage"),
+    ("blocks", "privacy lists"),
+    ("nodes", "nodes of publish-subscribe"),
+    ("rosters", "contacts"),
+    ("rooms", "rooms"),
+];
+
+/// How much older than its audit entry an account can be that was created here.
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(3600);
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ImportHistory {
     /// The id of the next audit entry to read.
     next: u64,
-    /// The start of each import, and its end. Only the last one can be unfinished.
-    runs: Vec<(Timestamp, Option<Timestamp>)>,
-    /// By kind of object, the end of the last import whose report had that kind.
-    last_report: HashMap<String, Timestamp>,
+    /// The time of the cluster's first audit entry, unless that has expired.
+    started: Option<Timestamp>,
+    runs: Vec<Run>,
+    /// When the first import with accounts began, and the first with groups.
+    first_accounts: Option<Timestamp>,
+    first_groups: Option<Timestamp>,
     users: NameChanges,
     groups: NameChanges,
+    /// The original names of the accounts that were erased.
+    erased: HashSet<String>,
+    /// When an item was last removed, unless somebody has added it again.
+    removals: HashMap<Key, Timestamp>,
+    /// When a group was last created by name.
+    new_groups: HashMap<Key, Timestamp>,
+}
+
+#[derive(Clone, Debug)]
+struct Run {
+    /// The id of its first audit entry.
+    entry: u64,
+    began: Timestamp,
+    ended: Option<Timestamp>,
+    /// The labels of what its dump has.
+    announced: BTreeSet<String>,
+    /// The kinds of line of which it has not skipped or refused all. Empty until it ends.
+    stored: BTreeSet<String>,
+}
+
+/// The earlier imports that may have stored items of one kind without a receipt. Each time is that of an import.
+#[derive(Debug, Default)]
+pub(super) struct Precedents {
+    /// Whether there may be others.
+    pub are_unknown: bool,
+    /// The start of the first one.
+    pub first: Option<Timestamp>,
+    /// The last one that is known to have processed all its lines of this kind.
+    pub last_complete: Option<Timestamp>,
+    pub last_interrupted: Option<Timestamp>,
+    /// The start of the last one, complete or not.
+    pub last_begun: Option<Timestamp>,
 }
 
 /// Renames and deletions since the first import.
@@ -59,59 +133,222 @@ impl NameChanges {
     }
 }
 
+fn details(entry: &Entry) -> impl Iterator<Item = &str> {
+    entry.text.details.as_deref().unwrap_or_default().lines()
+}
+
+/// The lines `name = value` of an entry's details.
+fn fields(entry: &Entry) -> impl Iterator<Item = (&str, &str)> {
+    details(entry).filter_map(|line| line.split_once(" = "))
+}
+
+/// The keys of the items that a summary names after one of these prefixes.
+fn named(prefixes: &[(&str, Kind)], summary: &str) -> Vec<Key> {
+    let key = |(prefix, kind): &(&str, Kind)| Some(kind.named(summary.strip_prefix(prefix)?).key());
+    prefixes.iter().filter_map(key).collect()
+}
+
+/// The affiliation or the contact whose removal an entry records.
+fn removed_part(entry: &Entry) -> Option<Key> {
+    let summary = &entry.text.summary;
+    if let Some(owner) = summary.strip_prefix("deleted roster item from ") {
+        let (_, contact) = fields(entry).find(|(name, _)| *name == "jid")?;
+        return Some(Kind::Contact.within(owner, contact).key());
+    }
+
+    let rest = summary.strip_prefix("set MUC affiliation to none for ")?;
+    let (affiliate, room) = rest.rsplit_once(" in ")?;
+    let affiliate = affiliate.strip_prefix("members of ").unwrap_or(affiliate);
+    Some(logged_affiliation(room, affiliate).key())
+}
+
 impl ImportHistory {
     fn record(&mut self, entry: &Entry) {
         self.next = entry.id + 1;
-        let (at, summary) = (entry.at, entry.text.summary.as_str());
-        if summary.starts_with(BEGIN_SUMMARY) {
-            self.runs.retain(|(_, end)| end.is_some());
-            self.runs.push((at, None));
+        if entry.id == 1 {
+            self.started = Some(entry.at);
         }
-        let Some((_, end)) = self.runs.last_mut() else {
+
+        let summary = entry.text.summary.as_str();
+        if summary.starts_with(BEGIN_SUMMARY) {
+            self.record_begin(entry);
+        } else if summary == END_SUMMARY {
+            self.record_end(entry);
+        } else if self.has_import() {
+            self.record_item_change(entry);
+            self.record_name_change(entry);
+        }
+    }
+
+    fn record_begin(&mut self, entry: &Entry) {
+        let announced: BTreeSet<_> = fields(entry).map(|(label, _)| label.to_owned()).collect();
+        let if_announced = |label: &str| announced.contains(label).then_some(entry.at);
+        self.first_accounts = self.first_accounts.or(if_announced("accounts"));
+        self.first_groups = self.first_groups.or(if_announced("groups"));
+
+        self.runs.push(Run {
+            entry: entry.id,
+            began: entry.at,
+            ended: None,
+            announced,
+            stored: BTreeSet::new(),
+        });
+    }
+
+    fn record_end(&mut self, entry: &Entry) {
+        let Some(run) = self.runs.iter_mut().rfind(|run| run.ended.is_none()) else {
             return;
         };
-        let mut details = entry.text.details.as_deref().unwrap_or_default().lines();
-        if summary == END_SUMMARY {
-            *end = Some(at);
-            let kinds = details.filter_map(|line| line.split_once(" = "));
-            self.last_report
-                .extend(kinds.map(|(kind, _)| (kind.to_owned(), at)));
-            return;
+        run.ended = Some(entry.at);
+
+        for (kind, counts) in fields(entry) {
+            let tally = parse_tally(counts);
+            let counts = [
+                tally.new,
+                tally.same,
+                tally.replaced,
+                tally.different,
+                tally.removed,
+            ];
+            if counts.iter().any(|count| *count > 0) {
+                run.stored.insert(kind.to_owned());
+            }
         }
-        let mut words = summary.splitn(3, ' ');
-        let (verb, noun, name) = (words.next(), words.next(), words.next());
-        let (names, name) = match (noun, name) {
-            (Some("user"), Some(name)) => (&mut self.users, name),
-            (Some("group"), Some(name)) => (&mut self.groups, name),
+    }
+
+    fn record_item_change(&mut self, entry: &Entry) {
+        let summary = entry.text.summary.as_str();
+        for key in named(&REMOVALS, summary)
+            .into_iter()
+            .chain(removed_part(entry))
+        {
+            self.removals.insert(key, entry.at);
+        }
+        for key in named(&ADDITIONS, summary) {
+            self.removals.remove(&key);
+        }
+        if let Some(name) = summary.strip_prefix("created new group ") {
+            self.new_groups
+                .insert(Kind::Group.named(name).key(), entry.at);
+        }
+    }
+
+    fn record_name_change(&mut self, entry: &Entry) {
+        let mut words = entry.text.summary.splitn(3, ' ');
+        let verb = words.next().unwrap_or_default();
+        let (names, kind, name) = match (words.next(), words.next()) {
+            (Some("user"), Some(name)) => (&mut self.users, Kind::Account, name),
+            (Some("group"), Some(name)) => (&mut self.groups, Kind::Group, name),
             _ => return,
         };
-        if matches!(verb, Some("deleted" | "erased")) {
-            names.release(name, at);
-        } else if verb == Some("edited")
-            && let Some(to) = details.find_map(|line| line.strip_prefix("renamed to "))
+
+        if matches!(verb, "deleted" | "erased") {
+            let original = names.release(name, entry.at);
+            self.erased.extend(original.filter(|_| verb == "erased"));
+        } else if verb == "edited"
+            && let Some(to) = details(entry).find_map(|line| line.strip_prefix("renamed to "))
         {
-            names.rename(name, to.strip_suffix(" in the directory").unwrap_or(to), at);
+            let to = to.strip_suffix(" in the directory").unwrap_or(to);
+            names.rename(name, to, entry.at);
+            self.removals.remove(&kind.named(to).key());
+        } else {
+            return;
         }
+        self.removals.insert(kind.named(name).key(), entry.at);
     }
 
     pub(crate) fn has_import(&self) -> bool {
         !self.runs.is_empty()
     }
 
-    /// When the last finished import that reported this kind of object ended.
-    pub(crate) fn last_report(&self, kind: &str) -> Option<Timestamp> {
-        self.last_report.get(kind).copied()
+    /// Whether the last import was interrupted and has left no receipt.
+    pub(super) fn ends_without_receipt(&self, state: &State) -> bool {
+        let last = self.runs.last();
+        last.is_some_and(|run| run.ended.is_none() && !run.has_receipt(state))
+    }
+
+    pub(super) fn precedents(
+        &self,
+        kind: &str,
+        state: &State,
+        import: &Import,
+        is_dry_run: bool,
+    ) -> Precedents {
+        let receipt = state.audit.receipt();
+        let has_older_entries =
+            receipt.starts_after() > 0 || !state.rules().stores_import_receipts();
+        let mut found = Precedents {
+            are_unknown: receipt.is_incomplete() || (has_older_entries && state.audit.first() > 1),
+            ..Precedents::default()
+        };
+
+        let earlier = match self.runs.split_last() {
+            Some((current, earlier)) if current.ended.is_none() && !is_dry_run => earlier,
+            _ => self.runs.as_slice(),
+        };
+        let has_messages = state.messages.resume_position(&import.id, state.rules()) > 0;
+        let has_passed = has_messages && all_precede_messages(earlier, kind);
+
+        // An interrupted import can lack the receipt for its last batch.
+        for run in earlier
+            .iter()
+            .filter(|run| run.ended.is_none() || !run.has_receipt(state))
+        {
+            if run.ended.is_some() && !run.stored.contains(kind) {
+                continue;
+            }
+            found.first.get_or_insert(run.began);
+            if run.has_receipt(state) {
+                continue;
+            }
+
+            found.last_begun = Some(run.began);
+            match run.ended.or(has_passed.then_some(run.began)) {
+                Some(at) => found.last_complete = Some(at),
+                None => found.last_interrupted = Some(run.began),
+            }
+        }
+        found
+    }
+
+    pub(super) fn removed_at(&self, key: Key) -> Option<Timestamp> {
+        self.removals.get(&key).copied()
+    }
+
+    /// Since when an account or group has been here, as far as that is known.
+    pub(super) fn arrival(&self, holder: &Holder, state: &State) -> Option<Timestamp> {
+        match holder {
+            Holder::User(name) => {
+                let user = state.users.get(name)?;
+
+                // An imported account keeps its creation time. `admin` was here before it was replaced.
+                let predates_cluster = Some(user.created.later(MAX_CLOCK_SKEW)) < self.started;
+                match predates_cluster && name.as_str() != "admin" {
+                    true => self.first_accounts,
+                    false => Some(user.created),
+                }
+            }
+            Holder::Group(name) => {
+                let is_local = state.groups.get(name)?.entry.is_none();
+                let created = self.new_groups.get(&holder.key()).copied();
+                created.or(self.first_groups.filter(|_| is_local))
+            }
+            Holder::Room(_) | Holder::Service(_) => None,
+        }
+    }
+
+    /// Whether the account that had this name at the first import was erased.
+    pub(super) fn is_erased(&self, name: &str) -> bool {
+        self.erased.contains(name)
     }
 
     /// Whether the account took its name after an earlier holder released it. An account that an
-    /// import has recreated from the dump is that earlier holder.
+    /// import of an older release has recreated from the dump is that earlier holder.
     pub(crate) fn is_successor(&self, name: &str, user: &User) -> bool {
         let Some(released) = self.users.released.get(name) else {
             return false;
         };
-        let is_during = |(start, end): &(Timestamp, Option<Timestamp>)| {
-            *start <= user.created && end.is_none_or(|end| user.created <= end)
-        };
+        let is_during = |run: &Run| run.began <= user.created && Some(user.created) <= run.ended;
         let is_recreated = user.entry.is_none()
             && !self.users.renamed.contains_key(name)
             && (user.created < *released || self.runs.iter().any(is_during));
@@ -124,6 +361,21 @@ impl ImportHistory {
             .released
             .contains_key(&one_line(name.to_owned()))
     }
+}
+
+impl Run {
+    fn has_receipt(&self, state: &State) -> bool {
+        state.rules().stores_import_receipts() && self.entry > state.audit.receipt().starts_after()
+    }
+}
+
+/// Whether the runs were all interrupted, and whichever of them got to its messages has stored this kind before.
+fn all_precede_messages(runs: &[Run], kind: &str) -> bool {
+    let label = BEFORE_MESSAGES.iter().find(|(other, _)| *other == kind);
+    label.is_some_and(|(_, label)| {
+        let has_kind = |run: &Run| run.ended.is_none() && run.announced.contains(*label);
+        runs.iter().all(has_kind)
+    })
 }
 
 impl Importer {

@@ -12,6 +12,7 @@ const NO_SUCH_ACCOUNT: &str =
     "there is no such account here or in the directory: add it and import again";
 const NO_SUCH_GROUP: &str =
     "there is no such group here or in the directory: add it and import again";
+pub(super) const NO_SUCH_ROOM: &str = "there is no such room here: add it and import again";
 pub(crate) const REASSIGNED: &str =
     "the name has changed hands: its holder was renamed or deleted after the first import";
 
@@ -52,15 +53,6 @@ impl ImportRun<'_> {
             true => self.history.is_released_group(name).then_some(REASSIGNED),
             false => (!self.assumes_holders()).then_some(NO_SUCH_GROUP),
         }
-    }
-
-    /// Whether the last import of this kind of object had to skip the account, because it is newer.
-    /// Any other account that lacks a permission from the dump has lost it on purpose.
-    pub(super) fn is_newer_than_import(&self, jid: &BareJid, kind: &str) -> bool {
-        let name = jid.local_user(self.importer.backend.domain());
-        let user = name.and_then(|name| self.state.users.get(&name));
-        let both = user.zip(self.history.last_report(kind));
-        both.is_some_and(|(user, imported)| user.created >= imported)
     }
 
     /// The administrator who becomes the owner of a room or node whose owners were all skipped.

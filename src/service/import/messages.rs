@@ -3,7 +3,7 @@
 //! Messages have no names to compare. The state knows them by their position in the import, so a
 //! client has to send them in order and without gaps.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
@@ -19,6 +19,8 @@ use crate::Invalid;
 use crate::archive::ExpectedMessage;
 use crate::backend::Request;
 use crate::rooms::HISTORY_LENGTH;
+
+const ERASED: &str = "their author was erased";
 
 fn describe(ImportedMessage { at, message, .. }: &ImportedMessage) -> String {
     format!("{} to {} at {}", message.from, message.to, at.to_stamp())
@@ -58,23 +60,46 @@ impl ImportRun<'_> {
         owners
     }
 
-    /// Withholds messages from the next holder of a name, and returns their positions. Positions
-    /// must have no gaps, so such a message stays in the command, marked as transient.
-    fn withhold(&self, restoration: &mut MessageImportBatch) -> HashSet<u64> {
+    fn has_erased_author(&self, message: &ImportedMessage) -> bool {
+        let speaker = message.groupchat.as_ref().map(|(speaker, _)| speaker);
+        let author = &speaker.unwrap_or(&message.message.from).bare;
+        let name = author.local_user(self.importer.backend.domain());
+        name.is_some_and(|name| self.history.is_erased(&name))
+    }
+
+    /// Withholds messages from the next holder of a name, and those of erased users from everybody.
+    /// Returns their outcomes by position. Positions must have no gaps, so such a message stays in the
+    /// command, in a form that belongs in no archive.
+    fn withhold(
+        &self,
+        restoration: &mut MessageImportBatch,
+    ) -> HashMap<u64, (String, ImportOutcome)> {
         let archive = &self.state.messages;
         let known = archive.resume_position(&self.import.id, self.state.rules());
-        let mut withheld = HashSet::new();
+        let mut withheld = HashMap::new();
         for (position, restored) in
             (restoration.offset..self.import.message_offset).zip(&mut restoration.messages)
         {
             let is_pending = |owner: &ArchiveOwner| {
                 position >= known || archive.skipped.contains(owner, position)
             };
-            if self.reassigned(restored).iter().any(is_pending) {
-                restored.message.handling.is_transient = true;
-                restored.is_offline = false;
-                withheld.insert(position);
-            }
+            let outcome = if self.reassigned(restored).iter().any(is_pending) {
+                skipped(describe(restored), REASSIGNED)
+            } else if self.has_erased_author(restored)
+                && restored
+                    .owners(self.importer.backend.domain())
+                    .iter()
+                    .any(is_pending)
+            {
+                (describe(restored), ImportOutcome::Removed(ERASED))
+            } else {
+                continue;
+            };
+
+            restored.message.handling.is_transient = true;
+            restored.message.from.resource = None;
+            restored.is_offline = false;
+            withheld.insert(position, outcome);
         }
         withheld
     }
@@ -92,8 +117,8 @@ impl ImportRun<'_> {
         let cutoff = self.importer.archive.cutoff(Timestamp::now());
         let outcome =
             |(position, (message, new)): (u64, (&ImportedMessage, &Vec<ArchiveOwner>))| {
-                if withheld.contains(&position) {
-                    return skipped(describe(message), REASSIGNED);
+                if let Some(outcome) = withheld.get(&position) {
+                    return outcome.clone();
                 }
                 let outcome = if !new.is_empty() && message.at < cutoff {
                     ImportOutcome::Expired
@@ -146,7 +171,10 @@ impl ImportRun<'_> {
             }
             // A dry run has not created the accounts and rooms, so it cannot tell what it would skip.
             if position >= known || !self.index_keys(&restored, position, true).is_empty() {
-                outcomes.push((String::new(), ImportOutcome::New));
+                outcomes.push(match self.has_erased_author(&restored) {
+                    true => (describe(&restored), ImportOutcome::Removed(ERASED)),
+                    false => (String::new(), ImportOutcome::New),
+                });
                 continue;
             }
             let index_keys = self.index_keys(&restored, position, false);

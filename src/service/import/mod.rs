@@ -1,9 +1,10 @@
 //! Imports data from another server: accounts with their passwords, rosters, groups, rooms and
 //! messages.
 //!
-//! The data arrives as lines, many per request. Missing objects are created. Existing objects are
-//! left unchanged, unless they differ and the import is set to replace them. An import is therefore
-//! idempotent and can resume after an interruption. The audit log records its start and its end.
+//! The data arrives as lines, many per request. Missing objects are created, unless an earlier import
+//! has stored them (see `receipt`). Existing objects are left unchanged, unless they differ and the
+//! import is set to replace them. An import is therefore idempotent and can resume after an
+//! interruption. The audit log records its start and its end.
 
 mod accounts;
 pub mod check;
@@ -14,11 +15,14 @@ mod federation;
 mod groups_and_rooms;
 mod history;
 mod holders;
+mod inventory;
+mod item;
 pub mod line;
 mod messages;
 mod nodes;
 mod privacy;
 mod properties;
+mod receipt;
 pub mod report;
 mod room_affiliations;
 mod shared_bookmarks;
@@ -33,6 +37,7 @@ use hearth_state::audit::{Command as Audit, ImportId};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 pub(super) use history::ImportHistory;
 use line::{Beginning, Ending, Line};
+use receipt::Findings;
 pub(crate) use tally::ImportOutcome;
 pub use tally::{ImportResult, Tally};
 
@@ -52,6 +57,8 @@ const BATCH_BYTES: usize = 256 << 10;
 /// The maximum number of commands in flight.
 const CONCURRENT_COMMANDS: usize = 32;
 
+const INTERRUPTED: &str = "the last import was interrupted before store format 6, so it has left no receipt: contacts, vCards and other data that were removed since then without an audit entry may be added again";
+
 /// The import that the lines of a request belong to.
 #[derive(Clone, Debug)]
 pub struct Import {
@@ -59,6 +66,8 @@ pub struct Import {
     pub id: ImportId,
     /// Whether imported objects replace existing ones that differ.
     pub replaces: bool,
+    /// Whether a missing item counts as never imported, if neither a receipt nor the audit log says otherwise.
+    pub assumes_new: bool,
     /// The number of messages that precede those in this request.
     pub message_offset: u64,
 }
@@ -70,6 +79,7 @@ struct ImportRun<'r> {
     import: &'r mut Import,
     state: Arc<State>,
     history: Arc<ImportHistory>,
+    findings: Findings,
 }
 
 /// The outcome for each object, by name.
@@ -196,43 +206,25 @@ impl Importer {
             import,
             state,
             history,
+            findings: Findings::default(),
         };
+
+        // Messages have a receipt of their own, and are too many to copy.
+        let has_receipt = run.state.rules().stores_import_receipts()
+            && !caller.is_dry_run()
+            && !matches!(first, Line::Message(_));
+        let sent = has_receipt.then(|| lines.clone());
+        run.findings = run.leave_out_removed(kind, &mut lines, done)?;
         done.add(kind, run.skip_without_holder(&mut lines));
-        let Some(first) = lines.first() else {
-            return Ok(());
+
+        // A batch that fails can have stored some of its items.
+        let outcomes = run.store(lines, done).await;
+        let recorded = match sent {
+            Some(sent) => run.write_receipt(sent).await,
+            None => Ok(()),
         };
-        let outcomes = match first {
-            Line::User(_) => run.users(only!(lines, User)).await?,
-            Line::Vcard(_) => run.vcards(only!(lines, Vcard)).await?,
-            Line::Private(_) => run.private(only!(lines, Private)).await?,
-            Line::Blocks(_) => run.blocks(only!(lines, Blocks)).await?,
-            Line::Node(_) => run.nodes(only!(lines, Node), done).await?,
-            Line::Seen(_) => run.last_seen(only!(lines, Seen)).await?,
-            Line::Roster(_) => run.rosters(only!(lines, Roster), done).await?,
-            Line::Group(_) => run.groups(only!(lines, Group), done).await?,
-            Line::Service(_) => run.services(only!(lines, Service)).await?,
-            Line::Room(_) => run.rooms(only!(lines, Room), done).await?,
-            Line::RoomVcard(_) => run.room_vcards(only!(lines, RoomVcard)).await?,
-            Line::Retired(_) => run.retired(only!(lines, Retired)).await?,
-            Line::Property(_) => run.properties(only!(lines, Property), done).await?,
-            Line::Message(_) => run.messages(only!(lines, Message).collect()).await?,
-            Line::Directory(_) => run.directory(only!(lines, Directory), done).await?,
-            Line::AccountExtras(_) => run.account_extras(only!(lines, AccountExtras)).await?,
-            Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing), done).await?,
-            Line::Component(_) => run.components(only!(lines, Component)).await?,
-            Line::RemoteDomain(_) => run.remote_domains(only!(lines, RemoteDomain)).await?,
-            Line::CommunicationRules(_) => {
-                run.communication_rules(only!(lines, CommunicationRules), done)
-                    .await?
-            }
-            Line::SharedBookmark(_) => {
-                run.shared_bookmarks(only!(lines, SharedBookmark), done)
-                    .await?
-            }
-            Line::Begin(_) | Line::End(_) => Vec::new(),
-        };
-        done.add(kind, outcomes);
-        Ok(())
+        done.add(kind, outcomes?);
+        recorded
     }
 
     async fn begin(
@@ -262,6 +254,9 @@ impl Importer {
             let reason = "the archive already contains other messages, so older ones cannot be imported: leave out the parts messages and history";
             return Err(Invalid::Import(reason.into()).into());
         }
+        let history = self.import_history(state).await?;
+        let is_uncertain = history.ends_without_receipt(state);
+
         let summary = format!("{}{}", history::BEGIN_SUMMARY, beginning.source);
         let text = AuditText::with_details(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
@@ -278,6 +273,7 @@ impl Importer {
             messages: resume_at,
             continues_former: former.is_some(),
             archive_days: self.archive.retention_days(),
+            warnings: Vec::from_iter(is_uncertain.then(|| INTERRUPTED.to_owned())),
             ..ImportResult::default()
         })
     }
@@ -306,6 +302,47 @@ fn parse_former_id(text: &str) -> Result<ImportId, Invalid> {
 }
 
 impl ImportRun<'_> {
+    /// Stores lines of one kind.
+    async fn store(
+        &mut self,
+        lines: Vec<Line>,
+        done: &mut ImportResult,
+    ) -> Result<Outcomes, ServiceError> {
+        let Some(first) = lines.first() else {
+            return Ok(Vec::new());
+        };
+        Ok(match first {
+            Line::User(_) => self.users(only!(lines, User)).await?,
+            Line::Vcard(_) => self.vcards(only!(lines, Vcard)).await?,
+            Line::Private(_) => self.private(only!(lines, Private)).await?,
+            Line::Blocks(_) => self.blocks(only!(lines, Blocks)).await?,
+            Line::Node(_) => self.nodes(only!(lines, Node), done).await?,
+            Line::Seen(_) => self.last_seen(only!(lines, Seen)).await?,
+            Line::Roster(_) => self.rosters(only!(lines, Roster), done).await?,
+            Line::Group(_) => self.groups(only!(lines, Group), done).await?,
+            Line::Service(_) => self.services(only!(lines, Service)).await?,
+            Line::Room(_) => self.rooms(only!(lines, Room), done).await?,
+            Line::RoomVcard(_) => self.room_vcards(only!(lines, RoomVcard)).await?,
+            Line::Retired(_) => self.retired(only!(lines, Retired)).await?,
+            Line::Property(_) => self.properties(only!(lines, Property), done).await?,
+            Line::Message(_) => self.messages(only!(lines, Message).collect()).await?,
+            Line::Directory(_) => self.directory(only!(lines, Directory), done).await?,
+            Line::AccountExtras(_) => self.account_extras(only!(lines, AccountExtras)).await?,
+            Line::GroupSharing(_) => self.group_sharing(only!(lines, GroupSharing), done).await?,
+            Line::Component(_) => self.components(only!(lines, Component)).await?,
+            Line::RemoteDomain(_) => self.remote_domains(only!(lines, RemoteDomain)).await?,
+            Line::CommunicationRules(_) => {
+                self.communication_rules(only!(lines, CommunicationRules), done)
+                    .await?
+            }
+            Line::SharedBookmark(_) => {
+                self.shared_bookmarks(only!(lines, SharedBookmark), done)
+                    .await?
+            }
+            Line::Begin(_) | Line::End(_) => Vec::new(),
+        })
+    }
+
     /// Executes plans concurrently.
     async fn execute(&self, plans: Vec<Plan>) -> Result<Outcomes, ServiceError> {
         let plans = plans

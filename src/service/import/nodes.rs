@@ -12,6 +12,8 @@ use hearth_state::pubsub::{
 };
 
 use super::holders::skipped;
+use super::inventory::node_name;
+use super::item::Kind;
 use super::line::Node;
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 
@@ -83,11 +85,12 @@ impl ImportRun<'_> {
     /// The command that gives a previously imported node the affiliations that were skipped.
     fn complete_node(&self, new: &NodeImport) -> Option<Command> {
         let old = self.state.pubsub.get(&new.address)?;
-        let (host, domain) = (&new.address.host, self.importer.backend.domain());
+        let node = node_name(&new.address);
         let mut changes = Vec::new();
         for (jid, affiliation) in &new.affiliations {
-            if old.affiliation(host, jid, domain).is_none()
-                && self.is_newer_than_import(jid, "nodes")
+            if self
+                .findings
+                .was_skipped(Kind::NodeAffiliation.within(&node, jid).key())
             {
                 changes.push((jid.clone(), Some(*affiliation)));
             }

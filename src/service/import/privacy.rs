@@ -63,7 +63,7 @@ impl ImportRun<'_> {
     }
 }
 
-fn parse(line: &Blocks) -> Result<Lists, Invalid> {
+pub(super) fn parse(line: &Blocks) -> Result<Lists, Invalid> {
     let Some(text) = &line.lists else {
         let jid = |text: &String| Jid::parse(text).map_err(|_| Invalid::Jid(text.clone()));
         let jids: Vec<Jid> = line.jids.iter().map(jid).collect::<Result<_, _>>()?;

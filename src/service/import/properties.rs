@@ -8,6 +8,7 @@ use hearth_state::Command;
 use hearth_state::properties::{ADMIN_GROUP, ADMINS, Command as Properties, JID_LISTS};
 
 use super::holders::{REASSIGNED, skipped};
+use super::item::Kind;
 use super::line::Property;
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 use crate::Invalid;
@@ -15,9 +16,13 @@ use crate::properties::{CORS_ORIGINS, is_origin};
 
 /// The report key for skipped entries of permission lists.
 const PERMISSIONS_KIND: &str = "rights";
-const PROPERTIES_KIND: &str = "properties";
 
-fn entries(list: &str) -> impl Iterator<Item = &str> {
+/// Whether the property lists users and groups that get a permission.
+pub(super) fn is_permission_list(key: &str) -> bool {
+    key == ADMINS || JID_LISTS.contains(&key)
+}
+
+pub(super) fn entries(list: &str) -> impl Iterator<Item = &str> {
     let entries = list.split(',').map(str::trim);
     entries.filter(|entry| !entry.is_empty())
 }
@@ -59,7 +64,7 @@ impl ImportRun<'_> {
         };
         let value = self.importer.properties.validated_property(&key, value);
         let value = value.map_err(|reason| Invalid::Import(reason.to_string()))?;
-        let (outcome, value) = if key == ADMINS || JID_LISTS.contains(&key.as_str()) {
+        let (outcome, value) = if is_permission_list(&key) {
             self.plan_permissions(&key, value, done)
         } else if key == ADMIN_GROUP && self.history.is_released_group(&value) {
             (ImportOutcome::Skipped(Some(REASSIGNED.into())), value)
@@ -112,7 +117,10 @@ impl ImportRun<'_> {
         let is_same = stored == kept.iter().copied().collect::<BTreeSet<_>>();
         let outcome = self.planned_outcome(old.map(|_| is_same));
         if outcome == ImportOutcome::Different {
-            kept.retain(|entry| !stored.contains(entry) && self.was_skipped(entry));
+            kept.retain(|entry| {
+                self.findings
+                    .was_skipped(Kind::Permission.within(key, entry).key())
+            });
             if !kept.is_empty() {
                 let all: Vec<&str> = stored.into_iter().chain(kept).collect();
                 return (ImportOutcome::New, all.join(","));
@@ -120,18 +128,5 @@ impl ImportRun<'_> {
         }
         let kept = kept.join(",");
         (outcome, if keeps_all { value } else { kept })
-    }
-
-    /// Whether the last import of properties skipped this entry. Groups have no creation time, so
-    /// for them it is enough that it skipped any.
-    fn was_skipped(&self, entry: &str) -> bool {
-        match reference(entry) {
-            Ok(Reference::Jid(jid)) => self.is_newer_than_import(&jid, PROPERTIES_KIND),
-            Ok(Reference::Group(_)) => {
-                let skipped = self.history.last_report(PERMISSIONS_KIND);
-                skipped.is_some() && skipped == self.history.last_report(PROPERTIES_KIND)
-            }
-            _ => false,
-        }
     }
 }

@@ -115,14 +115,22 @@ fn note_lines(notes: &[ReportNote]) -> Vec<String> {
 }
 
 /// Reverses [`Tally::text`].
-fn parse_tally(text: &str) -> Tally {
+pub(super) fn parse_tally(text: &str) -> Tally {
     let count = |(_, label): (u64, &str)| -> u64 {
         let before = text.find(label).map(|at| &text[..at]);
         let digits = before.and_then(|before| before.split_whitespace().next_back());
         digits.and_then(|digits| digits.parse().ok()).unwrap_or(0)
     };
-    let [new, same, replaced, different, refused, skipped, expired] =
-        Tally::default().counts().map(count);
+    let [
+        new,
+        same,
+        replaced,
+        different,
+        refused,
+        skipped,
+        removed,
+        expired,
+    ] = Tally::default().counts().map(count);
     Tally {
         new,
         same,
@@ -130,6 +138,7 @@ fn parse_tally(text: &str) -> Tally {
         different,
         refused,
         skipped,
+        removed,
         expired,
         ..Tally::default()
     }
@@ -244,6 +253,7 @@ mod tests {
             different: 4,
             refused: 5,
             skipped: 6,
+            removed: 8,
             expired: 700,
             ..Tally::default()
         };

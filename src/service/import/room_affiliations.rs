@@ -9,10 +9,9 @@ use hearth_state::rooms::{
 };
 
 use super::holders::skipped;
+use super::inventory::affiliate_name;
+use super::item::Kind;
 use super::{ImportOutcome, ImportRun, Outcomes, Plan};
-
-/// The report key for affiliations. It counts only those that are skipped or changed later.
-pub(crate) const AFFILIATIONS: &str = "room affiliations";
 
 impl ImportRun<'_> {
     /// Removes the affiliations and nicknames that have no holder, and reports each affiliation.
@@ -75,17 +74,16 @@ impl ImportRun<'_> {
             Some(created) => created == old.created,
             None => *old.settings == new.settings,
         };
-        let is_absent = |one: &&AffiliationEntry| match &one.name {
-            UserOrGroup::Group(name) => {
-                let group = Affiliate::Group(name.clone());
-                old.affiliations.of(&group).is_none()
-            }
-            UserOrGroup::Jid(jid) => {
-                let user = Affiliate::User(jid.bare.clone());
-                old.affiliations.of(&user).is_none()
-                    && self.is_newer_than_import(&jid.bare, "rooms")
-            }
-            UserOrGroup::Either(..) => false,
+        let room = new.address.jid();
+        let is_absent = |one: &&AffiliationEntry| {
+            let affiliate = affiliate_name(&match &one.name {
+                UserOrGroup::Jid(jid) => Affiliate::User(jid.bare.clone()),
+                UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
+                    Affiliate::Group(name.clone())
+                }
+            });
+            self.findings
+                .was_skipped(Kind::Affiliation.within(&room, &affiliate).key())
         };
         let absent: Vec<_> = new.affiliations.iter().filter(is_absent).collect();
         if !is_imported || absent.is_empty() {

@@ -6,7 +6,8 @@ use hearth_base::jid::BareJid;
 use hearth_state::Command;
 use hearth_state::shared_bookmarks::{Bookmark, Command as Bookmarks};
 
-use super::holders::skipped;
+use super::holders::{NO_SUCH_ROOM, skipped};
+use super::item::Kind;
 use super::line::ImportedBookmark;
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, Plan, ServiceError, check};
 use crate::archive::room_of;
@@ -15,7 +16,6 @@ use crate::shared_bookmarks::check_bookmark;
 pub(super) const KIND: &str = "shared bookmarks";
 const GROUPS_KIND: &str = "groups of bookmarks";
 const USERS_KIND: &str = "users of bookmarks";
-const NO_SUCH_ROOM: &str = "there is no such room here: add it and import again";
 const FOR_NOBODY: &str = "none of its groups and users exists here";
 
 impl ImportRun<'_> {
@@ -55,7 +55,7 @@ impl ImportRun<'_> {
         let old = self.state.shared_bookmarks.get(&room);
         let outcome = match self.planned_outcome(old.map(|old| **old == bookmark)) {
             ImportOutcome::Different
-                if old.is_some_and(|old| self.lacks_only_skipped(old, &bookmark)) =>
+                if old.is_some_and(|old| self.lacks_only_skipped(&room, old, &bookmark)) =>
             {
                 ImportOutcome::New
             }
@@ -81,17 +81,17 @@ impl ImportRun<'_> {
             .retain(|name| keeps(USERS_KIND, name, self.user_skip_reason(name)));
     }
 
-    /// Whether `old` is `new` without what the last import had to skip. Groups have no creation time, so for them it
-    /// is enough that it skipped any.
-    fn lacks_only_skipped(&self, old: &Bookmark, new: &Bookmark) -> bool {
-        let (own, mut earlier) = (self.importer.backend.domain(), new.clone());
+    /// Whether `old` is `new` without what an earlier import had to skip.
+    fn lacks_only_skipped(&self, room: &BareJid, old: &Bookmark, new: &Bookmark) -> bool {
+        let was_skipped =
+            |kind: Kind, name: &str| self.findings.was_skipped(kind.within(room, name).key());
+        let mut earlier = new.clone();
         earlier
             .users
-            .retain(|name| !self.is_newer_than_import(&BareJid::new(Some(name), own), KIND));
-        let skipped_at = self.history.last_report(GROUPS_KIND);
-        if skipped_at.is_some() && skipped_at == self.history.last_report(KIND) {
-            earlier.groups.retain(|name| old.groups.contains(name));
-        }
+            .retain(|name| !was_skipped(Kind::BookmarkUser, name));
+        earlier
+            .groups
+            .retain(|name| !was_skipped(Kind::BookmarkGroup, name));
         *old == earlier
     }
 }

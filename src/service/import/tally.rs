@@ -11,6 +11,8 @@ use super::{Outcomes, communication_rules, shared_bookmarks};
 
 /// The maximum number of names in each list of a response. Further objects are only counted.
 const REPORTED_NAMES_MAX: usize = 100;
+/// The same for the lists that an administrator has to go through.
+const REVIEWED_NAMES_MAX: usize = 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ImportOutcome {
@@ -25,6 +27,8 @@ pub(crate) enum ImportOutcome {
     /// It was not stored because its account, group or room is missing. This is not an error, and a
     /// later run adds it. The report names it if there is a reason to show.
     Skipped(Option<String>),
+    /// It was removed here after an earlier import, and is left out for this reason.
+    Removed(&'static str),
     /// It is older than the archive's retention, which has removed it or will at its next run.
     Expired,
 }
@@ -46,12 +50,16 @@ pub struct Tally {
     pub refused: u64,
     /// How many belong to an account, group or room that does not exist.
     pub skipped: u64,
+    /// How many were left out, because they were removed here after an earlier import.
+    pub removed: u64,
     /// How many messages are older than the archive's retention, which removes them.
     pub expired: u64,
     /// The names of those that differ.
     pub differing: Vec<String>,
     /// The names of those that were refused or skipped, each with the reason.
     pub reasons: Vec<(String, String)>,
+    /// The names of the first 1,000 that were left out, each with the reason.
+    pub removals: Vec<(String, String)>,
 }
 
 /// The result of one import request.
@@ -68,6 +76,12 @@ pub struct ImportResult {
     /// Whether the archive has the import named by `former_id`, which further requests must continue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub continues_former: bool,
+    /// What this import cannot guarantee.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// In a dry run, up to 1,000 items that exist although they were removed before an import that left no receipt.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub revived: Vec<String>,
 }
 
 impl Tally {
@@ -77,6 +91,12 @@ impl Tally {
             ImportOutcome::Skipped(reason) => {
                 self.skipped += 1;
                 self.reasons.extend(reason.map(|reason| (name, reason)));
+            }
+            ImportOutcome::Removed(reason) => {
+                self.removed += 1;
+                if self.removals.len() < REVIEWED_NAMES_MAX {
+                    self.removals.push((name, reason.to_owned()));
+                }
             }
             ImportOutcome::Expired => self.expired += 1,
             ImportOutcome::Same => self.same += 1,
@@ -100,7 +120,7 @@ impl Tally {
     }
 
     /// The count and label of each outcome.
-    pub fn counts(&self) -> [(u64, &'static str); 7] {
+    pub fn counts(&self) -> [(u64, &'static str); 8] {
         [
             (self.new, "new"),
             (self.same, "as before"),
@@ -111,6 +131,7 @@ impl Tally {
                 self.skipped,
                 "skipped (not applicable, or no such account, group or room)",
             ),
+            (self.removed, "left out (removed here)"),
             (self.expired, "expired"),
         ]
     }
@@ -133,9 +154,12 @@ impl Tally {
         self.different += other.different;
         self.refused += other.refused;
         self.skipped += other.skipped;
+        self.removed += other.removed;
         self.expired += other.expired;
         self.differing.extend(other.differing);
         self.reasons.extend(other.reasons);
+        self.removals.extend(other.removals);
+        self.removals.truncate(REVIEWED_NAMES_MAX);
         self.differing.truncate(REPORTED_NAMES_MAX);
         self.reasons.truncate(REPORTED_NAMES_MAX);
     }
@@ -152,6 +176,12 @@ impl ImportResult {
         }
     }
 
+    pub(super) fn add_revived(&mut self, item: String) {
+        if self.revived.len() < REVIEWED_NAMES_MAX {
+            self.revived.push(item);
+        }
+    }
+
     /// One line per kind, for the audit log.
     pub fn lines(&self) -> Vec<String> {
         let line = |(kind, tally): (&String, &Tally)| format!("{kind} = {}", tally.text());
@@ -165,6 +195,9 @@ impl ImportResult {
         }
         self.messages = self.messages.max(other.messages);
         self.archive_days = self.archive_days.max(other.archive_days);
+        self.warnings.extend(other.warnings);
+        self.revived.extend(other.revived);
+        self.revived.truncate(REVIEWED_NAMES_MAX);
     }
 }
 
@@ -183,8 +216,41 @@ impl fmt::Display for ImportResult {
                 writeln!(f, "{kind}: {name}: {reason}")?;
             }
         }
-        Ok(())
+
+        let mut by_reason = BTreeMap::<&str, Vec<&str>>::new();
+        for (name, reason) in self.kinds.values().flat_map(|tally| &tally.removals) {
+            by_reason.entry(reason).or_default().push(name);
+        }
+        for (reason, names) in by_reason {
+            write_list(f, &format!("Left out: {reason}"), &names)?;
+        }
+
+        let title = "Probably revived by an earlier import";
+        write_list(
+            f,
+            title,
+            &Vec::from_iter(self.revived.iter().map(String::as_str)),
+        )?;
+        if self.revived.len() == REVIEWED_NAMES_MAX {
+            writeln!(f, "  and possibly more: remove these, and check again")?;
+        }
+        write_list(
+            f,
+            "Warnings",
+            &Vec::from_iter(self.warnings.iter().map(String::as_str)),
+        )
     }
+}
+
+/// Control characters are replaced, so that user-supplied names cannot affect a terminal.
+fn write_list(f: &mut fmt::Formatter<'_>, title: &str, lines: &[&str]) -> fmt::Result {
+    if !lines.is_empty() {
+        writeln!(f, "\n{title}")?;
+    }
+    for line in lines {
+        writeln!(f, "  {}", line.replace(char::is_control, " "))?;
+    }
+    Ok(())
 }
 
 impl Line {

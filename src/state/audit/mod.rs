@@ -7,6 +7,7 @@
 //! anchor of the chain.
 
 mod personal;
+mod receipt;
 
 use std::borrow::Cow;
 
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use self::personal::{AccountKeys, KeyRecord};
 pub use self::personal::{Field, KeyBytes, PersonalDetails, Sealed, Span};
+pub use self::receipt::Receipt;
 use super::encoding::{self, DecodeError};
 use super::util::text::truncate;
 use super::{
@@ -142,6 +144,9 @@ pub enum Command {
     /// Makes the personal details of an account unreadable in all entries.
     #[serde(serialize_with = "Since::<4>::variant")]
     EraseDetails(Localpart),
+    /// Adds digests to the import [`Receipt`].
+    #[serde(serialize_with = "Since::<6>::variant")]
+    ExtendReceipt(Vec<u64>),
 }
 
 /// Identifies an import by a digest of the source server's data.
@@ -172,6 +177,8 @@ pub struct Audit {
     /// Each key is a snapshot record of its own.
     #[serde(skip)]
     keys: AccountKeys,
+    #[serde(with = "Since::<6>")]
+    receipt: Receipt,
 }
 
 /// A snapshot record from format 4 on. Older formats have only the first, without this enum.
@@ -179,6 +186,8 @@ pub struct Audit {
 enum Record<Chain> {
     Chain(Chain),
     Key(KeyRecord),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Receipt(Vec<u64>),
 }
 
 impl Audit {
@@ -225,7 +234,13 @@ impl Audit {
         self.imports.contains(import)
     }
 
+    /// What the imports have stored.
+    pub fn receipt(&self) -> &Receipt {
+        &self.receipt
+    }
+
     fn begin(&mut self, import: ImportId) {
+        self.receipt.begin_import();
         self.end(&import);
         self.imports.push(import);
         if self.imports.len() > MAX_IMPORTS {
@@ -270,6 +285,7 @@ impl Collection for Audit {
             Command::BeginImport(import) => self.begin(import),
             Command::EndImport(import) => self.end(&import),
             Command::EraseDetails(account) => self.keys.erase(&account),
+            Command::ExtendReceipt(digests) => self.receipt.add(digests),
         }
         Ok(Output::default())
     }
@@ -285,6 +301,11 @@ impl Collection for Audit {
                 }
             }
             Effect::UserDeleted(account) => self.keys.retire(&account, self.last),
+            Effect::FormatRaised { from, to }
+                if to.stores_import_receipts() && !from.stores_import_receipts() =>
+            {
+                self.receipt.start_after(self.last);
+            }
             _ => {}
         }
         output
@@ -294,8 +315,9 @@ impl Collection for Audit {
         if !FormatRules::of(formats::current()).seals_personal_details() {
             return Box::new(std::iter::once(encoding::record(self)));
         }
-        let records =
-            std::iter::once(Record::Chain(self)).chain(self.keys.records().map(Record::Key));
+        let records = std::iter::once(Record::Chain(self))
+            .chain(self.keys.records().map(Record::Key))
+            .chain(self.receipt.records().map(Record::Receipt));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -308,6 +330,7 @@ impl Collection for Audit {
         match record {
             Record::Chain(chain) => *self = chain,
             Record::Key(key) => self.keys.restore(key),
+            Record::Receipt(digests) => self.receipt.restore(digests),
         }
         Ok(())
     }

@@ -6,8 +6,8 @@
 use super::sizes::{ENVELOPE_BYTES, encoded_len, text_len};
 use super::{Cost, accounts, messages, pubsub, rooms};
 use crate::{
-    Command, Proposal, State, communication_rules, federation, private, properties, sessions,
-    vcards,
+    Command, Proposal, State, audit, communication_rules, federation, private, properties,
+    sessions, vcards,
 };
 
 impl Cost {
@@ -64,6 +64,7 @@ fn amplification(proposal: &Proposal, size: usize, state: &State) -> Cost {
             communication_rules::Command::AddPresumed((_, users))
             | communication_rules::Command::RemovePresumed((_, users)),
         ) => Cost::work(users.len()),
+        Command::Audit(audit::Command::ExtendReceipt(digests)) => Cost::work(digests.len()),
         // These change one record, or a list that has a small fixed limit.
         Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Delete(_))
         | Command::Private(private::Command::Set { .. })

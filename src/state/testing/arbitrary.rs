@@ -453,9 +453,10 @@ fn directory_user() -> impl Strategy<Value = users::DirectoryUser> {
 
 #[inline]
 fn import() -> impl Strategy<Value = audit::Command> {
-    (0..10_u8, any::<bool>()).prop_map(|(id, begins)| match begins {
-        true => audit::Command::BeginImport([id; 32]),
-        false => audit::Command::EndImport([id; 32]),
+    (0..10_u8, 0..3_u8).prop_map(|(id, step)| match step {
+        0 => audit::Command::BeginImport([id; 32]),
+        1 => audit::Command::ExtendReceipt(vec![id.into(), u64::MAX - u64::from(id)]),
+        _ => audit::Command::EndImport([id; 32]),
     })
 }
 

@@ -20,7 +20,7 @@ def run_import(*arguments: object, url: str = "") -> tuple[int, str, str]:
 
 def write_dump(folder: pathlib.Path, properties: dict[str, str], **tables: list[dict]) -> pathlib.Path:
     tables["ofversion"] = [{"name": "openfire", "version": 38}]
-    # Without this setting, every dump would need a decision about archiving.
+    # Without this setting, every dump would get a warning about archiving.
     properties = {"xmpp.domain": DOMAIN, "conversation.messageArchiving": "true", **properties}
     tables["ofproperty"] = [{"name": key, "propvalue": value} for key, value in properties.items()]
     lines = []

@@ -17,13 +17,14 @@ use crate::ui::names::shown;
 
 const TITLE: &str = "Import report";
 /// The titles of [`Tally::counts`].
-const COLUMNS: [&str; 7] = [
+const COLUMNS: [&str; 8] = [
     "New",
     "Unchanged",
     "Replaced",
     "Different",
     "Refused",
     "Skipped",
+    "Left out",
     "Expired",
 ];
 
@@ -65,7 +66,7 @@ fn content(report: &ImportReport) -> Markup {
         ("already present", total(|tally| tally.same)),
         (
             "skipped or expired",
-            total(|tally| tally.skipped + tally.expired),
+            total(|tally| tally.skipped + tally.removed + tally.expired),
         ),
         (
             "different or refused",
@@ -126,10 +127,11 @@ pub(crate) async fn list(call: &Call) -> Result<Markup> {
     Ok(call.block("imports", list))
 }
 
-/// The preview of a dump. Items that need a decision come first.
+/// The preview of a dump. Decisions and warnings come first.
 pub(crate) fn preview(report: &Report) -> Markup {
     html! {
         @if let Some(section) = report.to_decide() { (table(&section)) }
+        @if let Some(section) = report.warnings() { (table(&section)) }
         p { (report.server) ", " (report.domain) }
         @for section in report.sections() { (table(&section)) }
         p.quiet { "A message that the dump has twice, such as an offline message that was also archived, is imported once." }
@@ -180,7 +182,7 @@ fn counts(kinds: &BTreeMap<String, Tally>) -> Markup {
                 @for (count, _) in tally.counts() { td.n.quiet[count == 0] { (number(count)) } }
             } } }
         } }
-        p.quiet { "Different: it exists here with other data, and was left unchanged. Refused: it is invalid. Skipped: it is not applicable, or its account, group or room does not exist. Expired: it is older than the archive keeps." }
+        p.quiet { "Different: it exists here with other data, and was left unchanged. Refused: it is invalid. Skipped: it is not applicable, or its account, group or room does not exist. Left out: it was removed here after an earlier import. Expired: it is older than the archive keeps." }
     }
 }
 

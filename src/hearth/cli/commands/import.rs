@@ -25,7 +25,8 @@ const NDJSON: &str = "application/x-ndjson";
 ///
 /// DUMP is a pg_dump or mysqldump of Openfire's database, Openfire's embedded-db directory, or an
 /// XEP-0227 export from Prosody or ejabberd. It may be compressed with gzip. Existing data in the
-/// cluster is left unchanged, so you can repeat an import, and an interrupted one resumes.
+/// cluster is left unchanged, and what you have removed since an earlier import is not added again.
+/// So you can repeat an import, and an interrupted one resumes.
 #[derive(Args, Debug)]
 pub(crate) struct Import {
     /// A pg_dump or mysqldump file, an embedded-db directory, or an XEP-0227 file or directory.
@@ -48,9 +49,14 @@ pub(crate) struct Import {
     /// Skip these parts.
     #[arg(long, alias = "without", value_name = "PART,…", value_delimiter = ',')]
     exclude: Vec<Part>,
-    /// Overwrite existing accounts, groups and other data that differ from the dump.
+    /// Overwrite existing accounts, groups and other data that differ from the dump. What was removed
+    /// since an earlier import stays removed.
     #[arg(long, conflicts_with = "check")]
     replace: bool,
+    /// Add missing items even if an import before store format 6 may have stored them, unless the
+    /// audit log shows their removal.
+    #[arg(long)]
+    assume_new: bool,
     /// Keep the old server's API secret for existing API clients. End-user clients may still know
     /// it.
     #[arg(long)]
@@ -71,8 +77,9 @@ impl Import {
             let client = self.connection.client()?;
             dump.report.apply_remedies(|key| property(&client, key));
             self.confirm(&dump.report)?;
+            let report = dump.report.clone();
             let done = self.deliver(&client, dump)?;
-            self.show_done(&done)?;
+            self.show_done(&report, &done)?;
             return match done.kinds.values().any(|tally| tally.refused > 0) {
                 true => Err("some items were rejected; everything else was imported".into()),
                 false => Ok(()),
@@ -138,7 +145,10 @@ impl Import {
     fn deliver(&self, client: &Client, dump: Dump) -> Result<ImportResult, Failure> {
         let name = self.dump.file_name().unwrap_or(self.dump.as_os_str());
         let source = name.to_string_lossy().into_owned();
-        let query = format!("replace={}&dryRun={}", self.replace, self.check);
+        let mut query = format!("replace={}&dryRun={}", self.replace, self.check);
+        if self.assume_new {
+            query += "&assumeNew=true";
+        }
         let (total, mut oldest, mut ticker) = (dump.messages, dump.oldest, Ticker::new());
         let mut send = |batch: Batch| {
             ticker.show(|| batch.progress(total))?;
@@ -176,12 +186,20 @@ impl Import {
         }
     }
 
-    fn show_done(&self, done: &ImportResult) -> Result<(), Failure> {
-        match self.output.is_human_readable() {
-            true => print_stdout(&done.to_string()),
-            false if self.output.is_quiet() => Ok(()),
-            false => self.output.record(serde_json::to_vec(done)?.as_slice()),
+    fn show_done(&self, report: &Report, done: &ImportResult) -> Result<(), Failure> {
+        if self.output.is_human_readable() {
+            print_stdout(&done.to_string())?;
+        } else if !self.output.is_quiet() {
+            let mut all = serde_json::to_value(done)?;
+            all["notTakenOver"] = report.not_taken_over();
+            self.output.record(all.to_string().as_bytes())?;
         }
+
+        // They come last and on standard error, so that they are seen whatever reads the result.
+        if let Some(warnings) = report.warnings() {
+            eprint!("\n{warnings}");
+        }
+        Ok(())
     }
 }
 

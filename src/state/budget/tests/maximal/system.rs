@@ -157,6 +157,7 @@ pub(super) fn builders() -> Vec<Builder> {
                 refill: many_properties(input),
             })
         },
+        |input| crate::audit::Command::ExtendReceipt(input.list(|number| number as u64)).into(),
         |input| properties::Command::Seed(many_properties(input)).into(),
         |input| {
             let edit = |(key, value)| properties::Edit {
