@@ -268,6 +268,14 @@ $(TARGET)/released/%/hearth:
 upgrade-test: server venv release-binary ## Test a rolling upgrade from the last release under load (OLD names its binary)
 	$(PYTEST) -q -n 2 cluster-tests/clients -m upgrade
 
+record-callers: venv release-binary ## Record the requests and commands of the last release, which the tests replay (slapd)
+	HEARTH_BIN=$(abspath $(OLD)) PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B -m tools.record_callers
+
+# The release profile, but with the failpoints.
+panics-optimised: venv ## Inject panics into an optimised build (needs root and dnsmasq)
+	$(CARGO) build --release --locked --package test-features --package hearth --bin hearth
+	HEARTH_BIN=$(TARGET)/release/hearth $(PYTEST) -q $(wildcard cluster-tests/clients/*/test_*panics.py)
+
 otelcol:
 	$(GO) build -C cluster-tests/otelcol -o $(TARGET)/tools/bin/otelcol .
 

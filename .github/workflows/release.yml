@@ -27,7 +27,7 @@ jobs:
             container: buildpack-deps:jammy
           - target: chart
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/rust
@@ -74,7 +74,7 @@ jobs:
           # Fails unless the chart's version and appVersion are the released version.
           helm show chart "target/hearth-$VERSION.tgz" | grep -Fx "appVersion: $VERSION"
           mv "target/hearth-$VERSION.tgz" dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: dist
@@ -88,7 +88,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - env:

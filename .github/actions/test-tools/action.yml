@@ -5,10 +5,10 @@ runs:
   using: composite
   steps:
     - uses: ./.github/actions/rust
-    - uses: actions/setup-node@v5
+    - uses: actions/setup-node@v7
       with:
         node-version: 22
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
     - run: .ci/install
