@@ -12,10 +12,11 @@ use hearth_base::clock::Timestamp;
 use hearth_base::single_line::one_line;
 use hearth_state::State;
 use hearth_state::audit::Entry;
+use hearth_state::properties::ADMINS;
 use hearth_state::users::User;
 
 use super::inventory::logged_affiliation;
-use super::item::{Holder, Key, Kind};
+use super::item::{Holder, Item, Key, Kind};
 use super::report::parse_tally;
 use super::{Import, Importer, ServiceError};
 
@@ -24,7 +25,8 @@ pub(crate) const BEGIN_SUMMARY: &str = "began to import ";
 pub(crate) const END_SUMMARY: &str = "ended an import";
 
 /// The summaries that record the removal of the item whose name follows.
-const REMOVALS: [(&str, Kind); 7] = [
+const REMOVALS: [(&str, Kind); 8] = [
+    ("unlocked user ", Kind::Lockout),
     ("destroyed MUC room ", Kind::Room),
     ("deleted the shared bookmark for ", Kind::Bookmark),
     ("deleted component ", Kind::Component),
@@ -34,7 +36,8 @@ const REMOVALS: [(&str, Kind); 7] = [
     ("Updated server property ", Kind::Value),
 ];
 /// The summaries that record that somebody has added it again.
-const ADDITIONS: [(&str, Kind); 8] = [
+const ADDITIONS: [(&str, Kind); 9] = [
+    ("locked out user ", Kind::Lockout),
     ("created new user ", Kind::Account),
     ("undeleted user ", Kind::Account),
     ("created new group ", Kind::Group),
@@ -148,18 +151,58 @@ fn named(prefixes: &[(&str, Kind)], summary: &str) -> Vec<Key> {
     prefixes.iter().filter_map(key).collect()
 }
 
-/// The affiliation or the contact whose removal an entry records.
-fn removed_part(entry: &Entry) -> Option<Key> {
+fn field<'e>(entry: &'e Entry, name: &str) -> Option<&'e str> {
+    fields(entry).find_map(|(other, value)| (other == name).then_some(value))
+}
+
+/// The memberships of a user in a list of groups. A group's name can contain the separator.
+fn memberships(groups: &str, jid: &str) -> Vec<Key> {
+    let names = groups.split(", ").chain([groups]);
+    Vec::from_iter(names.map(|group| Kind::Member.within(group, jid).key()))
+}
+
+/// The parts of accounts, groups and rooms whose removal an entry records.
+fn removed_parts(entry: &Entry) -> Option<Vec<Key>> {
     let summary = &entry.text.summary;
+
     if let Some(owner) = summary.strip_prefix("deleted roster item from ") {
-        let (_, contact) = fields(entry).find(|(name, _)| *name == "jid")?;
-        return Some(Kind::Contact.within(owner, contact).key());
+        return Some(vec![
+            Kind::Contact.within(owner, field(entry, "jid")?).key(),
+        ]);
+    }
+    if let Some(groups) = summary.strip_prefix("updated group membership for ") {
+        return Some(memberships(groups, field(entry, "removed username")?));
+    }
+    if let Some(jid) = summary.strip_prefix("took the rights of an administrator from ") {
+        return Some(vec![Kind::Permission.within(ADMINS, jid).key()]);
+    }
+    if let Some(user) = summary.strip_prefix("edited user ") {
+        let kind = match details(entry).next()? {
+            "deleted vCard" => Kind::Vcard,
+            "removed the picture" => Kind::Avatar,
+            _ => return None,
+        };
+        return Some(vec![kind.named(user).key()]);
     }
 
     let rest = summary.strip_prefix("set MUC affiliation to none for ")?;
     let (affiliate, room) = rest.rsplit_once(" in ")?;
     let affiliate = affiliate.strip_prefix("members of ").unwrap_or(affiliate);
-    Some(logged_affiliation(room, affiliate).key())
+    Some(vec![logged_affiliation(room, affiliate).key()])
+}
+
+/// Those that somebody has added again.
+fn added_parts(entry: &Entry) -> Option<Vec<Key>> {
+    let summary = &entry.text.summary;
+
+    if let Some(groups) = summary.strip_prefix("added group member to ") {
+        return Some(memberships(groups, field(entry, "username")?));
+    }
+
+    let jid = summary
+        .strip_prefix("made ")?
+        .strip_suffix(" an administrator")?;
+    Some(vec![Kind::Permission.within(ADMINS, jid).key()])
 }
 
 impl ImportHistory {
@@ -218,15 +261,23 @@ impl ImportHistory {
 
     fn record_item_change(&mut self, entry: &Entry) {
         let summary = entry.text.summary.as_str();
-        for key in named(&REMOVALS, summary)
-            .into_iter()
-            .chain(removed_part(entry))
-        {
+
+        let removed = [
+            named(&REMOVALS, summary),
+            removed_parts(entry).unwrap_or_default(),
+        ];
+        for key in removed.concat() {
             self.removals.insert(key, entry.at);
         }
-        for key in named(&ADDITIONS, summary) {
+
+        let added = [
+            named(&ADDITIONS, summary),
+            added_parts(entry).unwrap_or_default(),
+        ];
+        for key in added.concat() {
             self.removals.remove(&key);
         }
+
         if let Some(name) = summary.strip_prefix("created new group ") {
             self.new_groups
                 .insert(Kind::Group.named(name).key(), entry.at);
@@ -313,6 +364,12 @@ impl ImportHistory {
 
     pub(super) fn removed_at(&self, key: Key) -> Option<Timestamp> {
         self.removals.get(&key).copied()
+    }
+
+    /// When an item was last removed, by itself or as the audit log refers to it.
+    pub(super) fn removal_of(&self, item: &Item) -> Option<Timestamp> {
+        let own = self.removed_at(item.id.key());
+        own.max(self.removed_at(item.logged_as.key()))
     }
 
     /// Since when an account or group has been here, as far as that is known.

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use hearth_base::groupjid;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
 use hearth_base::userref::{Reference, reference, user_reference};
-use hearth_state::affiliations::Affiliate;
+use hearth_state::affiliations::{Affiliate, Affiliation, Affiliations};
 use hearth_state::communication_rules::{Party, Rule};
 use hearth_state::groups::{Role, Sharing};
 use hearth_state::properties::{ADMINS, canonical_key};
@@ -70,6 +70,26 @@ fn has_subscription(old: &rosters::Contact, new: &Contact) -> bool {
         && (has_from || !new.subscription.has_from())
         && (has_to || old.pending_out || !new.asked)
         && (has_from || old.pre_approved || !new.approved)
+}
+
+/// Overwriting a room must not give back the access that a ban has taken from somebody whom the dump does not list.
+fn keep_bans(room: &mut Room, old: &Affiliations, own: &Domain) {
+    let listed: HashSet<String> = room
+        .affiliations
+        .iter()
+        .map(|one| one.jid.clone())
+        .collect();
+
+    let banned = old.list(Affiliation::Outcast).into_iter();
+    let unlisted = banned
+        .map(|outcast| outcast.jid(own))
+        .filter(|jid| !listed.contains(jid));
+
+    room.affiliations.extend(unlisted.map(|jid| Affiliated {
+        jid,
+        affiliation: Affiliation::Outcast,
+        nickname: None,
+    }));
 }
 
 impl<'a> Inventory<'a> {
@@ -186,18 +206,30 @@ impl<'a> Inventory<'a> {
         Some(extras.locked || !extras.properties.is_empty())
     }
 
-    fn vcard(&mut self, document: &Document) -> Option<bool> {
+    fn vcard(&mut self, document: &mut Document) -> Option<bool> {
         let user = Localpart::parse(&document.username).ok()?;
         let (state, profiles) = (self.state, &self.importer.profiles);
 
+        let xml = document.xml.clone();
+        let split = profiles.split_vcard(state, user.clone(), Some(xml)).vcard;
+        let has_avatar = state.pubsub.avatar(&user).is_some();
+
         // Of a vCard that has nothing but a photo, only the avatar is stored.
-        let is_only_photo = || {
-            let split = profiles.split_vcard(state, user.clone(), Some(document.xml.clone()));
-            split.vcard.rest.is_none()
-        };
-        let is_present = state.vcards.get(&user).is_some()
-            || (state.pubsub.avatar(&user).is_some() && is_only_photo());
-        Some(self.keeps_for(&user, Kind::Vcard.named(&user), is_present))
+        let is_present = state.vcards.get(&user).is_some() || (has_avatar && split.rest.is_none());
+        if !self.keeps_for(&user, Kind::Vcard.named(&user), is_present) {
+            return Some(false);
+        }
+
+        // A moderator can remove the photo and leave the other fields.
+        if let Some(without_photo) = split.rest.filter(|rest| **rest != *document.xml)
+            && (has_avatar || !split.revision.changes.is_empty())
+        {
+            let avatar = Item::new(Kind::Avatar.named(&user), has_avatar).inside(is_present);
+            if !self.keeps(&avatar.needing([Holder::User(user.clone())])) {
+                document.xml = without_photo.to_string();
+            }
+        }
+        Some(true)
     }
 
     fn private(&mut self, document: &Document) -> Option<bool> {
@@ -461,6 +493,10 @@ impl<'a> Inventory<'a> {
             }
             true
         });
+
+        if let Some(old) = old.filter(|_| self.replaces) {
+            keep_bans(room, &old.affiliations, self.domain());
+        }
         Some(true)
     }
 

@@ -19,6 +19,7 @@ pub(super) enum Kind {
     Lockout,
     LastSeen,
     Vcard,
+    Avatar,
     PrivateElement,
     Block,
     PrivacyList,
@@ -62,6 +63,7 @@ impl Kind {
             Self::Lockout => "lockout of",
             Self::LastSeen => "last-seen time of",
             Self::Vcard => "vCard of",
+            Self::Avatar => "avatar of",
             Self::PrivateElement => "private element",
             Self::Block => "blocked address",
             Self::PrivacyList => "privacy list",
@@ -100,6 +102,7 @@ impl Kind {
     pub(super) fn report_key(self) -> Option<&'static str> {
         Some(match self {
             Self::Lockout => "lockouts",
+            Self::Avatar => "avatars",
             Self::Contact | Self::Subscription | Self::Request => "contacts",
             Self::Member | Self::GroupAdmin => "group members",
             Self::Audience => "group audiences",

@@ -229,7 +229,7 @@ impl ImportRun<'_> {
             return Verdict::NeverImported;
         }
 
-        let removed_at = self.history.removed_at(item.logged_as.key());
+        let removed_at = self.history.removal_of(item);
         if precedents.first.is_some() && removed_at >= precedents.first {
             return Verdict::Removed(REMOVED);
         }
@@ -285,7 +285,7 @@ impl ImportRun<'_> {
     /// When an item that the cluster has was removed, if an import without a receipt came after that.
     fn revived(&self, item: &Item, precedents: &Precedents) -> Option<Timestamp> {
         let last_import = precedents.last_begun?;
-        let removed_at = self.history.removed_at(item.logged_as.key())?;
+        let removed_at = self.history.removal_of(item)?;
         (removed_at <= last_import).then_some(removed_at)
     }
 }

@@ -79,6 +79,69 @@ fn without_a_receipt_a_presumption_is_reported_and_can_be_overruled() {
 }
 
 #[test]
+fn without_a_receipt_no_option_revives_what_the_audit_log_shows_as_removed() {
+    let node = TestNode::configured(FORMAT_5);
+    let admins = [jid("admin"), jid("bob")].join(",");
+    let mut lines = company();
+    lines.push(
+        json!({"property": {"key": "admin.authorizedJIDs", "value": admins, "replaces": false}}),
+    );
+    import(&node, &lines, Options::default());
+
+    node.api().delete("/users/bob/rights").ok();
+    for path in [
+        "/users/bob/groups/Sales",
+        "/lockouts/dora",
+        "/users/cem/vcard",
+    ] {
+        node.openfire().delete(path).ok();
+    }
+    let before = (observe(&node), node.api().get("/rights").ok());
+
+    import(&node, &lines, Options::ASSUME_NEW);
+    assert_eq!((observe(&node), node.api().get("/rights").ok()), before);
+
+    // An edit that names no member looks like the work of a release that revived the membership.
+    let group = json!({"name": "Sales", "members": ["ann", "bob"]});
+    node.openfire().put("/groups/Sales", group).ok();
+    node.set_property("admin.authorizedJIDs", &admins);
+    import(&node, &lines, Options::default());
+
+    let revived = import(&node, &lines, Options::CHECK)["revived"].to_string();
+    assert!(revived.contains("member bob@"), "{revived}");
+    assert!(revived.contains("entry bob@"), "{revived}");
+}
+
+#[test]
+fn replacing_keeps_later_bans_and_restores_no_removed_avatar() {
+    for config in ["", FORMAT_5] {
+        let node = TestNode::configured(config);
+        let photo = "<PHOTO><TYPE>image/png</TYPE><BINVAL>cGljdHVyZQ==</BINVAL></PHOTO>";
+        let xml = format!("<vCard xmlns='vcard-temp'><FN>Dora</FN>{photo}</vCard>");
+        let mut lines = company();
+        lines.push(json!({"vcard": {"username": "dora", "xml": xml}}));
+        import(&node, &lines, Options::default());
+
+        let openfire = node.openfire();
+        let vcard = || {
+            let client = openfire.clone().accept("application/xml");
+            client.get("/users/dora/vcard").text().to_owned()
+        };
+        assert!(vcard().contains("cGljdHVyZQ=="));
+        node.api().delete("/users/dora/avatar").ok();
+        openfire
+            .post("/chatrooms/tea/outcasts/dora", Value::Null)
+            .ok();
+
+        import(&node, &lines, Options::REPLACE);
+
+        assert!(vcard().contains("Dora") && !vcard().contains("cGljdHVyZQ=="));
+        let room = openfire.get("/chatrooms/tea").ok();
+        assert_eq!(room["outcasts"], json!([jid("dora")]));
+    }
+}
+
+#[test]
 fn an_import_that_was_interrupted_without_a_receipt_is_finished() {
     let node = TestNode::configured(FORMAT_5);
     let lines = company();
