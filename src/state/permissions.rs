@@ -35,7 +35,7 @@ pub struct Permissions {
     /// An API key can be limited to the messages of one account. It keeps that limit, and ends with the account.
     #[serde(with = "Since::<4>")]
     pub account: Option<Localpart>,
-    /// Set for a limited administrator, whom no scopes restrict. An API key never has it.
+    /// Set for a limited administrator, who has every scope except that for backups. An API key never has it.
     #[serde(with = "Since::<6>")]
     pub administrator: bool,
 }
@@ -43,8 +43,12 @@ pub struct Permissions {
 impl Permissions {
     pub fn allows(&self, scope: Scope) -> bool {
         let is_about_messages = matches!(scope.area, Area::Chat | Area::Archive);
+
+        // Backups and exports contain the shared secrets, which would outlast the role.
+        let is_granted_by_role = self.administrator && scope.area != Area::Backup;
+
         (self.account.is_none() || is_about_messages)
-            && (self.administrator || self.scopes.iter().any(|own| own.includes(scope)))
+            && (is_granted_by_role || self.scopes.iter().any(|own| own.includes(scope)))
     }
 
     /// Whether they are valid at this time and from this address. Without an address, they are valid

@@ -510,3 +510,23 @@ fn limits_are_refused_while_the_cluster_writes_format_5() {
 
     grant(&node, &name, json!({})).ok();
 }
+
+#[test]
+fn a_limited_administrator_cannot_read_the_secrets() {
+    let node = start();
+    let limits = json!({"expires": end_of_term()});
+    let admin = Administrator::appoint(&node, &limits);
+
+    for path in ["/export", "/backup", "/cluster/diagnostics"] {
+        assert_eq!(
+            admin
+                .call("GET", &format!("/hearth/v1{path}"), &Value::Null)
+                .status,
+            403,
+            "{path}"
+        );
+    }
+
+    let key = json!({"name": "mine", "scopes": ["backup:read"]}).with(limits);
+    assert_eq!(admin.call("POST", "/hearth/v1/keys", &key).status, 403);
+}
