@@ -2,6 +2,10 @@
 //!
 //! This is a test harness, so it panics when a test must fail.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+#![allow(
+    clippy::disallowed_types,
+    reason = "the rule is for the server's locks"
+)]
 
 pub mod browser;
 pub mod cluster;

@@ -4,6 +4,10 @@
 //! They share one binary, because every binary links the whole server.
 #![cfg(test)]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+#![allow(
+    clippy::disallowed_types,
+    reason = "the rule is for the server's locks"
+)]
 
 mod catch_up;
 mod chat;

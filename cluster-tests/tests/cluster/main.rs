@@ -1,5 +1,9 @@
 //! Tests of multi-node clusters: forming, membership changes, faults and recovery.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+#![allow(
+    clippy::disallowed_types,
+    reason = "the rule is for the server's locks"
+)]
 
 mod bootstrap;
 mod consistency;

@@ -1,6 +1,10 @@
 //! The files in `deploy`: the packages, the dashboard, the alerts, the containers and the
 //! configuration of the balancer.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
+#![allow(
+    clippy::disallowed_types,
+    reason = "the rule is for the server's locks"
+)]
 
 mod alerts;
 mod compose;
