@@ -1,6 +1,7 @@
 """A panic while a connection is served ends only that connection. Any other panic stops the node, which loses nothing."""
 
 import contextlib
+import http.client
 import signal
 import socket
 
@@ -40,15 +41,20 @@ def node(failpoints):
 def contained(node, protocol):
     """Expects one panic, which neither a client nor an idle HTTP connection beside it notices."""
     bystander, before = User(node), panics(node, protocol)
-    with socket.create_connection(address(node), TIMEOUT) as idle:
+    with contextlib.closing(http.client.HTTPConnection(*address(node), timeout=TIMEOUT)) as idle:
+        assert_ready(idle)
         yield
-
-        idle.sendall(b"GET /plugins/restapi/v1/system/readiness HTTP/1.1\r\nHost: x\r\n\r\n")
-        assert idle.recv(4096).startswith(b"HTTP/1.1 200 ")
+        assert_ready(idle)
 
     bystander.message(f"{bystander.jid}/r", body("still here")).expect("message", child="body")
     bystander.send("</stream:stream>").rest()
     assert panics(node, protocol) == before + 1
+
+
+def assert_ready(connection):
+    connection.request("GET", "/plugins/restapi/v1/system/readiness")
+    response = connection.getresponse()
+    assert (response.status, response.will_close, response.read()) == (200, False, b"")
 
 
 def address(node):
