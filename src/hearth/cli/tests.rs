@@ -24,10 +24,14 @@ fn documented(text: &str) -> Vec<&str> {
 
 /// Splits a command into words, up to a redirection, a comment or the next command.
 fn words(typed: &str) -> Vec<String> {
-    let mut quoted = false;
+    let mut open_quote = None;
     let apart = |c: char| {
-        quoted ^= matches!(c, '\'' | '"');
-        !quoted && c.is_whitespace()
+        if open_quote == Some(c) {
+            open_quote = None;
+        } else if open_quote.is_none() && matches!(c, '\'' | '"') {
+            open_quote = Some(c);
+        }
+        open_quote.is_none() && c.is_whitespace()
     };
     let words = typed.split(apart).filter(|word| !word.is_empty());
     words
