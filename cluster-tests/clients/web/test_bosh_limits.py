@@ -44,15 +44,16 @@ def test_unfinished_requests_hold_bounded_memory_and_spare_other_clients():
 
 
 def test_small_unfinished_requests_are_charged_for_their_headers():
+    """Headers of 16 KiB or more are charged while they are read, which test_raw_http.py covers."""
     node = Node(CONFIG).serving()
-    request = f"POST /http-bind/ HTTP/1.1\r\nHost: {DOMAIN}\r\nCookie: {'a' * 50_000}\r\nContent-Length: 100\r\n\r\n<body".encode()
+    request = f"POST /http-bind/ HTTP/1.1\r\nHost: {DOMAIN}\r\nCookie: {'a' * 15_000}\r\nContent-Length: 100\r\n\r\n<body".encode()
     try:
         with contextlib.ExitStack() as stack:
-            connections = [stack.enter_context(socket.create_connection(("127.0.0.1", port_of(node, "http")), TIMEOUT)) for _ in range(200)]
+            connections = [stack.enter_context(socket.create_connection(("127.0.0.1", port_of(node, "http")), TIMEOUT)) for _ in range(340)]
             for connection in connections:
                 connection.sendall(request)
-            # The share of an address has room for 126 of them, which are held until their timeout.
-            eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="memory"}') == 200 - 126, "the refusals")
+            # The share of an address has room for 267 of them, which are held until their timeout.
+            eventually(lambda: metric(node, 'hearth_bound_hits_total{bound="memory"}') == 340 - 267, "the refusals")
     finally:
         node.kill()
 
