@@ -1,8 +1,8 @@
 //! Closes idle connections.
 //!
-//! actix-http closes a connection that sends nothing, but one byte of a next request cancels that
-//! timer, so a client could hold every connection open. Each connection is therefore also watched
-//! here. One that is receiving a large response counts as active while it makes progress.
+//! actix-http has timeouts for the head of a request, but none for a client that reads no response, which
+//! could hold every connection open. Each connection is therefore also watched here. One that is
+//! receiving a large response counts as active while it makes progress.
 
 use std::any::Any;
 use std::net::{Shutdown, TcpStream};

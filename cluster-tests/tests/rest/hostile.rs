@@ -531,7 +531,6 @@ fn encoded_paths_do_not_bypass_authentication() {
         "/../../restapi/v1/users",
         "/../../../plugins/restapi/v1/users",
         "/../docs/../v1/users",
-        "/users#/system/liveness",
         "/users/%",
         "/users/%g0",
         "/users/%2",
@@ -578,6 +577,11 @@ fn encoded_paths_do_not_bypass_authentication() {
         );
         assert_client_error(target, &response);
     }
+
+    // A request target has no fragment (RFC 9112 §3.2), so this one does not reach the API.
+    let fragment = format!("GET {BASE}/users#/system/liveness HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_eq!(statuses(&exchange(&node, fragment.as_bytes())), [400]);
+
     assert_healthy(&node);
 }
 
@@ -814,17 +818,11 @@ mod timing {
         for (mut stream, what) in streams {
             stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
             let responses = statuses(&until_end(&mut stream));
-            let last = if what == "a request, and half a line" {
-                Some(&200)
-            } else {
-                Some(&408)
+            let expected: &[u16] = match what {
+                "a request, and half a line" => &[200, 408],
+                _ => &[408],
             };
-            assert_eq!(
-                responses.last(),
-                last,
-                "{what}: {responses:?} after {:?}",
-                since.elapsed()
-            );
+            assert_eq!(responses, expected, "{what}, after {:?}", since.elapsed());
         }
         // The first byte of a next request does not extend the time.
         let mut stream = TcpStream::connect(&node.address).unwrap();
@@ -834,7 +832,7 @@ mod timing {
         stream.read_exact(&mut response).unwrap();
         stream.write_all(b"G").unwrap();
         let rest = [&response[..], &until_end(&mut stream)].concat();
-        assert_eq!(statuses(&rest), [200]);
+        assert_eq!(statuses(&rest), [200, 408]);
         // The server does not wait for a body that the endpoint ignores.
         let mut stream = TcpStream::connect(&node.address).unwrap();
         stream.set_read_timeout(Some(REJECTION_TIMEOUT)).unwrap();
