@@ -105,7 +105,7 @@ fn a_room_avatar_is_imported_and_can_be_removed_in_the_console() {
         done.value()["kinds"]["room vcards"].clone()
     };
     let first = import();
-    assert_eq!((&first["new"], &first["refused"]), (&json!(1), &json!(1)));
+    assert_eq!((&first["new"], &first["skipped"]), (&json!(1), &json!(1)));
     assert_eq!(import()["same"], 1);
 
     let mut browser = Browser::logged_in(&node);
