@@ -148,7 +148,7 @@ def remove(node):
         assert node.api("DELETE", path).ok, path
     assert node.api("PUT", "/users/maiden", json={"username": "married"}).ok
     assert node.api("POST", "/users/erased/erasure", own=True).ok
-    return {*REMOVALS.values(), "account maiden", "account erased"}
+    return {*REMOVALS.values(), "account maiden", "account erased", "vCard of bob"}
 
 
 def left_out(kinds):
@@ -162,7 +162,7 @@ def test_what_was_removed_under_an_earlier_release_stays_removed(tmp_path, clean
     cleanup.callback(node.kill)
     dump = write_company(tmp_path)
     import_with(release, node, dump, interrupted=interrupted)
-    removed = remove(node) | {"vCard of bob"}
+    removed = remove(node)
     upgrade(node)
 
     assert removed <= left_out(compare(node, dump)[1])
