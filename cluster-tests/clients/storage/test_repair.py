@@ -60,6 +60,7 @@ def test_a_damaged_table_is_repaired_and_a_damaged_log_makes_a_new_member(nodes)
 
 def test_the_scrub_finds_what_nobody_reads(nodes):
     node, bodies = nodes[1], fill(nodes[0], 300, 200)
+    node.restart()  # The first scrub begins a minute after a start, and filling can take that long.
     compact(node)
     flip(segments(node, "audit")[0], 10)
     segments(node)[0].unlink()
