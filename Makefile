@@ -193,9 +193,11 @@ architecture: server
 clients-quick: server venv
 	LEFT_OUT= $(PYTEST) -q -m quick $$(grep -rlE --include='test_*.py' '^(@|pytestmark = .*)pytest.mark.quick' cluster-tests/clients)
 
-# Also compiles the black-box tests, which run later.
-crate-tests:
+test-programs:
 	$(ALL_TESTS) --tests --no-run
+
+# Also compiles the black-box tests, which run later.
+crate-tests: test-programs
 	$(CARGO_TEST) $(addprefix --package ,$(TOOLS)) --lib -- $(THREADS) --skip timing::
 	@$(WITHOUT_TOOLS) --lib -- $(THREADS) --skip timing:: $(LONG_TESTS)
 
