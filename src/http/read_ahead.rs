@@ -62,7 +62,7 @@ impl ReadAhead {
 
     /// Ready when the connection may read more, after the request heads that it has had so far.
     pub(crate) fn poll_ready(&mut self, cx: &mut Context<'_>, heads: Heads) -> Poll<()> {
-        // The parser reads until it is told to wait, and only then hands anything on.
+        // The parser emits a request only after a read has returned `Pending`.
         if self.burst >= FREE_BYTES {
             self.burst = 0;
             cx.waker().wake_by_ref();
