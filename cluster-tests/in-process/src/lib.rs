@@ -9,6 +9,7 @@
     reason = "the rule is for the server's locks"
 )]
 
+mod access;
 mod catch_up;
 mod chat;
 mod communication_rules;

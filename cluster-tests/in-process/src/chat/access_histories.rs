@@ -80,7 +80,7 @@ impl School {
                 (PARENTS, group("Parents", 1..FIRST_PUPIL)),
             ]
             .into(),
-            fails_group_searches: false,
+            ..Entries::default()
         };
         let directory = Directory::start(&node, truth.clone());
         api.post("/directory/renewal", Value::Null).ok();

@@ -17,3 +17,5 @@ mod retention_model;
 mod sending;
 mod support;
 mod updates;
+
+pub(crate) use support::Receiver;

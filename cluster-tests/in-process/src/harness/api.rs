@@ -28,8 +28,13 @@ impl Api {
     }
 
     /// Authenticates with the secret of an API key.
-    pub(crate) fn key(mut self, secret: &str) -> Self {
-        self.authorization = format!("Bearer {secret}");
+    pub(crate) fn key(self, secret: &str) -> Self {
+        self.authorized(&format!("Bearer {secret}"))
+    }
+
+    /// Sends this value as the `Authorization` header.
+    pub(crate) fn authorized(mut self, value: &str) -> Self {
+        value.clone_into(&mut self.authorization);
         self
     }
 

@@ -20,17 +20,24 @@ impl TestNode {
 
     #[track_caller]
     pub(crate) fn connect_component(&self, domain: &str) -> Component {
+        self.try_component(domain, SECRET).expect("a handshake")
+    }
+
+    /// `None` if the node refuses the domain or the secret.
+    pub(crate) fn try_component(&self, domain: &str, secret: &str) -> Option<Component> {
         let stream = Stream::new(self.connect("components.listen"));
         stream.send(&format!(
             "<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams' to='{domain}'>"
         ));
         let header = stream.expect(Pattern::named("stream"));
-        let digest = Sha1::digest(format!("{}{SECRET}", header.attr("id")));
+
+        let digest = Sha1::digest(format!("{}{secret}", header.get("id")?));
         let digest = data_encoding::HEXLOWER.encode(&digest);
-        stream.send(&format!("<handshake>{digest}</handshake>"));
-        stream.expect(Pattern::named("handshake"));
+        stream.try_send(&format!("<handshake>{digest}</handshake>")).ok()?;
+
+        let is_accepted = stream.receive()?.name == "handshake";
         let domain = domain.to_owned();
-        Component { domain, stream }
+        is_accepted.then_some(Component { domain, stream })
     }
 }
 

@@ -1,4 +1,4 @@
-//! An LDAP server with users and groups that a test edits. It accepts every password.
+//! An LDAP server with users and groups that a test edits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
@@ -19,8 +19,19 @@ const SEARCH: u8 = 0x63;
 const SEARCH_ENTRY: u8 = 0x64;
 const SEARCH_DONE: u8 = 0x65;
 const SUCCESS: u8 = 0;
+const INVALID_CREDENTIALS: u8 = 49;
 const UNAVAILABLE: u8 = 52;
 const GROUP_CLASS: &str = "groupOfNames";
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Condition {
+    #[default]
+    Up,
+    /// It closes every connection.
+    Down,
+    /// It refuses the binds of everybody but its users.
+    RefusesBindAccount,
+}
 
 /// The entries, by their permanent id.
 #[derive(Clone, Default)]
@@ -28,7 +39,10 @@ pub(crate) struct Entries {
     pub(crate) users: BTreeMap<usize, String>,
     /// The name, and the ids of the members.
     pub(crate) groups: BTreeMap<usize, (String, BTreeSet<usize>)>,
+    /// A user who has none here can use any.
+    pub(crate) passwords: BTreeMap<usize, String>,
     pub(crate) fails_group_searches: bool,
+    pub(crate) condition: Condition,
 }
 
 pub(crate) struct Directory {
@@ -140,14 +154,29 @@ fn search(entries: &Entries, request: &[u8]) -> Vec<Vec<u8>> {
     found
 }
 
+/// The result code of a simple bind.
+fn bind(entries: &Entries, mut request: &[u8]) -> io::Result<u8> {
+    let (_, _version) = read_element(&mut request)?;
+    let (_, dn) = read_element(&mut request)?;
+    let (_, password) = read_element(&mut request)?;
+
+    let mut users = entries.users.iter();
+    let user = users.find(|(_, name)| format!("uid={name},dc=corp").as_bytes() == dn);
+    let is_accepted = match user {
+        Some((id, _)) => (entries.passwords.get(id)).is_none_or(|own| own.as_bytes() == password),
+        None => entries.condition != Condition::RefusesBindAccount,
+    };
+    Ok(if is_accepted { SUCCESS } else { INVALID_CREDENTIALS })
+}
+
 fn serve(mut socket: TcpStream, entries: &Entries) -> io::Result<()> {
     socket.set_nodelay(true)?;
-    loop {
+    while entries.condition != Condition::Down {
         let (_, message) = read_element(&mut socket)?;
         let mut rest = message.as_slice();
         let (_, id) = read_element(&mut rest)?;
         let responses = match read_element(&mut rest)? {
-            (BIND, _) => vec![result(BIND_RESPONSE, SUCCESS)],
+            (BIND, request) => vec![result(BIND_RESPONSE, bind(entries, &request)?)],
             (SEARCH, request) => search(entries, &request),
             _ => return Ok(()),
         };
@@ -158,4 +187,5 @@ fn serve(mut socket: TcpStream, entries: &Entries) -> io::Result<()> {
             ))?;
         }
     }
+    Ok(())
 }

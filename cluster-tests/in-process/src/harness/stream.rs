@@ -48,16 +48,25 @@ impl Stream {
 
     #[track_caller]
     pub(crate) fn send(&self, text: &str) -> &Self {
-        let mut socket = self.socket.borrow_mut();
-        socket.write_all(text.as_bytes()).unwrap();
-        socket.flush().unwrap();
+        self.try_send(text).unwrap();
         self
+    }
+
+    pub(crate) fn try_send(&self, text: &str) -> std::io::Result<()> {
+        let mut socket = self.socket.borrow_mut();
+        socket.write_all(text.as_bytes())?;
+        socket.flush()
     }
 
     /// The first element that matches. Those before it are dropped.
     #[track_caller]
     pub(crate) fn expect(&self, pattern: Pattern) -> Element {
         self.collect(pattern).pop().unwrap()
+    }
+
+    /// The next element, or `None` if the server has closed the connection.
+    pub(crate) fn receive(&self) -> Option<Element> {
+        self.next().ok()
     }
 
     /// Waits for a message of type `error`, and returns its condition.

@@ -41,12 +41,17 @@ impl TestNode {
     /// A client that has bound a resource, but has sent no presence.
     #[track_caller]
     pub(crate) fn log_in(&self, username: &str, resource: &str) -> User {
-        let user = self.authenticate(username, resource);
-        user.send(&format!(
-            "<iq type='set' id='bind'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{resource}</resource></bind></iq>"
-        ));
-        assert_eq!(user.expect(iq().id("bind")).one("jid").text, user.full_jid);
-        user
+        self.authenticate(username, resource).bound(resource)
+    }
+
+    /// Like [`Self::log_in`], with a new resource. `None` if the node refuses the password.
+    #[track_caller]
+    pub(crate) fn try_log_in(&self, username: &str, password: &str) -> Option<User> {
+        let plain = STANDARD.encode(format!("\0{username}\0{password}"));
+        let stream = self.try_sasl("PLAIN", &plain)?;
+
+        let resource = self.unique("r");
+        Some(User::new(stream, username, &resource).bound(&resource))
     }
 
     /// A client that has yet to bind this resource, or to resume its session.
@@ -68,14 +73,20 @@ impl TestNode {
 
     #[track_caller]
     fn sasl(&self, mechanism: &str, response: &str) -> Stream {
+        self.try_sasl(mechanism, response).expect("a login")
+    }
+
+    #[track_caller]
+    fn try_sasl(&self, mechanism: &str, response: &str) -> Option<Stream> {
         let stream = Stream::new(self.connect_tls("xmpp.tls_listen"));
         stream.send(&header()).expect(Pattern::named("features"));
         stream.send(&format!(
             "<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='{mechanism}'>{response}</auth>"
         ));
-        stream.expect(Pattern::named("success"));
+        stream.receive().filter(|answer| answer.name == "success")?;
+
         stream.send(&header()).expect(Pattern::named("features"));
-        stream
+        Some(stream)
     }
 }
 
@@ -102,6 +113,15 @@ impl User {
             full_jid: format!("{}/{resource}", jid(username)),
             stream,
         }
+    }
+
+    #[track_caller]
+    fn bound(self, resource: &str) -> Self {
+        self.send(&format!(
+            "<iq type='set' id='bind'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{resource}</resource></bind></iq>"
+        ));
+        assert_eq!(self.expect(iq().id("bind")).one("jid").text, self.full_jid);
+        self
     }
 
     /// Sends the initial presence.

@@ -14,7 +14,7 @@ const NOTES: &str = "urn:example:notes";
 
 /// The query of an import's requests.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Options(Option<&'static str>);
+pub(crate) struct Options(Option<&'static str>);
 
 impl Options {
     pub(super) const REPLACE: Self = Self(Some("replace"));
@@ -26,7 +26,7 @@ impl Options {
     clippy::default_trait_access,
     reason = "the type is in a crate that the tests do not use"
 )]
-fn room(name: &str, members: &[&str]) -> Value {
+pub(crate) fn room(name: &str, members: &[&str]) -> Value {
     let mut room = Room {
         name: RoomName {
             service: "conference".into(),
@@ -127,7 +127,7 @@ pub(super) fn send(
 
 /// Runs an import that refuses nothing, and returns its result.
 #[track_caller]
-pub(super) fn import(node: &TestNode, lines: &[Value], options: Options) -> Value {
+pub(crate) fn import(node: &TestNode, lines: &[Value], options: Options) -> Value {
     let result = send(node, lines, None, options).ok();
     let mut tallies = result["kinds"].as_object().unwrap().values();
     assert!(tallies.all(|tally| tally["refused"] == 0), "{result}");

@@ -1,6 +1,6 @@
 //! Repeated imports: an import adds only what no earlier import has stored.
 
-mod company;
+pub(crate) mod company;
 mod histories;
 
 use std::collections::BTreeSet;

@@ -31,10 +31,10 @@ fn post(
     }
 }
 
-struct Backup(Vec<u8>);
+pub(crate) struct Backup(Vec<u8>);
 
 impl Backup {
-    fn of(node: &TestNode) -> Self {
+    pub(crate) fn of(node: &TestNode) -> Self {
         let response = node.api().get("/backup");
         assert_eq!(response.status, 200);
         Self(response.body)
@@ -52,7 +52,7 @@ impl Backup {
         )
     }
 
-    fn try_undelete(&self, api: &Api, selection: &Selection) -> Result<Report, ClientError> {
+    pub(crate) fn try_undelete(&self, api: &Api, selection: &Selection) -> Result<Report, ClientError> {
         self.plan(selection, &|body| post(api, &body))?
             .execute(&mut |_| {})
     }

@@ -19,7 +19,7 @@ type Deliveries = Mutex<Vec<(String, Value)>>;
 /// Starts a receiver, and a node that may deliver to it.
 pub(crate) fn start_with_receiver() -> (Receiver, TestNode, ChatApi) {
     let receiver = Receiver::start();
-    let ca = receiver.certificate.path().display();
+    let ca = receiver.certificate().display();
     let (node, api) = start_configured(&format!("[webhooks]\nallow = ['127.0.0.1']\nca = '{ca}'"));
     (receiver, node, api)
 }
@@ -62,9 +62,17 @@ impl Receiver {
         receiver
     }
 
+    pub(crate) fn certificate(&self) -> &std::path::Path {
+        self.certificate.path()
+    }
+
+    pub(crate) fn url(&self) -> String {
+        format!("https://{}/in", self.address)
+    }
+
     /// The settings of a webhook for the messages that this filter selects.
     pub(crate) fn webhook(&self, filter: Value) -> Value {
-        json!({"url": format!("https://{}/in", self.address), "messages": filter})
+        json!({"url": self.url(), "messages": filter})
     }
 
     /// Creates such a webhook, and returns its path.

@@ -1,0 +1,1 @@
+//! Shrunk sequences that once failed.

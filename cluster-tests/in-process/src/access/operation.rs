@@ -1,0 +1,229 @@
+//! The administrative operations. They name what they act on, so a sequence stays valid when a step is removed.
+
+/// The name of an account, a group, a room or an API key.
+pub(super) type Name = &'static str;
+/// Stands for a password, a token or another secret. No two operations of a sequence create the same one.
+pub(super) type Secret = u32;
+pub(super) type Scopes = &'static [&'static str];
+
+pub(super) const LOCAL_USERS: [Name; 3] = ["ann", "bob", "cem"];
+pub(super) const DIRECTORY_USERS: [Name; 2] = ["rae", "tim"];
+pub(super) const GROUPS: [Name; 2] = ["Sales", "Staff"];
+pub(super) const DELEGATED_SCOPES: Scopes = &["users:read", "groups:read", "keys:write"];
+/// For how many days a temporary role is granted.
+pub(super) const TEMPORARY_DAYS: u32 = 2;
+
+/// Every sequence begins with these. The import has `ann` and `bob`, and `ann` is in the group `Sales` and in the
+/// members-only room `board`.
+pub(super) const SETUP: [Operation; 4] = [
+    Operation::Import,
+    Operation::SetPassword("ann", 1),
+    Operation::SetPassword("bob", 2),
+    Operation::CreateRoom("lobby", false),
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Party {
+    Anyone,
+    User(Name),
+    Group(Name),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rank {
+    Member,
+    Outcast,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    Administrator,
+    TemporaryAdministrator,
+    Delegate,
+}
+
+/// A role that a property gives to the members of a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum GroupRole {
+    Administrators,
+    PubSubAdministrators,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Allow,
+    Deny,
+}
+
+/// A change in the directory. A sync follows each.
+#[derive(Clone, Debug)]
+pub(super) enum DirectoryChange {
+    Connect,
+    SetPassword(Name, Secret),
+    /// To a password that nobody tries.
+    ResetPassword(Name),
+    RemoveUser(Name),
+    /// The entry that was removed returns.
+    RestoreUser(Name),
+    /// Another person gets the name.
+    ReplaceUser(Name, Secret),
+    SetGroup(Name, Vec<Name>),
+    RemoveGroup(Name),
+    /// So many others leave that the sync is held.
+    RemoveOthers,
+    ConfirmSync,
+    Stop,
+    RefuseBindAccount,
+    Repair,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Operation {
+    CreateUser(Name, Secret),
+    SetPassword(Name, Secret),
+    Rename(Name, Name),
+    Lock(Name),
+    Unlock(Name),
+    Erase(Name),
+    DeleteUser(Name),
+    Grant(Name, Role),
+    Revoke(Name),
+    IssueToken(Name, Secret),
+    RevokeTokens(Name),
+
+    Befriend(Name, Name),
+    Unsubscribe(Name, Name),
+    Unfriend(Name, Name),
+    /// The first user blocks the second, over XMPP.
+    Block(Name, Name),
+
+    CreateGroup(Name, Vec<Name>),
+    SetMembers(Name, Vec<Name>),
+    Share(Name, bool),
+    Join(Name, Name),
+    Leave(Name, Name),
+    DeleteGroup(Name),
+    GiveRole(Name, GroupRole),
+
+    /// With whether it is members-only.
+    CreateRoom(Name, bool),
+    SetMembersOnly(Name, bool),
+    Affiliate(Name, Party, Rank),
+    Disaffiliate(Name, Party, Rank),
+    /// Lifts the ban of a deleted group from a room.
+    LiftLostBan(Name, Name),
+    Invite(Name, Name),
+    DeleteRoom(Name),
+    /// The owner of a PubSub node with a whitelist sets a user's affiliation, over XMPP.
+    AffiliateWithNode(Name, Option<Rank>),
+
+    AddRule(Action, Party, Party),
+    EnableRule(u64, bool),
+    DeleteRule(u64),
+
+    /// With the user who sends the request. `None` is the shared secret.
+    CreateKey(Name, Option<Name>, Scopes, Secret),
+    /// Also removes the expiry.
+    EditKey(Name, Scopes),
+    /// With whether the old secret stays valid for a while.
+    RotateKey(Name, Option<Name>, bool, Secret),
+    TakeOverKey(Name),
+    DeleteKey(Name),
+
+    /// A key subscribes to the changes of `users` or `groups`. There is at most one webhook.
+    CreateWebhook(Name, &'static str),
+    EditWebhook(&'static str),
+    TakeOverWebhook,
+    DeleteWebhook,
+
+    CreateComponent(Secret),
+    SetComponentSecret(Secret),
+    DeleteComponent,
+
+    Record(bool),
+    SetRetention(&'static str),
+    DeleteRetention,
+    ConfirmRetention,
+    /// Sends a message with an attachment, which are named after the number.
+    SendContract(Name, Name, u32),
+
+    Directory(DirectoryChange),
+    Import,
+    Backup,
+    /// Everything that is missing, or the account, the group or the room of this name.
+    Undelete(Option<Name>),
+    WaitDays(u32),
+}
+
+impl Operation {
+    /// The method and the path of its request. The paths of Hearth's own API begin with `/hearth/v1`.
+    pub(super) fn endpoint(&self) -> Option<&'static str> {
+        use Operation::*;
+
+        Some(match self {
+            CreateUser(..) => "POST /users",
+            SetPassword(..) | Rename(..) => "PUT /users/{username}",
+            Lock(_) => "POST /lockouts/{username}",
+            Unlock(_) => "DELETE /lockouts/{username}",
+            Erase(_) => "POST /hearth/v1/users/{username}/erasure",
+            DeleteUser(_) => "DELETE /users/{username}",
+            Grant(..) => "PUT /hearth/v1/users/{username}/rights",
+            Revoke(_) => "DELETE /hearth/v1/users/{username}/rights",
+            IssueToken(..) => "POST /hearth/v1/users/{username}/logins",
+            RevokeTokens(_) => "DELETE /hearth/v1/users/{username}/logins",
+
+            Befriend(..) => "POST /users/{username}/roster",
+            Unsubscribe(..) => "PUT /users/{username}/roster/{rosterJid}",
+            Unfriend(..) => "DELETE /users/{username}/roster/{rosterJid}",
+
+            CreateGroup(..) => "POST /groups",
+            SetMembers(..) => "PUT /groups/{groupName}",
+            Share(..) => "PUT /hearth/v1/groups/{groupName}",
+            Join(..) => "POST /users/{username}/groups/{groupName}",
+            Leave(..) => "DELETE /users/{username}/groups/{groupName}",
+            DeleteGroup(_) => "DELETE /groups/{groupName}",
+
+            CreateRoom(..) => "POST /chatrooms",
+            SetMembersOnly(..) => "PUT /chatrooms/{roomName}",
+            Affiliate(_, Party::Group(_), _) => {
+                "POST /chatrooms/{roomName}/{affiliation}/group/{groupname}"
+            }
+            Affiliate(..) => "POST /chatrooms/{roomName}/{affiliation}/{jid}",
+            Disaffiliate(_, Party::Group(_), _) | LiftLostBan(..) => {
+                "DELETE /chatrooms/{roomName}/{affiliation}/group/{groupname}"
+            }
+            Disaffiliate(..) => "DELETE /chatrooms/{roomName}/{affiliation}/{jid}",
+            Invite(..) => "POST /chatrooms/{roomName}/invite/{jid}",
+            DeleteRoom(_) => "DELETE /chatrooms/{roomName}",
+
+            AddRule(..) => "POST /hearth/v1/communication-rules",
+            EnableRule(..) => "PATCH /hearth/v1/communication-rules/{rule}",
+            DeleteRule(_) => "DELETE /hearth/v1/communication-rules/{rule}",
+
+            CreateKey(..) => "POST /hearth/v1/keys",
+            EditKey(..) => "PUT /hearth/v1/keys/{name}",
+            RotateKey(..) => "POST /hearth/v1/keys/{name}/rotate",
+            TakeOverKey(_) => "POST /hearth/v1/keys/{name}/takeover",
+            DeleteKey(_) => "DELETE /hearth/v1/keys/{name}",
+
+            CreateWebhook(..) => "POST /hearth/v1/webhooks",
+            EditWebhook(_) => "PUT /hearth/v1/webhooks/{webhook}",
+            TakeOverWebhook => "POST /hearth/v1/webhooks/{webhook}/takeover",
+            DeleteWebhook => "DELETE /hearth/v1/webhooks/{webhook}",
+
+            CreateComponent(_) => "POST /hearth/v1/components",
+            SetComponentSecret(_) => "PUT /hearth/v1/components/{component}",
+            DeleteComponent => "DELETE /hearth/v1/components/{component}",
+
+            GiveRole(..) | Record(_) | SetRetention(_) => "POST /system/properties",
+            DeleteRetention => "DELETE /system/properties/{propertyKey}",
+            ConfirmRetention => "POST /hearth/v1/cluster/retention/confirmation",
+            SendContract(..) => "POST /hearth/v1/messages",
+
+            Directory(_) => "POST /hearth/v1/directory/renewal",
+            Import => "POST /hearth/v1/import",
+            Undelete(_) => "POST /hearth/v1/undelete",
+            Block(..) | AffiliateWithNode(..) | Backup | WaitDays(_) => return None,
+        })
+    }
+}
