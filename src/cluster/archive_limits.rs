@@ -13,7 +13,7 @@ use std::fmt::Display;
 
 use hearth_base::config::Xmpp;
 use hearth_raft::Identity;
-use hearth_state::nodes::{ArchiveLimits, Retention};
+use hearth_state::nodes::{ArchiveLimits, Retention, longest};
 use hearth_state::{FormatRules, State};
 use hearth_transport::cluster::SharedConfig;
 
@@ -41,11 +41,6 @@ const MESSAGES: Limit<u64> = Limit {
     stated: |config| config.archive_messages,
     stored: |limits| limits.messages,
 };
-
-fn longest<T: Copy + Default + Ord>(values: impl IntoIterator<Item = T>) -> T {
-    let length = |value: &T| (*value == T::default(), *value);
-    values.into_iter().max_by_key(length).unwrap_or_default()
-}
 
 impl<T: Copy + Default + Display + Ord> Limit<T> {
     fn current(&self, overview: &Overview) -> Option<T> {
@@ -138,7 +133,7 @@ impl Overview {
     }
 
     /// False from a restore or a recovery until the confirmation.
-    fn may_shorten(&self) -> bool {
+    pub fn may_shorten(&self) -> bool {
         match self.retention {
             Some(stored) => stored.cluster == self.cluster,
             None => !Identity::has_inherited_data(self.cluster),

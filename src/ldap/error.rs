@@ -49,6 +49,19 @@ impl LdapError {
         }
     }
 
+    /// Whether the server has given no answer that could be trusted, or says that it is out of service.
+    pub fn is_unreachable(&self) -> bool {
+        match self {
+            Self::Connection(_)
+            | Self::Timeout
+            | Self::Certificate(_)
+            | Self::Tls(_)
+            | Self::Malformed => true,
+            Self::Refused(outcome) => outcome.is_outage(),
+            Self::TooLarge | Self::Filter(_) => false,
+        }
+    }
+
     pub(super) fn filter(text: &str) -> impl FnOnce(BadFilter) -> Self {
         move |BadFilter| Self::Filter(text.to_owned())
     }

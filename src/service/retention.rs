@@ -2,25 +2,29 @@
 //!
 //! Every limit is in the replicated state, so the result does not depend on the node that runs an expiry. The leader
 //! runs it hourly, when a limit changes, and while a disk is short of space. A compaction begins with one too.
+//!
+//! While there is a record, the state holds the old limits when shorter ones are set. This module releases them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use hearth_base::clock::{self, Timestamp};
+use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::Overview;
 pub use hearth_cluster::RetentionPlan;
-use hearth_state::messages::MAX_CLOCK_JUMP_MS;
+pub use hearth_state::messages::RetentionHold;
+use hearth_state::messages::{Command as Messages, MAX_CLOCK_JUMP_MS};
 use hearth_state::nodes::{ArchiveLimits, Command as Nodes, Retention, RetentionChange};
 use hearth_state::{Command, State};
 use tokio::time::{Instant, sleep};
 
-use crate::archive::ArchiveManager;
+use crate::archive::{ArchiveManager, requested_limits};
 use crate::audit::AuditManager;
 use crate::backend::Request;
 use crate::feed::Feed;
 use crate::files::FileManager;
-use crate::properties::{ARCHIVE_MAX_AGE, AUDIT_DAYS, FEED_DAYS, FEED_ENTRIES, UPLOAD_DAYS};
+use crate::properties::{AUDIT_DAYS, FEED_DAYS, FEED_ENTRIES, UPLOAD_DAYS};
 use crate::{AuditText, Backend, Caller, ServiceError};
 
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
@@ -50,10 +54,17 @@ const WORKERS: [(&str, Kind); 4] = [
 /// The limits of one kind, to notice a change.
 #[derive(PartialEq, Eq)]
 enum Limits {
-    Archive(Option<u32>, ArchiveLimits),
-    Files(u32, Option<u32>),
+    Archive(Option<u32>, ArchiveLimits, Option<RetentionHold>),
+    Files(u32, Option<u32>, Option<RetentionHold>),
     Days(u32),
     Changes(i64, i64),
+}
+
+/// The limits of the archive, and those that await a confirmation.
+#[derive(Clone, Copy, Debug)]
+pub struct RetentionStatus {
+    pub plan: RetentionPlan,
+    pub hold: Option<RetentionHold>,
 }
 
 /// Deletes the data that is beyond its limits.
@@ -97,31 +108,58 @@ impl RetentionManager {
         }
     }
 
-    /// The limits of the archive, and those that await a confirmation.
-    ///
     /// # Errors
     /// The cluster is unavailable.
-    pub async fn plan(&self) -> Result<RetentionPlan, ServiceError> {
-        Ok(self.overview().await?.retention_plan())
+    pub async fn status(&self) -> Result<RetentionStatus, ServiceError> {
+        let plan = self.overview().await?.retention_plan();
+        let hold = self.backend.local().messages.retention_hold();
+        Ok(RetentionStatus { plan, hold })
     }
 
-    /// Lets the members' configurations shorten the limits again after a restore or a recovery.
+    /// Applies the shorter limits that are delayed because of the record, or held after a restore or a recovery.
     ///
     /// # Errors
     /// The caller is no administrator. [`ServiceError::Temporary`] if a member's limits are unknown, or the cluster
     /// writes an older format.
-    pub async fn confirm(&self, caller: &Caller) -> Result<RetentionPlan, ServiceError> {
+    pub async fn confirm(&self, caller: &Caller) -> Result<RetentionStatus, ServiceError> {
         let mut overview = self.overview().await?;
-        if let Some(reasons) = overview.unknown_archive_limits() {
-            return Err(ServiceError::Temporary(format!(
-                "the retention can be confirmed only when all members state their limits: {reasons}"
-            )));
+        let is_delayed = self.backend.local().messages.retention_hold().is_some();
+
+        match overview.unknown_archive_limits() {
+            None => self.confirm_configured(caller, &mut overview).await?,
+            // A delay does not depend on the members' configurations, and may have to end because a disk is full.
+            Some(_) if is_delayed => {}
+            Some(reasons) => {
+                return Err(ServiceError::Temporary(format!(
+                    "the retention can be confirmed only when all members state their limits: {reasons}"
+                )));
+            }
         }
+
+        let state = self.backend.local_for(caller);
+        if let Some(hold) = state.messages.retention_hold() {
+            let limits = requested_limits(&state, self.backend.cluster.archive_limits(&state));
+            let text = AuditText::new(format!("confirmed a retention of {}", describe(limits)));
+            self.backend
+                .execute(Request::audited(&caller.nth(1), text, release(hold)))
+                .await?;
+        }
+
+        let plan = overview.retention_plan();
+        Ok(RetentionStatus { plan, hold: None })
+    }
+
+    async fn confirm_configured(
+        &self,
+        caller: &Caller,
+        overview: &mut Overview,
+    ) -> Result<(), ServiceError> {
         let limits = overview.retention_plan().requested;
         let new = Retention {
             limits,
             cluster: overview.cluster,
         };
+
         let text = AuditText::new(format!(
             "confirmed archive_days = {} and archive_messages = {}",
             limits.days, limits.messages
@@ -129,8 +167,7 @@ impl RetentionManager {
         let command = replace(overview.retention.replace(new), new);
         self.backend
             .execute(Request::audited(caller, text, command))
-            .await?;
-        Ok(overview.retention_plan())
+            .await
     }
 
     /// Expires all kinds now. One that fails holds up no other.
@@ -151,10 +188,12 @@ impl RetentionManager {
         Ok(self.backend.cluster.overview(false).await)
     }
 
-    /// Stores the limits that follow from the members' configurations, if it can, and returns them.
+    /// Stores the limits that follow from the members' configurations, if it can, and returns them. Then reviews the delay
+    /// of shorter limits, which that can have started.
     async fn update_archive_limits(&self) -> Result<ArchiveLimits, ServiceError> {
         let is_forming = self.backend.cluster.lacks_founding_members();
         let overview = self.overview().await?;
+
         let (old, plan) = (overview.retention, overview.retention_plan());
         if let Some(new) = pending_change(old, plan, is_forming) {
             self.backend
@@ -163,7 +202,55 @@ impl RetentionManager {
             let ArchiveLimits { days, messages } = new.limits;
             tracing::info!(days, messages, "stored the limits of the archive");
         }
+
+        let warning = self.review_hold(overview.may_shorten()).await?;
+        self.backend
+            .findings()
+            .set_warning(Check::PendingRetention, warning);
         Ok(plan.effective)
+    }
+
+    /// Releases the held limits if their time has come. Otherwise returns the warning about them. After a restore, the
+    /// seven days may have passed in the backup, so only a confirmation releases them.
+    async fn review_hold(&self, may_shorten: bool) -> Result<Option<String>, ServiceError> {
+        let state = self.backend.local();
+        let Some(hold) = state.messages.retention_hold() else {
+            return Ok(None);
+        };
+        let limits = describe(requested_limits(
+            &state,
+            self.backend.cluster.archive_limits(&state),
+        ));
+
+        let now = self.now(&state);
+        if may_shorten && hold.until <= now {
+            self.backend
+                .execute(Request::as_node(release(hold)))
+                .await?;
+            tracing::warn!("the delay of a shorter retention has ended: {limits}");
+            return Ok(None);
+        }
+
+        let (at, when) = match may_shorten {
+            true => (
+                hold.until,
+                format!("at {}, or earlier if you confirm it", hold.until.to_stamp()),
+            ),
+            false => (
+                now,
+                "once you confirm it, because this cluster was restored or recovered".to_owned(),
+            ),
+        };
+        let count = self.archive.count_held(&state, at).await?;
+        Ok((count > 0).then(|| {
+            let held = describe(hold.limits);
+            format!("the retention of {limits} will delete {count} messages of the record {when}; until then, {held} apply")
+        }))
+    }
+
+    fn now(&self, state: &State) -> Timestamp {
+        let uptime = Duration::from_millis(clock::monotonic().abs_diff(self.started_at));
+        capped_now(state, uptime)
     }
 
     /// Returns the limits that it has applied.
@@ -178,8 +265,7 @@ impl RetentionManager {
             .nodes
             .retention()
             .map_or(agreed, |stored| stored.limits);
-        let uptime = Duration::from_millis(clock::monotonic().abs_diff(self.started_at));
-        let now = capped_now(&state, uptime);
+        let now = self.now(&state);
         match kind {
             Kind::Archive => self.archive.purge(&state, archive, now).await?,
             Kind::Files => self.files.expire_files(now).await?,
@@ -192,9 +278,12 @@ impl RetentionManager {
 
 impl Kind {
     fn limits(self, state: &State, archive: ArchiveLimits) -> Limits {
+        let max_age = state.properties.max_age();
+        let hold = state.messages.retention_hold();
+
         match self {
-            Self::Archive => Limits::Archive(ARCHIVE_MAX_AGE.get(state), archive),
-            Self::Files => Limits::Files(UPLOAD_DAYS.get(state), ARCHIVE_MAX_AGE.get(state)),
+            Self::Archive => Limits::Archive(max_age, archive, hold),
+            Self::Files => Limits::Files(UPLOAD_DAYS.get(state), max_age, hold),
             Self::Audit => Limits::Days(AUDIT_DAYS.get(state)),
             Self::Changes => Limits::Changes(FEED_DAYS.get(state), FEED_ENTRIES.get(state)),
         }
@@ -213,6 +302,23 @@ fn pending_change(
 
 fn replace(old: Option<Retention>, new: Retention) -> Command {
     Command::Nodes(Nodes::SetRetention(RetentionChange { old, new }))
+}
+
+fn release(hold: RetentionHold) -> Command {
+    Command::Messages(Messages::ReleaseRetention(hold))
+}
+
+/// Such as `30 days and 100000000 messages`.
+fn describe(limits: ArchiveLimits) -> String {
+    let limit = |value: u64| match value {
+        0 => "unlimited".to_owned(),
+        value => value.to_string(),
+    };
+    format!(
+        "{} days and {} messages",
+        limit(limits.days.into()),
+        limit(limits.messages)
+    )
 }
 
 /// The worker of one kind.
@@ -240,6 +346,15 @@ impl Task for Expiry {
     async fn run(&mut self) -> RunResult {
         self.applied = Some(self.manager.expire(self.kind).await?);
         Ok(Next::Idle)
+    }
+
+    fn step_down(&mut self) {
+        if self.kind == Kind::Archive {
+            self.manager
+                .backend
+                .findings()
+                .clear(Check::PendingRetention);
+        }
     }
 
     async fn woken(&mut self) {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use hearth_base::groupjid;
 use hearth_base::jid::{BareJid, Domain, Resource};
-use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
+use imbl::{OrdMap, OrdSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +83,8 @@ pub struct Affiliations {
     next: u64,
     /// Whether the affiliation of a domain applies to its users. It does not before format 4.
     pub(crate) covers_domains: bool,
+    /// The presumed members of each banned group. Derived from [`Rooms::presumed`](crate::rooms::Rooms::presumed).
+    pub(crate) presumed_outcasts: Vec<(Affiliate, OrdSet<BareJid>)>,
 }
 
 /// The numbers themselves do not matter, only their order: a snapshot leaves out those that are no
@@ -141,8 +143,16 @@ impl Affiliations {
         let theirs = groups
             .into_iter()
             .filter_map(|group| self.of(&Affiliate::Group(group.to_string())));
+        let presumed = self
+            .presumed_outcasts
+            .iter()
+            .filter(|(_, members)| members.contains(user));
+        let presumed = presumed
+            .filter_map(|(group, _)| self.of(group).filter(|has| *has == Affiliation::Outcast));
+
         own.into_iter()
             .chain(theirs)
+            .chain(presumed)
             .min()
             .or_else(|| self.of_domain(user))
     }

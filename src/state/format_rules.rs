@@ -335,6 +335,19 @@ since! {
     limits_administrators,
     /// An import stores a receipt, so that repeating it adds only what it has skipped.
     stores_import_receipts,
+    /// A password that the directory has refused stops counting during an outage.
+    forgets_refused_passwords,
+    /// The state has the number of directory users after the last completed sync.
+    records_completed_syncs,
+    /// Bans and deny rules hold for the last members of a lost group, and every deleted group leaves the properties.
+    keeps_restrictions_of_lost_groups,
+    /// Only a takeover frees an API key from its holder, and a key is suspended when its holder's role ends.
+    keeps_key_holders,
+    /// Deletions, renames and undeletions are in a journal, with a complete tombstone for each deletion. A directory
+    /// entry that has returned can get the data of its deleted account or group.
+    journals_deletions,
+    /// While there is a record, a shorter retention is delayed. Under a retention, a deleted account's files are kept.
+    guards_retention,
 }
 
 #[cfg(test)]

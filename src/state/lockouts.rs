@@ -2,11 +2,12 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{BareJid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::changes::{ChangeKind, ItemChange, Kind, TrackedMap};
 use super::encoding::{self, DecodeError};
+use super::undeletions::{Digest, Tombstone};
 use super::{Collection, Context, Effect, Lookup, LookupResult, Output, ReadSet, Records, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -125,11 +126,28 @@ impl Collection for Lockouts {
                 {
                     let holder = LockHolder::Administrator;
                     self.locks
-                        .insert(account.name.clone(), Lock { since, holder });
+                        .get_or_insert_with(account.name.clone(), || Lock { since, holder });
+
+                    // The account of a directory entry that has returned can have sessions, or the directory's lock.
+                    if cx.rules().journals_deletions() {
+                        return self.lock(cx, account.name.clone(), holder);
+                    }
                 }
             }
             Effect::UserDeleted(name) => {
+                let tombstone = Tombstone {
+                    locked: self
+                        .since(&name)
+                        .filter(|_| self.is_by_administrator(&name)),
+                    ..Tombstone::default()
+                };
                 self.locks.remove(&name);
+
+                let item = Digest::user(&BareJid::new(Some(&name), &cx.domain));
+                return tombstone
+                    .into_effect(cx, item)
+                    .map(Output::with_effect)
+                    .unwrap_or_default();
             }
             Effect::UserRenamed { from, to } => {
                 if let Some(lock) = self.locks.remove(&from) {

@@ -51,6 +51,36 @@ pub struct ArchiveLimits {
     pub messages: u64,
 }
 
+impl ArchiveLimits {
+    /// The property `conversation.maxAge` takes precedence over the configured days.
+    #[must_use]
+    pub fn with_max_age(self, max_age: Option<u32>) -> Self {
+        Self {
+            days: max_age.unwrap_or(self.days),
+            ..self
+        }
+    }
+
+    /// The limits that keep whatever one of the two keeps.
+    #[must_use]
+    pub fn longest(self, other: Self) -> Self {
+        Self {
+            days: longest([self.days, other.days]),
+            messages: longest([self.messages, other.messages]),
+        }
+    }
+
+    pub(crate) fn covers(self, other: Self) -> bool {
+        self.longest(other) == self
+    }
+}
+
+/// The longest of these limits, where 0 is no limit.
+pub fn longest<T: Copy + Default + Ord>(values: impl IntoIterator<Item = T>) -> T {
+    let length = |value: &T| (*value == T::default(), *value);
+    values.into_iter().max_by_key(length).unwrap_or_default()
+}
+
 /// The limits that the members have agreed on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retention {
@@ -104,6 +134,9 @@ pub enum Command {
     /// Refused with [`Refusal::PreconditionFailed`] if no active silence has this id.
     #[serde(serialize_with = "Since::<5>::variant")]
     EndSilence(u64),
+    /// A directory sync has completed, and left this many accounts whose entries exist.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    RecordSync(u64),
 }
 
 /// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
@@ -122,6 +155,7 @@ pub struct Nodes {
     /// An incarnation, which may have ended.
     pinned_leader: Option<u64>,
     silences: Silences,
+    synced_users: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -142,6 +176,8 @@ enum Record {
     PinnedLeader(u64),
     #[serde(serialize_with = "Since::<5>::variant")]
     Silence(Silence),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    SyncedUsers(u64),
 }
 
 impl Default for Nodes {
@@ -157,6 +193,7 @@ impl Default for Nodes {
             zones: OrdMap::new(),
             pinned_leader: None,
             silences: Silences::default(),
+            synced_users: None,
         }
     }
 }
@@ -183,6 +220,11 @@ impl Nodes {
     /// `None` until the leader has heard the limits of all members.
     pub fn retention(&self) -> Option<Retention> {
         self.retention
+    }
+
+    /// See [`Command::RecordSync`].
+    pub fn synced_users(&self) -> Option<u64> {
+        self.synced_users
     }
 
     /// Whether `xmpp.archive_days` differs from its default.
@@ -318,6 +360,19 @@ impl Collection for Nodes {
         }
     }
 
+    fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
+        let Effect::MaxAgeChanged(max_ages) = effect else {
+            return Output::default();
+        };
+
+        let configured = self
+            .retention
+            .map(|stored| stored.limits)
+            .unwrap_or_default();
+        let limits = max_ages.map(|max_age| configured.with_max_age(max_age));
+        Output::with_effect(Effect::RetentionChanged(limits))
+    }
+
     fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::Up {
@@ -342,7 +397,16 @@ impl Collection for Nodes {
                 Err(Refusal::PreconditionFailed)
             }
             Command::SetRetention(change) => {
-                self.retention = Some(change.new);
+                let old = self
+                    .retention
+                    .replace(change.new)
+                    .filter(|_| cx.rules().guards_retention());
+                let changed =
+                    old.map(|old| Effect::ArchiveLimitsChanged([old.limits, change.new.limits]));
+                Ok(changed.map(Output::with_effect).unwrap_or_default())
+            }
+            Command::RecordSync(users) => {
+                self.synced_users = Some(users);
                 Ok(Output::default())
             }
             Command::SetZone(NodeZone {
@@ -404,6 +468,7 @@ impl Collection for Nodes {
                 .chain(self.backed_up.map(Record::BackedUp))
                 .chain(self.losses().map(Record::Lost))
                 .chain(self.retention.map(Record::Retention))
+                .chain(self.synced_users.map(Record::SyncedUsers))
                 .chain(self.all_maintenance().copied().map(Record::Maintenance))
                 .chain(self.zones.iter().map(|(node, zone)| {
                     let (node, zone) = (*node, Some(zone.clone()));
@@ -425,6 +490,7 @@ impl Collection for Nodes {
             Record::Maintenance(maintenance) => self.maintenance.put(maintenance),
             Record::Silence(silence) => self.silences.put(silence),
             Record::Lost(loss) => self.accept_loss(loss),
+            Record::SyncedUsers(users) => self.synced_users = Some(users),
             Record::Retention(retention) => self.retention = Some(retention),
         }
         Ok(())

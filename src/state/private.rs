@@ -153,7 +153,8 @@ impl Collection for Private {
         match effect {
             Effect::Undeleted(new) => {
                 if let Some(account) = new.account().filter(|one| !one.private.is_empty()) {
-                    let elements = account.private.iter().cloned().collect();
+                    let newer = self.by_owner.remove(&account.name).into_iter().flatten();
+                    let elements = account.private.iter().cloned().chain(newer).collect();
                     self.by_owner.insert(account.name.clone(), elements);
                 }
             }

@@ -153,7 +153,11 @@ impl Collection for Vcards {
         match effect {
             Effect::Undeleted(new) => new.account().map_or_else(Output::default, |account| {
                 let text = account.vcard.clone().unwrap_or_default();
-                self.change(account.name.clone(), |card| card.text = text)
+                self.change(account.name.clone(), |card| {
+                    if card.text.is_empty() {
+                        card.text = text;
+                    }
+                })
             }),
             Effect::UserDeleted(name) => self.change(name, |card| *card = Card::default()),
             Effect::UserRenamed { from, to } => {

@@ -166,6 +166,9 @@ checks! {
     /// limit awaits confirmation after a restore or a recovery, or a member's values are unknown.
     ArchiveRetention = "archive_retention", Warning,
         "Configure the same limits on all nodes. `hearth cluster retention` shows those that apply or await confirmation.";
+    /// A shorter retention will delete recorded messages. It applies seven days after it was set, or once it is confirmed.
+    PendingRetention = "pending_retention", Warning,
+        "If that is a mistake, set the longer retention again. Otherwise wait, or run `hearth cluster confirm-retention`.";
     /// A node uses 80% of the memory that its machine or container allows, or a part of its memory
     /// budget has been 80% full for 10 seconds.
     Memory = "memory", Warning,
@@ -203,7 +206,8 @@ checks! {
     /// Stanzas have waited for another server for more than a minute.
     Federation = "federation", Warning,
         "Run `hearth federation check DOMAIN` to find the step that fails.";
-    /// The group of a communication rule has been deleted, or that of a rule or of a ban from a room has left the LDAP directory.
+    /// The group of a communication rule or of a ban from a room has been deleted, or has left the LDAP directory. Bans and
+    /// deny rules then hold for its last members.
     CommunicationRules = "communication_rules", Warning,
         "Restore the group in the directory, give the rule or ban another group, or delete it.";
     /// Two groups have names that differ only in letter case, so the rules of one do not apply to the members of the other.

@@ -283,12 +283,25 @@ pub(crate) struct ArchiveRetention {
     pub days: u32,
     /// The value of `xmpp.archive_messages` in effect.
     pub messages: u64,
-    /// Whether shorter limits await a confirmation, after a restore or a recovery.
+    /// Whether shorter limits await a confirmation: after a restore or a recovery, or because they are delayed.
     pub needs_confirmation: bool,
     /// What `days` is after a confirmation.
     pub requested_days: u32,
     /// What `messages` is after a confirmation.
     pub requested_messages: u64,
+    /// The limits that still apply because shorter ones are delayed; null if none are.
+    pub held: Option<HeldRetention>,
+}
+
+/// The limits that protect the record from shorter ones. In each, 0 is no limit.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct HeldRetention {
+    /// For how many days messages are kept.
+    pub days: u32,
+    /// How many messages are kept.
+    pub messages: u64,
+    /// When the shorter limits apply without a confirmation, except after a restore or a recovery.
+    pub until: super::DateTime,
 }
 
 /// The progress of a compaction.

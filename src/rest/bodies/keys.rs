@@ -85,8 +85,11 @@ pub(crate) struct ApiKey {
     pub used: Option<DateTime>,
     /// The delegated administrator who owns the key; null if an administrator does.
     pub assistant: Option<String>,
-    /// Whether the key is suspended because its owner, a delegated administrator, is locked out.
+    /// Whether the key is suspended because a delegated administrator who holds it is locked out, or has lost their role.
     pub paused: bool,
+    /// Why the key is suspended, and how to resume it. Absent if it is not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// Until when the secret from before the last rotation is still accepted.
     pub old_secret_until: Option<DateTime>,
     /// The user to whose messages the key is limited; absent if it has no such limit.
@@ -104,4 +107,7 @@ pub(crate) struct ApiKeySecret {
     pub name: String,
     /// The token for `Authorization: Bearer`. It is empty for a key that is bound to JWTs.
     pub key: String,
+    /// Why the key is suspended, and how to resume it. Absent if it is not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_service::Invalid;
+use hearth_service::api_keys::suspension;
 use hearth_state::Exceeded;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
@@ -36,8 +37,8 @@ struct Revocation {
 ///
 /// Secrets are not included. `used` is the time of last use, accurate to five minutes. `assistant` is the delegated
 /// administrator who holds the secret, if any. Such a key loses any permission that its holder loses, and is `paused`
-/// while the holder is locked. An administrator who changes or rotates the key becomes its holder. `issuedBy` is who
-/// created the key, or last rotated it or gave it further scopes.
+/// while the holder is locked, or after their role has ended. Only a takeover frees it from them. `issuedBy` is who
+/// created the key, or last rotated it, took it over or gave it further scopes.
 #[endpoint(GET "/hearth/v1/keys", KEYS, key("name"))]
 async fn list(call: &Call) -> Result<JsonListing<ApiKeys>> {
     let state = call.state().await?;
@@ -125,7 +126,8 @@ async fn create(
 /// Update the permissions of an API key.
 ///
 /// Takes the same body as `POST` and replaces all fields. The secret, `account` and `jwt` are unchanged. Requires
-/// `If-Match` with the key's `ETag`.
+/// `If-Match` with the key's `ETag`. The key keeps its holder, and a suspended key stays suspended until
+/// `POST /keys/{name}/takeover` (`hearth key takeover`).
 ///
 /// ```json
 /// {"scopes": ["users:read"], "expires": "2099-03-01T00:00:00Z"}
@@ -189,7 +191,7 @@ async fn delete(
 /// Rotate the secret of an API key.
 ///
 /// Returns the new secret. The old one stays valid for `overlap` seconds, at most 30 days. A key that is bound to JWTs
-/// has no secret to rotate.
+/// has no secret to rotate. A suspended key stays suspended, and `warning` says how to resume it.
 ///
 /// ```json
 /// {"overlap": 86400}
@@ -206,7 +208,32 @@ async fn rotate(
     let (keys, overlap) = (&call.service.api_keys, Duration::from_secs(body.overlap));
     let rotated = keys.rotate_key(&call.caller, &name, overlap).await;
     let secret = rotated.reword(|error| key_error(error, &name))?;
-    Ok(Json(secret_entity(&name, &secret)))
+
+    let state = call.service.local();
+    let warning = state.keys.get(&name).and_then(|key| suspension(&name, key));
+    Ok(Json(ApiKeySecret {
+        warning,
+        ..secret_entity(&name, &secret)
+    }))
+}
+
+/// Take over an API key as an administrator.
+///
+/// Frees the key from the delegated administrators who hold it, so that it no longer depends on their accounts. A
+/// suspended key works again. **They may still know its secret**, so rotate it unless you trust them. API keys, delegated
+/// administrators and administrators with limits get 403.
+///
+/// # Errors
+/// - `KeyNotFound`
+#[endpoint(POST "/hearth/v1/keys/{name}/takeover", KEYS, version(item), strict)]
+async fn take_over(call: &Call, Path(name): Path<KeyName>) -> Result<Done> {
+    let taken = call
+        .service
+        .api_keys
+        .take_over_key(&call.caller, &name)
+        .await;
+    taken.reword(|error| key_error(error, &name))?;
+    Ok(Done)
 }
 
 fn requested_permissions(call: &Call, body: &ApiKeyRequest, name: &str) -> Result<Permissions> {
@@ -230,6 +257,7 @@ fn entity(name: &str, key: &Key) -> ApiKey {
         used: key.last_used.map(DateTime),
         assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
         paused: key.is_paused,
+        warning: suspension(name, key),
         old_secret_until: key.overlap(Timestamp::now()).map(DateTime),
         account: key.permissions.account.as_ref().map(ToString::to_string),
         jwt: jwt_claims(key),
@@ -249,6 +277,7 @@ fn secret_entity(name: &str, secret: &Secret) -> ApiKeySecret {
     ApiKeySecret {
         name: name.to_owned(),
         key: secret.expose().to_owned(),
+        warning: None,
     }
 }
 

@@ -8,14 +8,15 @@ use hearth_service::cluster::health_report::{Problem, Verdict};
 use hearth_service::cluster::maintenance::{Deadline, DrainOutcome, Turn};
 use hearth_service::cluster::notifications::Delivery;
 use hearth_service::cluster::{MemberStatus, Overview, Upgrade, ZoneReport, ZoneStatus};
-use hearth_service::retention::RetentionPlan;
+use hearth_service::retention::RetentionStatus;
 
 use super::cluster_query::{ClusterQuery, LogIndex, NodeName};
 use super::prelude::*;
+use crate::bodies::DateTime;
 use crate::bodies::cluster::{
     ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, ClusterZone,
-    Compaction, FormatUpgrade, HealthFinding, LeadershipTransfer, NodeDrain, NodeLink,
-    NodeMaintenance, NotificationRecipient, NotificationTest, SetAside, StateChecksum,
+    Compaction, FormatUpgrade, HealthFinding, HeldRetention, LeadershipTransfer, NodeDrain,
+    NodeLink, NodeMaintenance, NotificationRecipient, NotificationTest, SetAside, StateChecksum,
     UnarchivedMessages, UpgradeBlocker, Worker,
 };
 
@@ -106,21 +107,24 @@ async fn compact(
 
 /// Read the limits of the message archive.
 ///
-/// The limits follow from `xmpp.archive_days` and `xmpp.archive_messages` in the configurations of all members.
+/// The limits follow from `xmpp.archive_days` and `xmpp.archive_messages` in the configurations of all members. While
+/// there is a record (`conversation.recordAll`), a shorter retention is delayed for seven days, and `held` has the limits
+/// that apply meanwhile.
 #[endpoint(GET "/hearth/v1/cluster/retention", CLUSTERING, strict)]
 async fn retention(call: &Call) -> Result<Json<ArchiveRetention>> {
-    Ok(retention_response(call.service.retention.plan().await?))
+    Ok(retention_response(call.service.retention.status().await?))
 }
 
-/// Confirm shorter archive limits after a restore or a recovery.
+/// Confirm shorter archive limits.
 ///
-/// Applies `requestedDays` and `requestedMessages`, and **deletes the messages beyond them** within seconds. Later
-/// changes of the configuration need no further confirmation. Only administrators can call it. Returns 503 while a
-/// member is down, or while the cluster writes a store format before 5.
+/// Ends the delay of a shorter retention. After a restore or a recovery, it also applies `requestedDays` and
+/// `requestedMessages`. This **deletes the messages beyond the limits** within seconds. Only administrators can call it.
+/// Unless a retention is delayed, it returns 503 while a member is down, or while the cluster writes a store format
+/// before 5.
 #[endpoint(POST "/hearth/v1/cluster/retention/confirmation", CLUSTERING, strict)]
 async fn confirm_retention(call: &Call) -> Result<Json<ArchiveRetention>> {
-    let plan = call.service.retention.confirm(&call.caller).await?;
-    Ok(retention_response(plan))
+    let status = call.service.retention.confirm(&call.caller).await?;
+    Ok(retention_response(status))
 }
 
 /// Discard the unarchived messages that releases before 0.5 have kept.
@@ -136,13 +140,18 @@ async fn discard_unarchived(call: &Call) -> Result<Json<UnarchivedMessages>> {
     Ok(Json(UnarchivedMessages { messages }))
 }
 
-fn retention_response(plan: RetentionPlan) -> Json<ArchiveRetention> {
+fn retention_response(RetentionStatus { plan, hold }: RetentionStatus) -> Json<ArchiveRetention> {
     Json(ArchiveRetention {
         days: plan.effective.days,
         messages: plan.effective.messages,
-        needs_confirmation: plan.requested != plan.effective,
+        needs_confirmation: plan.requested != plan.effective || hold.is_some(),
         requested_days: plan.requested.days,
         requested_messages: plan.requested.messages,
+        held: hold.map(|hold| HeldRetention {
+            days: hold.limits.days,
+            messages: hold.limits.messages,
+            until: DateTime(hold.until),
+        }),
     })
 }
 

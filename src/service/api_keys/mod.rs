@@ -13,7 +13,7 @@ use hearth_base::secrets::Secret;
 use hearth_cluster::Quota;
 use hearth_state::keys::{Command as Change, Digest, JwtBinding, Key, NewJwtKey};
 use hearth_state::permissions::Permissions;
-use hearth_state::{Authority, Command, State};
+use hearth_state::{Authority, Command, Refusal, State};
 
 use crate::Backend;
 use crate::NamedKey;
@@ -164,6 +164,33 @@ impl ApiKeyManager {
         Ok(secret)
     }
 
+    /// Frees a key from the delegated administrators who hold it, and ends its suspension.
+    ///
+    /// # Errors
+    /// There is no such key, or the caller is no administrator.
+    pub async fn take_over_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
+        caller.check_unlimited()?;
+        let state = self.backend.read_for(caller).await?;
+        let key = state
+            .keys
+            .get(name)
+            .ok_or_else(|| Refusal::KeyNotFound(name.to_owned()))?;
+
+        // Before format 6, an administrator's edit is a takeover.
+        let take_over = match state.rules().keeps_key_holders() {
+            true => Change::TakeOver(name.to_owned()),
+            false => Change::Update {
+                name: name.to_owned(),
+                permissions: key.permissions.clone(),
+                by: None,
+            },
+        };
+        let text = AuditText::new(format!("took over API key {name}"));
+        self.backend
+            .execute(Request::audited(caller, text, Command::Keys(take_over)))
+            .await
+    }
+
     /// # Errors
     /// There is no such key.
     pub async fn delete_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
@@ -217,6 +244,18 @@ impl ApiKeyManager {
         let text = format!("{PREFIX}{name}_{}", HEXLOWER.encode(&secret_bytes));
         Ok(Secret::new(text))
     }
+}
+
+/// Says why a key is suspended, and how to resume it.
+pub fn suspension(name: &str, key: &Key) -> Option<String> {
+    let reason = match &key.by {
+        _ if !key.is_paused => return None,
+        Some(holder) => format!("while its holder {holder} is locked out"),
+        None => "because a user who knows its secret has lost their role".to_owned(),
+    };
+    Some(format!(
+        "the key is suspended {reason}; an administrator can resume it with `hearth key takeover {name}`"
+    ))
 }
 
 /// The delegated administrator behind a caller, directly or as the creator of its API key.

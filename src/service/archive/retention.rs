@@ -16,7 +16,6 @@ use super::ArchiveManager;
 use super::record::decode;
 use super::timeline::Timeline;
 use crate::backend::Request;
-use crate::properties::ARCHIVE_MAX_AGE;
 use crate::{Backend, ServiceError};
 
 /// For how long an unlisted message stays in the message feed.
@@ -37,17 +36,30 @@ fn is_stored_backfill(state: &State, id: u64) -> bool {
     state.messages.backfill.contains(id) && !state.messages.erased.contains(id)
 }
 
-/// The property takes precedence over the configured limit.
-fn effective_days(state: &State, limits: ArchiveLimits) -> u32 {
-    let days = ARCHIVE_MAX_AGE
-        .get(state)
-        .filter(|_| state.rules().has_archiving_policy());
-    days.unwrap_or(limits.days)
+/// The limits that are set, given the `configured` ones.
+pub(crate) fn requested_limits(state: &State, configured: ArchiveLimits) -> ArchiveLimits {
+    let max_age = state.properties.max_age();
+    configured.with_max_age(max_age.filter(|_| state.rules().has_archiving_policy()))
+}
+
+/// The limits that apply. They are longer than the requested ones while those are delayed.
+fn effective_limits(state: &State, configured: ArchiveLimits) -> ArchiveLimits {
+    let requested = requested_limits(state, configured);
+    let hold = state.messages.retention_hold();
+    hold.map_or(requested, |hold| hold.limits.longest(requested))
 }
 
 /// See [`ArchiveManager::retention_days`].
 pub(crate) fn retention_days(backend: &Backend, state: &State) -> u32 {
-    effective_days(state, backend.cluster.archive_limits(state))
+    effective_limits(state, backend.cluster.archive_limits(state)).days
+}
+
+/// The first message that a limit on their number keeps.
+fn first_within(archived: &Range<u64>, limits: ArchiveLimits) -> u64 {
+    match limits.messages {
+        0 => archived.start,
+        max => archived.end.saturating_sub(max),
+    }
 }
 
 /// Messages from before the returned time are older than `days`. 0 is unlimited.
@@ -67,6 +79,34 @@ impl ArchiveManager {
     /// [`Self::retention_days`] with the properties of this state.
     pub fn retention_days_in(&self, state: &State) -> u32 {
         retention_days(&self.backend, state)
+    }
+
+    /// [`Self::retention_days_in`], once a shorter retention is no longer delayed.
+    pub fn requested_days_in(&self, state: &State) -> u32 {
+        requested_limits(state, self.backend.cluster.archive_limits(state)).days
+    }
+
+    /// How many messages the requested limits delete at the time `at`, and the held ones would keep.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub(crate) async fn count_held(
+        &self,
+        state: &Arc<State>,
+        at: Timestamp,
+    ) -> Result<u64, ServiceError> {
+        let configured = self.backend.cluster.archive_limits(state);
+        let limits = [
+            requested_limits(state, configured),
+            effective_limits(state, configured),
+        ];
+
+        self.find(state, move |table, state| {
+            let [requested, effective] =
+                limits.map(|limits| count_expired(table, state, limits, at));
+            Ok(requested?.saturating_sub(effective?))
+        })
+        .await
     }
 
     /// Messages from before the returned time have expired at `now`.
@@ -155,13 +195,10 @@ impl ArchiveManager {
         limits: ArchiveLimits,
         now: Timestamp,
     ) -> Result<Expired, ServiceError> {
-        let cutoff = days_before(now, effective_days(state, limits));
+        let effective = effective_limits(state, limits);
+        let cutoff = days_before(now, effective.days);
         let delivery_cutoff = cutoff.min(days_before(now, limits.days));
-        let archived = state.messages.archived();
-        let over_limit_end = match limits.messages {
-            0 => archived.start,
-            max => archived.end.saturating_sub(max),
-        };
+        let over_limit_end = first_within(&state.messages.archived(), effective);
         let (expired_end, backfilled, undelivered) = self
             .find(state, move |table, state| {
                 let (end, backfilled) = find_expired(table, state, cutoff)?;
@@ -257,6 +294,36 @@ fn needed_by_rooms(
         }
     }
     Ok(needed)
+}
+
+/// How many stored messages are beyond these limits at the time `at`.
+fn count_expired(
+    table: &dyn TableReader,
+    state: &State,
+    limits: ArchiveLimits,
+    at: Timestamp,
+) -> io::Result<u64> {
+    let retained = state.messages.retained();
+    let (end, backfilled) = find_expired(table, state, days_before(at, limits.days))?;
+    let end = end
+        .max(first_within(&state.messages.archived(), limits))
+        .max(retained.start);
+
+    let stored = |ids: Range<u64>| {
+        let erased = state
+            .messages
+            .erased
+            .iter_from(ids.start)
+            .take_while(|id| *id < ids.end);
+        ids.end.saturating_sub(ids.start) - erased.count() as u64
+    };
+    let later = backfilled
+        .into_iter()
+        .map(|segment| segment.ids.start.max(end)..segment.ids.end);
+    Ok(later
+        .chain(std::iter::once(retained.start..end))
+        .map(stored)
+        .sum())
 }
 
 /// The id before which all regular messages have expired, and the expired backfilled segments.

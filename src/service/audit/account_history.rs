@@ -5,26 +5,10 @@ use std::io;
 
 use hearth_base::clock::Timestamp;
 use hearth_state::audit::{Audit, Entry};
+use hearth_state::undeletions::Name;
 use hearth_store::TableReader;
 
-use super::{each_entry, mentions};
-use crate::AuditText;
-
-const EDITED: &str = "edited user ";
-const RENAMED: &str = "renamed to ";
-
-/// The entry for a rename. `origin` is empty, or begins with a space.
-pub(crate) fn rename_text(from: &str, to: &str, origin: &str) -> AuditText {
-    AuditText::with_details([EDITED, from].concat(), [RENAMED, to, origin].concat())
-}
-
-/// The old and the new name in an entry of [`rename_text`].
-fn renamed(entry: &Entry) -> Option<(&str, &str)> {
-    let from = entry.text.summary.strip_prefix(EDITED)?;
-    let mut lines = entry.text.details.as_deref()?.lines();
-    let rest = lines.find_map(|line| line.strip_prefix(RENAMED))?;
-    Some((from, rest.split(' ').next()?))
-}
+use super::{Recorded, each_entry, mentions, recorded_by};
 
 /// Visits the entries by or about the account that has this name now, oldest first.
 ///
@@ -38,8 +22,14 @@ pub(crate) fn each_about(
 ) -> io::Result<()> {
     let (ids, mut renames) = (audit.first()..audit.last() + 1, Vec::new());
     each_entry(table, ids.clone(), |entry| {
-        let names = renamed(entry).filter(|_| entry.at >= created);
-        renames.extend(names.map(|(from, to)| (entry.id, from.to_owned(), to.to_owned())));
+        if let Some(Recorded::Renamed {
+            from: Name::User(from),
+            to: Name::User(to),
+        }) = recorded_by(entry)
+            && entry.at >= created
+        {
+            renames.push((entry.id, from.to_string(), to.to_string()));
+        }
         Ok(())
     })?;
     // Each name with the last entry in which the account had it, newest first.

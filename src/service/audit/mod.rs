@@ -2,6 +2,7 @@
 
 mod account_history;
 mod expiry;
+mod summaries;
 
 use std::io;
 use std::ops::Range;
@@ -13,7 +14,8 @@ use hearth_store::engine::PAGE_BYTES;
 use hearth_store::{Keyspace, Order, TableReader};
 use tokio::sync::Semaphore;
 
-pub(crate) use self::account_history::{each_about, rename_text};
+pub(crate) use self::account_history::each_about;
+pub(crate) use self::summaries::{DELETION_LABEL, Deleted, Recorded, recorded_by, rename_text};
 use super::ServiceError;
 use crate::Backend;
 use crate::blocking;
@@ -130,7 +132,7 @@ impl AuditManager {
         state: &State,
         from: u64,
         mut value: T,
-        apply: fn(&mut T, &Entry),
+        apply: impl Fn(&mut T, &Entry) + Send + 'static,
     ) -> Result<T, ServiceError> {
         let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);

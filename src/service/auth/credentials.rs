@@ -3,21 +3,23 @@
 //!
 //! Verifying a password costs a slow hash, so a verified password is cached for a while, as an HMAC
 //! under a key that only this process has. A cache entry is valid only while the account has the
-//! same password, still has its permissions, and is not locked.
+//! same password, still has its permissions, and is not locked. A directory can change a password without
+//! Hearth's knowledge, so those are cached only for seconds, and not beyond a refusal.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hearth_base::addresses::AddressList;
-use hearth_base::clock::Timestamp;
+use hearth_base::clock::{self, Timestamp};
 use hearth_base::config::Hashing;
 use hearth_base::ids::{self, NoRandomness};
 use hearth_base::jid::Localpart;
 use hearth_base::secrets::{Secret, Verifier};
 use hearth_base::sync::Mutex;
 use hearth_state::State;
+use hearth_state::users::User;
 use ring::hmac;
 
 use super::AuthManager;
@@ -27,13 +29,30 @@ use crate::{Caller, Operator, ServiceError, oidc_settings};
 
 type Digest = [u8; 32];
 
+/// The longest time for which the password of a directory user is cached.
+const DIRECTORY_LIFETIME: Duration = Duration::from_secs(5);
+
+/// A verified password.
+#[derive(Debug)]
+struct Verified {
+    /// On the monotonic clock.
+    at: i64,
+    verifier: Verifier,
+    /// When the directory last accepted a password. A refusal on any node changes it.
+    accepted: Option<Timestamp>,
+}
+
+fn last_accepted(user: &User) -> Option<Timestamp> {
+    user.entry.as_ref()?.verified
+}
+
 /// A cache of recently verified passwords.
 #[derive(Debug)]
 pub(crate) struct CredentialCache {
     key: hmac::Key,
     capacity: usize,
     lifetime: Duration,
-    verified: Mutex<HashMap<Digest, (Instant, Verifier)>>,
+    verified: Mutex<HashMap<Digest, Verified>>,
 }
 
 impl CredentialCache {
@@ -56,21 +75,40 @@ impl CredentialCache {
         mac.sign().as_ref().try_into().ok()
     }
 
-    fn is_cached(&self, digest: &Digest, verifier: &Verifier) -> bool {
-        self.verified
-            .lock()
-            .get(digest)
-            .is_some_and(|(since, cached)| cached == verifier && since.elapsed() < self.lifetime)
+    fn is_cached(&self, digest: &Digest, user: &User) -> bool {
+        let lifetime = match user.entry {
+            Some(_) => self.lifetime.min(DIRECTORY_LIFETIME),
+            None => self.lifetime,
+        };
+
+        self.verified.lock().get(digest).is_some_and(|cached| {
+            let age = Duration::from_millis(clock::monotonic().abs_diff(cached.at));
+            age < lifetime
+                && cached.verifier == user.verifier
+                && cached.accepted == last_accepted(user)
+        })
+    }
+
+    /// Forgets a password that was refused.
+    pub(super) fn remove(&self, name: &str, password: &str) {
+        if let Some(digest) = self.digest(name, password) {
+            self.verified.lock().remove(&digest);
+        }
     }
 
     /// Caches a password. A full cache is cleared first.
-    fn insert(&self, digest: Digest, verifier: Verifier) {
+    fn insert(&self, digest: Digest, user: &User) {
         let mut verified = self.verified.lock();
         if verified.len() >= self.capacity {
             verified.clear();
         }
         if self.capacity > 0 {
-            verified.insert(digest, (Instant::now(), verifier));
+            let entry = Verified {
+                at: clock::monotonic(),
+                verifier: user.verifier.clone(),
+                accepted: last_accepted(user),
+            };
+            verified.insert(digest, entry);
         }
     }
 }
@@ -78,7 +116,7 @@ impl CredentialCache {
 /// The account that a login names.
 struct Login<'s> {
     name: Localpart,
-    verifier: &'s Verifier,
+    user: &'s User,
     /// `None` if the password gives no administrative access.
     operator: Option<Operator>,
 }
@@ -101,7 +139,7 @@ impl AuthManager {
                 .operator(state, &name, from)
                 .filter(|_| !oidc_settings::Settings::is_required_for(state, &name)),
             name,
-            verifier: &user.verifier,
+            user,
         })
     }
 
@@ -114,7 +152,7 @@ impl AuthManager {
     ) -> Option<Operator> {
         let login = self.login(state, name, from)?;
         let digest = self.credentials.digest(&login.name, password)?;
-        let is_cached = self.credentials.is_cached(&digest, login.verifier);
+        let is_cached = self.credentials.is_cached(&digest, login.user);
         login.operator.filter(|_| is_cached)
     }
 
@@ -138,12 +176,11 @@ impl AuthManager {
         let Some(login) = login.filter(|_| is_correct) else {
             return Ok(None);
         };
-        let verifier = login.verifier.clone();
         let Some(operator) = login.operator else {
             return Ok(None);
         };
         if let Some(digest) = self.credentials.digest(&operator.name, password) {
-            self.credentials.insert(digest, verifier);
+            self.credentials.insert(digest, login.user);
         }
         Ok(Some(operator))
     }

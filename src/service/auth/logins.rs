@@ -217,7 +217,11 @@ impl AuthManager {
             .verify_directory_password(state, name, &password)
             .await?
         {
-            Some(verdict) => Ok(verdict),
+            Some(Verdict::Accepted) => Ok(Verdict::Accepted),
+            Some(refusal) => {
+                self.credentials.remove(name, password.expose());
+                Ok(refusal)
+            }
             None => Ok(self
                 .verify_local_password(state, name, password)
                 .await?

@@ -1,30 +1,38 @@
 //! Reports the restrictions that have lost their group.
 
 use hearth_state::State;
-use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::communication_rules::{Party, PresumedGroup};
-use hearth_state::groups::Group;
-
-fn is_lost(group: &Group) -> bool {
-    group
-        .entry
-        .as_ref()
-        .is_some_and(|entry| entry.missing_since.is_some())
-}
+use hearth_state::communication_rules::Party;
+use hearth_state::groups::PresumedGroup;
+use hearth_state::rooms::banned_as;
 
 /// The name of the party's group, if it has left the directory. After its deletion, only while it has presumed members.
 pub fn lost_group<'p>(state: &State, party: &'p Party) -> Option<&'p str> {
     match party {
-        Party::Group(name) => is_lost(state.groups.get(name)?).then_some(&**name),
+        Party::Group(name) => state.groups.get(name)?.is_missing().then_some(&**name),
         Party::MissingGroup(name) => {
             let presumed = state.communication_rules.presumed();
             presumed
-                .of(&PresumedGroup::Deleted(name.clone()))
-                .next()
+                .get(&PresumedGroup::Deleted(name.clone()))
                 .map(|_| &**name)
         }
         _ => None,
     }
+}
+
+/// How many users a deny rule with this party still applies to, although a local group no longer lists them.
+pub fn last_members(state: &State, party: &Party) -> usize {
+    let is_local = |name: &str| {
+        state
+            .groups
+            .get(name)
+            .is_some_and(|group| group.entry.is_none())
+    };
+    let group = match party {
+        Party::MissingGroup(name) => PresumedGroup::DeletedLocal(name.clone()),
+        Party::Group(name) if is_local(name) => PresumedGroup::Named(name.clone()),
+        _ => return 0,
+    };
+    state.communication_rules.presumed().of(&group).count()
 }
 
 fn enabled_parties(state: &State) -> impl Iterator<Item = &Party> {
@@ -41,24 +49,61 @@ pub(crate) fn lost_group_warning(state: &State) -> Option<String> {
             "the group {name} of a communication rule has left the LDAP directory; restore it there, choose another group for the rule, or delete the rule"
         ));
     }
-    let mut lost = state.groups.iter().filter(|(_, group)| is_lost(group));
+
+    let mut lost = state.groups.iter().filter(|(_, group)| group.is_missing());
     lost.find_map(|(name, _)| {
-        let group = Affiliate::Group(name.to_string());
-        let (room, _) = state.rooms.of(&group).find(|(_, has)| *has == Affiliation::Outcast)?;
+        let group = PresumedGroup::Named(name.clone());
+        let room = state.rooms.banning(&banned_as(&group)?).next()?.jid();
+        let members = state.rooms.presumed().of(&group).count();
         Some(format!(
-            "the ban of the group {name} from {} has no effect, because the group has left the LDAP directory; restore it there, or replace the ban",
-            room.jid()
+            "the ban of the group {name} from {room} holds only for its last members ({members}), because the group has left the LDAP directory; restore it there, or replace the ban"
         ))
     })
 }
 
-/// The health warning for a lost or deleted group.
-pub(crate) fn warning(state: &State) -> Option<String> {
-    let deleted = |party: &Party| match party {
-        Party::MissingGroup(name) => Some(format!(
+fn deleted_rule_group(state: &State, party: &Party) -> Option<String> {
+    match (party, last_members(state, party)) {
+        (Party::MissingGroup(name), 0) => Some(format!(
             "a communication rule has no effect, because its group {name} is missing; choose a group for the rule, or delete it"
         )),
+        (Party::MissingGroup(name), members) => Some(format!(
+            "the group {name} of a communication rule was deleted, and its deny rules still hold for its last members ({members}); choose a group for the rule, or delete it"
+        )),
+        (Party::Group(name), members @ 1..) => Some(format!(
+            "the deny rules of the group {name} still hold for members that it was undeleted without ({members}); add them to the group again"
+        )),
         _ => None,
-    };
-    lost_group_warning(state).or_else(|| enabled_parties(state).find_map(deleted))
+    }
+}
+
+fn deleted_banned_group(state: &State, group: &PresumedGroup) -> Option<String> {
+    let room = state.rooms.banning(&banned_as(group)?).next()?.jid();
+    let members = state.rooms.presumed().of(group).count();
+
+    match group {
+        PresumedGroup::Deleted(name) | PresumedGroup::DeletedLocal(name) => Some(format!(
+            "the group {name} was deleted, and its last members ({members}) stay banned from {room}; to lift that, remove \"{name} (deleted)\" from the room's outcasts"
+        )),
+        PresumedGroup::Named(name) if state.groups.get(name)?.entry.is_none() => Some(format!(
+            "the ban of the group {name} from {room} still holds for members that it was undeleted without ({members}); add them to the group again"
+        )),
+        _ => None,
+    }
+}
+
+/// The health warning for a lost or deleted group.
+pub(crate) fn warning(state: &State) -> Option<String> {
+    let of_rule = enabled_parties(state).find_map(|party| deleted_rule_group(state, party));
+    let of_ban = state
+        .rooms
+        .presumed()
+        .groups()
+        .find_map(|group| deleted_banned_group(state, group));
+
+    let warnings = Vec::from_iter(
+        [lost_group_warning(state).or(of_rule), of_ban]
+            .into_iter()
+            .flatten(),
+    );
+    (!warnings.is_empty()).then(|| warnings.join(". Also, "))
 }

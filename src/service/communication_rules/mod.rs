@@ -11,7 +11,7 @@ use hearth_state::federation::LinkId;
 use hearth_state::rooms::Address;
 use hearth_state::{Command, Refusal, Reply, State};
 
-pub use self::health::lost_group;
+pub use self::health::{last_members, lost_group};
 pub(crate) use self::health::{lost_group_warning, warning};
 use self::notation::parse_address;
 pub use self::notation::{action_name, describe, parse_action, parse_party, party_name};

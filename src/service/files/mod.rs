@@ -215,7 +215,10 @@ impl FileManager {
             Some(user) => text(format!("user {user}")).personal(&[user], "name = ", name),
             None => text(owner.name().to_owned()),
         };
-        let remove = Command::Files(Change::Remove(vec![number]));
+        let remove = Command::Files(match state.rules().journals_deletions() {
+            true => Change::Delete(number),
+            false => Change::Remove(vec![number]),
+        });
         match self
             .backend
             .execute_with_reply(Request::audited(caller, text, remove))

@@ -13,12 +13,14 @@ use hearth_base::single_line::one_line;
 use hearth_state::State;
 use hearth_state::audit::Entry;
 use hearth_state::properties::ADMINS;
+use hearth_state::undeletions::Name;
 use hearth_state::users::User;
 
 use super::inventory::logged_affiliation;
 use super::item::{Holder, Item, Key, Kind};
 use super::report::parse_tally;
 use super::{Import, Importer, ServiceError};
+use crate::audit::{Recorded, recorded_by};
 
 /// The summaries of an import's two audit entries. The first is followed by the source.
 pub(crate) const BEGIN_SUMMARY: &str = "began to import ";
@@ -285,27 +287,25 @@ impl ImportHistory {
     }
 
     fn record_name_change(&mut self, entry: &Entry) {
-        let mut words = entry.text.summary.splitn(3, ' ');
-        let verb = words.next().unwrap_or_default();
-        let (names, kind, name) = match (words.next(), words.next()) {
-            (Some("user"), Some(name)) => (&mut self.users, Kind::Account, name),
-            (Some("group"), Some(name)) => (&mut self.groups, Kind::Group, name),
+        let (name, to, is_erasure) = match recorded_by(entry) {
+            Some(Recorded::Deleted(deleted)) => (deleted.name, None, deleted.is_erasure),
+            Some(Recorded::Renamed { from, to }) => (from, Some(to.kind_and_text().1), false),
             _ => return,
         };
+        let (names, kind) = match name {
+            Name::User(_) => (&mut self.users, Kind::Account),
+            _ => (&mut self.groups, Kind::Group),
+        };
+        let (_, name) = name.kind_and_text();
 
-        if matches!(verb, "deleted" | "erased") {
-            let original = names.release(name, entry.at);
-            self.erased.extend(original.filter(|_| verb == "erased"));
-        } else if verb == "edited"
-            && let Some(to) = details(entry).find_map(|line| line.strip_prefix("renamed to "))
-        {
-            let to = to.strip_suffix(" in the directory").unwrap_or(to);
-            names.rename(name, to, entry.at);
-            self.removals.remove(&kind.named(to).key());
+        if let Some(to) = to {
+            names.rename(&name, &to, entry.at);
+            self.removals.remove(&kind.named(&to).key());
         } else {
-            return;
+            let original = names.release(&name, entry.at);
+            self.erased.extend(original.filter(|_| is_erasure));
         }
-        self.removals.insert(kind.named(name).key(), entry.at);
+        self.removals.insert(kind.named(&name).key(), entry.at);
     }
 
     pub(crate) fn has_import(&self) -> bool {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use hearth_base::escape::escape_node;
 use hearth_base::jid::{BareJid, Localpart};
 use hearth_ldap::{Connection, Entry, LdapError, Search};
-use hearth_state::communication_rules::PresumedGroup;
 use hearth_state::groups::{self, Command as Group, SyncedGroup};
 use hearth_state::users::EntryId;
 use hearth_state::{Command, Item, State};
@@ -84,19 +83,14 @@ fn member_range<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<us
 }
 
 impl SyncRun<'_> {
-    /// If the sync `is_held` already, no group changes, but deny rules apply to their new members.
+    /// If the sync `is_held` already, restrictions apply to new members and roles are revoked, but nothing else changes.
     pub(super) async fn groups(
         &mut self,
         connection: &mut Connection,
         failed: &impl Fn(LdapError) -> DirectoryError,
         is_held: bool,
     ) -> Result<(), ServiceError> {
-        if is_held
-            && !self
-                .state
-                .communication_rules
-                .restricts(&PresumedGroup::Any)
-        {
+        if is_held && !self.has_groups_that_cannot_wait() {
             return Ok(());
         }
         let mut found = match &self.settings.groups {
@@ -115,14 +109,14 @@ impl SyncRun<'_> {
         let mut changes = self.changes(&found);
         self.presume_joined(&changes).await?;
         if is_held {
-            return Ok(());
+            return self.revoke_roles(&found, changes).await;
         }
         let (known, leaving) = self.leaving(&changes);
         if !self.is_confirmed && leaving > MAX_UNCONFIRMED_REMOVALS.max(known / 2) {
             self.summary.hold(known, leaving, "group memberships");
             let joining = changes.iter().map(|change| change.joined.len()).sum();
             self.summary.hold_too(joining, "additions to groups");
-            return Ok(());
+            return self.revoke_roles(&found, changes).await;
         }
         let present = self.present_groups();
         let missing = Vec::from_iter(
@@ -150,6 +144,40 @@ impl SyncRun<'_> {
             true => Ok(()),
             false => self.handle_missing_groups(&missing, &names).await,
         }
+    }
+
+    fn has_groups_that_cannot_wait(&self) -> bool {
+        let mut own = self
+            .state
+            .groups
+            .iter()
+            .filter(|(_, group)| group.entry.is_some());
+        own.any(|(name, _)| {
+            self.is_restricted(name) || self.state.properties.is_privileged_group(name)
+        })
+    }
+
+    /// Removes the users from groups with a role if the directory has both, and the group no longer lists them.
+    async fn revoke_roles(
+        &mut self,
+        found: &[DirectoryGroup],
+        changes: Vec<SyncedGroup>,
+    ) -> Result<(), ServiceError> {
+        // A bind account that may not read the members sees only empty groups.
+        if found.iter().all(|group| group.members.is_empty()) {
+            return Ok(());
+        }
+
+        for mut change in changes {
+            change.joined.clear();
+            change.left.retain(|jid| self.was_read(jid));
+
+            if !change.left.is_empty() && self.state.properties.is_privileged_group(&change.name) {
+                self.summary.changed_groups += 1;
+                self.apply_group_change(change).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn find(
@@ -306,7 +334,7 @@ impl SyncRun<'_> {
     }
 
     /// Empties groups that are missing from the directory, and deletes those that have been missing
-    /// for too long, unless a deny rule needs them when they return.
+    /// for too long, unless a ban or a deny rule needs them when they return.
     async fn handle_missing_groups(
         &mut self,
         missing: &[Arc<str>],
@@ -326,8 +354,7 @@ impl SyncRun<'_> {
         self.manager
             .write_remaining(&self.caller, |state| empty_groups(state, missing))
             .await?;
-        let rules = &self.state.communication_rules;
-        long_gone.retain(|name| !rules.restricts(&PresumedGroup::Named(name.as_str().into())));
+        long_gone.retain(|name| !self.is_restricted(name));
         for name in long_gone {
             let deleted = self
                 .manager

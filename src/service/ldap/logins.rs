@@ -1,8 +1,9 @@
-//! Verifies the passwords of directory users with an LDAP bind. During a directory outage, the
-//! cached credentials of the last accepted password stay valid for a limited time.
+//! Verifies the passwords of directory users with an LDAP bind. The directory accepts a
+//! password, refuses it, or is unreachable. Only in the last case do the cached credentials of the last
+//! accepted password count, for a limited time, and not if the directory has refused it since.
 
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use hearth_base::clock::Timestamp;
@@ -10,7 +11,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_ldap::{Connection, LdapError, Search, Server};
-use hearth_state::users::{Command as User, Entry, VerifiedPassword};
+use hearth_state::users::{Command as User, Entry, REFUSED, VerifiedPassword};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
@@ -25,8 +26,6 @@ use crate::{AuditText, Caller, ServiceError};
 
 /// The total timeout for a login across all servers.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long an unresponsive directory is not contacted.
-const OUTAGE_BACKOFF: Duration = Duration::from_secs(5);
 const HOUR: Duration = Duration::from_secs(3600);
 /// The maximum delay that caching the credentials may add to a login.
 const CACHE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,8 +44,8 @@ impl LdapManager {
     /// account is local.
     ///
     /// # Errors
-    /// The directory is down and the account has no valid cached credentials, or too many logins
-    /// are queued.
+    /// The directory refuses Hearth's own requests, it is down and the account has no valid cached
+    /// credentials, or too many logins are queued.
     pub(crate) fn verify_directory_password<'a>(
         &'a self,
         state: &'a State,
@@ -72,12 +71,13 @@ impl LdapManager {
             let result = Box::pin(self.query_directory(state, &name, entry, password)).await?;
             match (result, entry) {
                 (Ok(verdict), _) => {
-                    if verdict == Some(Verdict::Accepted) {
-                        self.cache_credentials(&name, password).await;
+                    match verdict {
+                        Some(Verdict::Accepted) => self.cache_credentials(&name, password).await,
+                        _ => self.forget_credentials(state, &name, password).await?,
                     }
                     Ok(verdict)
                 }
-                (Err(error), Some(entry)) => {
+                (Err(error), Some(entry)) if error.is_unreachable() => {
                     let is_correct = self
                         .verify_cached_password(state, &name, entry, password)
                         .await?;
@@ -91,7 +91,7 @@ impl LdapManager {
                         .map(|is_correct| Some(is_correct.into()))
                         .ok_or_else(|| error.into())
                 }
-                (Err(error), None) => Err(error.into()),
+                (Err(error), _) => Err(error.into()),
             }
         })
     }
@@ -112,10 +112,8 @@ impl LdapManager {
         let _queued = self.directory.queue.try_acquire().map_err(|_| full())?;
         let permit = self.directory.permits.acquire().await;
         let _permit = permit.map_err(ServiceError::internal)?;
-        if self.directory.backing_off() {
-            let reason =
-                "a recent request to the directory failed; waiting before the next attempt";
-            return Ok(Err(DirectoryError::Setting(reason.into())));
+        if let Err(error) = self.directory.check_backoff() {
+            return Ok(Err(error));
         }
         let settings = match Settings::read(state) {
             Ok(Some(settings)) => settings,
@@ -159,7 +157,8 @@ impl LdapManager {
         // An unresponsive server must leave time for the others.
         let share = LOGIN_TIMEOUT / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
         let mut outcome = Err(no_servers());
-        for server in servers {
+        for (position, server) in servers.into_iter().enumerate() {
+            let is_first = position == 0;
             let attempt = timeout(
                 share,
                 self.try_server(settings, server, name, entry, password),
@@ -174,16 +173,21 @@ impl LdapManager {
                 Err(error) => {
                     tracing::warn!(%error, "an LDAP server failed during a login");
                     let is_final = !error.is_server_failure();
-                    outcome = outcome.or(Err(error));
+                    // One server that answers shows that the directory is not down.
+                    if outcome
+                        .as_ref()
+                        .is_err_and(|earlier| is_first || earlier.is_unreachable())
+                    {
+                        outcome = Err(error);
+                    }
                     if is_final {
                         break;
                     }
                 }
             }
         }
-        if outcome.is_err() {
-            self.directory
-                .set_backoff(Some(Instant::now() + OUTAGE_BACKOFF));
+        if let Err(error) = &outcome {
+            self.directory.back_off(error);
         }
         outcome
     }
@@ -295,6 +299,35 @@ impl LdapManager {
             .verify(user.verifier.clone(), password.clone())
             .await?;
         Ok(Some(is_correct))
+    }
+
+    /// Keeps a password that the directory has refused from counting on any node. A mistyped one changes nothing.
+    async fn forget_credentials(
+        &self,
+        state: &State,
+        name: &Localpart,
+        password: &Secret,
+    ) -> Result<(), ServiceError> {
+        let Some(user) = state.users.get(name) else {
+            return Ok(());
+        };
+        let verified = user.entry.as_ref().and_then(|entry| entry.verified);
+        if verified.is_none_or(|at| at == REFUSED) || !state.rules().forgets_refused_passwords() {
+            return Ok(());
+        }
+
+        let cached = user.verifier.clone();
+        if !self
+            .backend
+            .hasher
+            .verify(cached.clone(), password.clone())
+            .await?
+        {
+            return Ok(());
+        }
+
+        let forget = Command::Users(User::ForgetCredentials((name.clone(), cached)));
+        self.backend.execute(Request::untracked(forget)).await
     }
 
     /// Caches the credentials of an accepted password. If that times out, the login proceeds

@@ -7,7 +7,7 @@
 //! - [`sync`] syncs the state with the directory; [`sync_worker`] runs it every few minutes, on the
 //!   leader. [`removal_guard`] holds back mass changes, and [`summary`] is the result.
 //! - [`conditional`] keeps syncs on different nodes from writing the same change twice.
-//! - [`presumed`] keeps deny rules in force while memberships are unknown.
+//! - [`presumed`] keeps bans and deny rules in force while memberships are unknown.
 //! - [`attempt`] remembers how the last sync ended.
 //! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
@@ -44,6 +44,7 @@ pub use attempt::{SYNC_IS_HELD, SyncAttempt};
 pub use bind::Verdict;
 pub use check::Check;
 pub use draft::{DraftError, DraftTest, Preview, change_exposes_password};
+use hearth_base::clock;
 use hearth_base::sync::Mutex;
 pub use hearth_ldap::Security;
 use hearth_ldap::{Connection, LdapError, Server};
@@ -70,6 +71,8 @@ const MAX_CONCURRENT_CHECKS: usize = 64;
 const MAX_QUEUED_CHECKS: usize = 2000;
 /// The maximum number of concurrent tests of unsaved settings. Each holds a copy of the directory.
 const MAX_DRAFT_TESTS: usize = 2;
+/// How long a directory that has failed is not contacted for logins.
+const BACKOFF_MS: i64 = 5_000;
 /// How long the trusted CA certificates are cached.
 const CA_CACHE_TTL: Duration = Duration::from_secs(60);
 
@@ -79,8 +82,8 @@ pub struct Directory {
     permits: Semaphore,
     queue: Semaphore,
     draft_tests: Semaphore,
-    /// Until when an unresponsive directory is not contacted.
-    backing_off: Mutex<Option<Instant>>,
+    /// Set after a login has failed on all servers, so that the next ones do not contact them at once.
+    backoff: Mutex<Option<Backoff>>,
     /// The server that answered last. It is tried first.
     preferred: Mutex<Option<String>>,
     trust: Mutex<Option<(Instant, Arc<ClientConfig>)>>,
@@ -95,7 +98,7 @@ impl Default for Directory {
             permits: Semaphore::new(MAX_CONCURRENT_CHECKS),
             queue: Semaphore::new(MAX_CONCURRENT_CHECKS + MAX_QUEUED_CHECKS),
             draft_tests: Semaphore::new(MAX_DRAFT_TESTS),
-            backing_off: Mutex::default(),
+            backoff: Mutex::default(),
             preferred: Mutex::default(),
             trust: Mutex::default(),
             last_sync: tokio::sync::Mutex::default(),
@@ -105,9 +108,11 @@ impl Default for Directory {
 }
 
 impl Directory {
-    /// Sets or clears the time until which the directory is not contacted.
-    fn set_backoff(&self, until: Option<Instant>) {
-        *self.backing_off.lock() = until;
+    fn back_off(&self, error: &DirectoryError) {
+        *self.backoff.lock() = Some(Backoff {
+            until: clock::monotonic() + BACKOFF_MS,
+            is_unreachable: error.is_unreachable(),
+        });
     }
 
     /// The servers in the order in which to try them.
@@ -121,13 +126,26 @@ impl Directory {
     /// Records that a server has completed an operation.
     fn prefer(&self, server: &Server) {
         *self.preferred.lock() = Some(host_port(server));
-        self.set_backoff(None);
+        *self.backoff.lock() = None;
     }
 
-    fn backing_off(&self) -> bool {
-        let until = *self.backing_off.lock();
-        until.is_some_and(|until| Instant::now() < until)
+    fn check_backoff(&self) -> Result<(), DirectoryError> {
+        match *self.backoff.lock() {
+            Some(Backoff {
+                until,
+                is_unreachable,
+            }) if clock::monotonic() < until => Err(DirectoryError::BackingOff { is_unreachable }),
+            _ => Ok(()),
+        }
     }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Backoff {
+    /// On the monotonic clock.
+    until: i64,
+    /// See [`DirectoryError::is_unreachable`].
+    is_unreachable: bool,
 }
 
 /// Why the directory cannot be queried.
@@ -140,12 +158,24 @@ pub enum DirectoryError {
     Trust(io::Error),
     #[error("{server}: {error}")]
     Server { server: String, error: LdapError },
+    #[error("a recent request to the directory failed; waiting before the next attempt")]
+    BackingOff { is_unreachable: bool },
 }
 
 impl DirectoryError {
     fn at(server: &Server, error: LdapError) -> Self {
         let server = host_port(server);
         Self::Server { server, error }
+    }
+
+    /// Whether the directory has given no answer that could be trusted. Only then do cached passwords count. A directory
+    /// that refuses Hearth's own bind or search is up, and may have revoked them.
+    fn is_unreachable(&self) -> bool {
+        match self {
+            Self::Setting(_) | Self::Trust(_) => false,
+            Self::Server { error, .. } => error.is_unreachable(),
+            Self::BackingOff { is_unreachable } => *is_unreachable,
+        }
     }
 
     /// Whether to repeat the operation on the next server.

@@ -1,13 +1,13 @@
-//! Keeps deny rules in force while the stored groups may differ from the directory. See
-//! [`PresumedMembers`](hearth_state::communication_rules::PresumedMembers).
+//! Keeps bans and deny rules in force while the stored groups may differ from the directory. See
+//! [`PresumedMembers`](hearth_state::groups::PresumedMembers).
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 use hearth_state::Command;
-use hearth_state::communication_rules::{Action, Command as Rules, Party, PresumedGroup};
-use hearth_state::groups::SyncedGroup;
+use hearth_state::communication_rules::{Action, Command as Rules, Party};
+use hearth_state::groups::{PresumedGroup, SyncedGroup};
 
 use super::groups::MAX_MEMBERS_PER_COMMAND;
 use super::sync::SyncRun;
@@ -15,17 +15,38 @@ use crate::ServiceError;
 use crate::backend::Request;
 
 impl SyncRun<'_> {
-    /// Applies deny rules to the new members of their groups first, because the sync can be held or fail halfway.
+    /// Whether a ban or a deny rule names this group.
+    pub(super) fn is_restricted(&self, name: &str) -> bool {
+        let group = PresumedGroup::Named(name.into());
+        self.state.communication_rules.restricts(&group) || self.state.rooms.restricts(&group)
+    }
+
+    /// Whether this sync has found the user. A first login can create an account after it has read the users.
+    pub(super) fn was_read(&self, user: &BareJid) -> bool {
+        let name = user.local_user(self.manager.backend.domain());
+        name.is_some_and(|name| self.names.contains(&name))
+    }
+
+    /// Applies the restrictions of groups to their new members first, because the sync can be held or fail halfway.
     pub(super) async fn presume_joined(&self, changes: &[SyncedGroup]) -> Result<(), ServiceError> {
-        let rules = &self.state.communication_rules;
+        let (rules, rooms, format) = (
+            &self.state.communication_rules,
+            &self.state.rooms,
+            self.state.rules(),
+        );
+
         for change in changes {
             let group = PresumedGroup::Named(Arc::clone(&change.name));
-            if self.state.rules().presumes_memberships() && rules.restricts(&group) {
-                let mut users = change.joined.clone();
-                users.retain(|user| !rules.presumed().contains(&group, user));
-                self.write_presumed(Rules::AddPresumed, &group, &users)
-                    .await?;
-            }
+            let is_denied = format.presumes_memberships() && rules.restricts(&group);
+            let is_banned = format.keeps_restrictions_of_lost_groups() && rooms.restricts(&group);
+
+            let mut users = change.joined.clone();
+            users.retain(|user| {
+                (is_denied && !rules.presumed().contains(&group, user))
+                    || (is_banned && !rooms.presumed().contains(&group, user))
+            });
+            self.write_presumed(Rules::AddPresumed, &group, &users)
+                .await?;
         }
         Ok(())
     }
@@ -59,19 +80,15 @@ impl SyncRun<'_> {
                 && rule.action == Action::Deny
                 && rule.parties().into_iter().any(is_lost)
         });
-        // A first login can create an account after this sync has read the users.
-        let was_read = |user: &&BareJid| {
-            user.local_user(backend.domain())
-                .is_some_and(|name| self.names.contains(&name))
-        };
-        for group in Vec::from_iter(presumed.groups()) {
+        let all = [presumed, state.rooms.presumed()];
+        for group in BTreeSet::from_iter(all.iter().flat_map(|one| one.groups())) {
+            let members = BTreeSet::from_iter(all.iter().flat_map(|one| one.of(group)));
+            let members = members.into_iter().cloned();
             let users: Vec<BareJid> = match group {
                 PresumedGroup::Any if !lacks_group => {
-                    presumed.of(group).filter(was_read).cloned().collect()
+                    members.filter(|user| self.was_read(user)).collect()
                 }
-                PresumedGroup::Named(name) if synced.contains(name) => {
-                    presumed.of(group).cloned().collect()
-                }
+                PresumedGroup::Named(name) if synced.contains(name) => members.collect(),
                 _ => continue,
             };
             self.write_presumed(Rules::RemovePresumed, group, &users)

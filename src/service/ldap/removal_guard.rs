@@ -5,6 +5,15 @@
 /// This many removals or renames are allowed regardless of the percentage.
 const ALWAYS_ALLOWED: usize = 3;
 
+/// The number of users that a change of `changed` users is measured against. First logins create accounts between two
+/// syncs, and must not lower its share.
+pub(crate) fn baseline(known: usize, last_completed: Option<usize>, changed: usize) -> usize {
+    match last_completed {
+        Some(synced) if changed > ALWAYS_ALLOWED => known.min(synced).max(changed),
+        _ => known,
+    }
+}
+
 /// Whether it is suspicious that `missing` of `known` entries are no longer found.
 pub(crate) fn is_mass_removal(known: usize, missing: usize, percent: usize) -> bool {
     let is_everybody = known > 0 && missing == known;

@@ -1,6 +1,7 @@
 //! LDAP sync: reads all users and groups from the directory and proposes the differences.
 //!
-//! Nothing is written if nothing has changed.
+//! It reads all users before it writes anything, so that it can hold back a mass change. Nothing is written if
+//! nothing has changed.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -10,12 +11,12 @@ use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::jid::Localpart;
 use hearth_ldap::{Connection, LdapError, Server};
 use hearth_state::users::{Command as User, DirectoryUser, EntryRename, SyncBatch};
-use hearth_state::{Authority, Command, Item, State, encoding};
+use hearth_state::{Authority, Command, Item, State, encoding, nodes};
 
 use super::LdapManager;
 use super::conditional::ConditionalWrite;
 use super::identity::Bindings;
-use super::removal_guard::{is_mass_removal, is_mass_rename};
+use super::removal_guard::{baseline, is_mass_removal, is_mass_rename};
 use super::settings::Settings;
 use super::summary::Summary;
 use super::warnings::Warnings;
@@ -27,6 +28,8 @@ use crate::{AuditText, Caller, ServiceError, communication_rules};
 /// The maximum number of users in one command, and their approximate maximum size in bytes.
 const BATCH_SIZE: usize = 256;
 const BATCH_BYTES: usize = 256 << 10;
+/// How many bytes of changes a sync keeps while it plans. With more, it reads the users a second time.
+const PLAN_BYTES: usize = 8 << 20;
 /// The maximum number of accounts deleted in one sync.
 const DELETIONS_MAX: usize = 1000;
 
@@ -49,9 +52,26 @@ pub(super) struct SyncRun<'r> {
     /// their entries get new accounts, once it is known that there are few.
     replacements: usize,
     accepts_replacements: bool,
+    /// How many accounts had an entry before this sync.
+    known: usize,
+    phase: Phase,
     warnings: Warnings,
     batch: Vec<DirectoryUser>,
     bytes: usize,
+}
+
+/// What happens to the accounts that have to be created or updated.
+enum Phase {
+    /// They are collected in batches, while they fit.
+    Planning {
+        batches: Vec<Vec<DirectoryUser>>,
+        bytes: usize,
+    },
+    Applying,
+    /// Existing accounts are updated, because that revokes access. New ones wait for the confirmation, and are counted.
+    Holding {
+        new_users: usize,
+    },
 }
 
 impl LdapManager {
@@ -121,6 +141,11 @@ impl LdapManager {
                     ..caller.clone()
                 },
             },
+            known: present_users(&state).count(),
+            phase: Phase::Planning {
+                batches: Vec::new(),
+                bytes: 0,
+            },
             state,
             summary: Summary::default(),
             is_confirmed,
@@ -138,17 +163,10 @@ impl LdapManager {
             has_failed.store(error.is_server_failure(), Ordering::Relaxed);
             DirectoryError::at(server, error)
         };
-        run.sync_users(&mut connection, &failed).await?;
-        run.hold_mass_rename();
-        if run.rename().await? || run.replacements > 0 {
-            // Renames may have freed names for new users, and replacements are still to be created.
-            run.restart().await?;
-            run.sync_users(&mut connection, &failed).await?;
-        }
-        run.report_identities();
+        let is_held = run.users(&mut connection, &failed).await?;
         // Users who are missing by mistake must not be removed from their groups.
-        let is_held = !run.handle_missing_users().await?;
         run.groups(&mut connection, &failed, is_held).await?;
+        run.record_completion().await?;
         let lost = communication_rules::lost_group_warning(&self.backend.local_for(&run.caller));
         run.summary.warnings.extend(lost);
         let SyncRun {
@@ -195,7 +213,45 @@ impl LdapManager {
 }
 
 impl SyncRun<'_> {
-    async fn sync_users(
+    /// Plans and applies the changes to accounts. Returns whether the removal of users is held.
+    async fn users(
+        &mut self,
+        connection: &mut Connection,
+        failed: &impl Fn(LdapError) -> DirectoryError,
+    ) -> Result<bool, ServiceError> {
+        self.read_users(connection, failed).await?;
+        self.hold_mass_rename();
+        let is_held = self.hold_mass_removal(&Arc::clone(&self.state));
+
+        let next = match is_held {
+            true => Phase::Holding { new_users: 0 },
+            false => Phase::Applying,
+        };
+        let planned = std::mem::replace(&mut self.phase, next);
+
+        // Renames may have freed names for new users, and replacements are still to be created.
+        let is_outdated = self.rename().await? || self.replacements > 0;
+        match planned {
+            Phase::Planning { batches, bytes } if bytes <= PLAN_BYTES && !is_outdated => {
+                for batch in batches {
+                    self.write_users(batch).await?;
+                }
+            }
+            _ => {
+                self.restart().await?;
+                self.read_users(connection, failed).await?;
+            }
+        }
+        self.report_identities();
+
+        if let Phase::Holding { new_users } = self.phase {
+            self.summary.hold_too(new_users, "new users");
+            return Ok(true);
+        }
+        Ok(!self.handle_missing_users().await?)
+    }
+
+    async fn read_users(
         &mut self,
         connection: &mut Connection,
         failed: &impl Fn(LdapError) -> DirectoryError,
@@ -226,8 +282,12 @@ impl SyncRun<'_> {
 
     /// Leaves all usernames as they are if too many have changed, which usually means a wrong setting.
     fn hold_mass_rename(&mut self) {
-        let known = self.state.users.directory_count();
         let count = self.renames.len() + self.replacements;
+        let known = baseline(
+            self.state.users.directory_count(),
+            self.last_completed(),
+            count,
+        );
         if self.is_confirmed || !is_mass_rename(known, count, self.threshold_percent()) {
             self.accepts_replacements = true;
             return;
@@ -241,6 +301,47 @@ impl SyncRun<'_> {
         ));
         self.renames.clear();
         self.replacements = 0;
+    }
+
+    /// Returns whether too many users are missing, which usually means a wrong setting or a fault of the directory.
+    fn hold_mass_removal(&mut self, state: &State) -> bool {
+        let missing = self.missing_users(state).count();
+        let known = baseline(self.known, self.last_completed(), missing);
+
+        let is_held =
+            !self.is_confirmed && is_mass_removal(known, missing, self.threshold_percent());
+        if is_held {
+            self.summary.hold(known, missing, "users");
+        }
+        is_held
+    }
+
+    fn missing_users<'s>(&'s self, state: &'s State) -> impl Iterator<Item = &'s Localpart> {
+        present_users(state).filter(|name| !self.names.contains(*name))
+    }
+
+    /// How many users the last completed sync has left.
+    fn last_completed(&self) -> Option<usize> {
+        let users = self.state.nodes.synced_users()?;
+        usize::try_from(users).ok()
+    }
+
+    async fn record_completion(&self) -> Result<(), ServiceError> {
+        let state = self.manager.backend.local();
+        let users = present_users(&state).count() as u64;
+
+        let is_completed = self.summary.held.is_empty() && !self.caller.is_dry_run();
+        if !is_completed
+            || !state.rules().records_completed_syncs()
+            || state.nodes.synced_users() == Some(users)
+        {
+            return Ok(());
+        }
+        let record = Command::Nodes(nodes::Command::RecordSync(users));
+        self.manager
+            .backend
+            .execute(Request::untracked(record))
+            .await
     }
 
     /// Renames the accounts whose entries have a new username. Returns whether there were any.
@@ -351,13 +452,30 @@ impl SyncRun<'_> {
     }
 
     async fn flush(&mut self) -> Result<(), ServiceError> {
-        self.bytes = 0;
-        let sync_users = std::mem::take(&mut self.batch);
-        if sync_users.is_empty() {
-            return Ok(());
+        let batch = std::mem::take(&mut self.batch);
+        let batch_bytes = std::mem::take(&mut self.bytes);
+        let Phase::Planning { batches, bytes } = &mut self.phase else {
+            return self.write_users(batch).await;
+        };
+
+        *bytes += batch_bytes;
+        batches.push(batch);
+        if *bytes > PLAN_BYTES {
+            batches.clear();
         }
-        let is_new = |user: &&DirectoryUser| !self.state.users.contains(&user.username);
-        let new = sync_users.iter().filter(is_new).count();
+        Ok(())
+    }
+
+    async fn write_users(
+        &mut self,
+        mut sync_users: Vec<DirectoryUser>,
+    ) -> Result<(), ServiceError> {
+        let is_new = |user: &DirectoryUser| !self.state.users.contains(&user.username);
+        if let Phase::Holding { new_users } = &mut self.phase {
+            *new_users += sync_users.extract_if(.., |user| is_new(user)).count();
+        }
+
+        let new = sync_users.iter().filter(|user| is_new(user)).count();
         self.summary.came += new;
         self.summary.changed += sync_users.len() - new;
         let adopts_local = self.settings.adopts;
@@ -372,27 +490,18 @@ impl SyncRun<'_> {
     /// the retention period. Returns `false` if the change is held for confirmation.
     async fn handle_missing_users(&mut self) -> Result<bool, ServiceError> {
         let state = self.manager.backend.read_for(&self.caller).await?;
-        let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
-        let before = self.deletion_cutoff(&state);
-        for (name, user) in state.users.after(None) {
-            match user.entry.as_ref().map(|entry| entry.missing_since) {
-                None => {}
-                Some(Some(since)) if before.is_some_and(|before| since < before) => {
-                    long_gone.push(name.clone());
-                }
-                Some(Some(_)) => {}
-                Some(None) => {
-                    known += 1;
-                    if !self.names.contains(name) {
-                        missing.push(name.clone());
-                    }
-                }
-            }
-        }
-        if !self.is_confirmed && is_mass_removal(known, missing.len(), self.threshold_percent()) {
-            self.summary.hold(known, missing.len(), "users");
+        // A second reading can differ from the plan.
+        if self.hold_mass_removal(&state) {
             return Ok(false);
         }
+
+        let before = self.deletion_cutoff(&state);
+        let long_gone = Vec::from_iter(state.users.after(None).filter_map(|(name, user)| {
+            let since = user.entry.as_ref()?.missing_since?;
+            (since < before?).then(|| name.clone())
+        }));
+
+        let missing = Vec::from_iter(self.missing_users(&state).cloned());
         self.summary.left = missing.len();
         for sync_users in missing.chunks(BATCH_SIZE) {
             self.manager
@@ -430,6 +539,14 @@ impl SyncRun<'_> {
     pub(super) fn threshold_percent(&self) -> usize {
         LDAP_LEAVERS_PERCENT.get(&self.state).into()
     }
+}
+
+/// The directory accounts that no sync has locked as missing.
+fn present_users(state: &State) -> impl Iterator<Item = &Localpart> {
+    state.users.after(None).filter_map(|(name, user)| {
+        let entry = user.entry.as_ref()?;
+        entry.missing_since.is_none().then_some(name)
+    })
 }
 
 /// Whether the account already matches the user's directory entry.

@@ -8,7 +8,7 @@ use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::DirectorySyncResult;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::State;
-use hearth_state::communication_rules::PresumedGroup;
+use hearth_state::groups::PresumedGroup;
 use sha2::{Digest, Sha256};
 
 use super::{LdapManager, SyncAttempt};

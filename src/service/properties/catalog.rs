@@ -55,7 +55,7 @@ pub(crate) const fn or_unlimited(default: i64) -> Integer<i64> {
 
 /// A retention period of at most 100 years. Zero means forever.
 const fn days(default: u32) -> Integer<u32> {
-    Integer::new(default, 0..=36_500).clamped()
+    Integer::new(default, 0..=stored::MAX_RETENTION_DAYS).clamped()
 }
 
 const USERS_AND_GROUPS: List = List::new("", checks::user_or_group_jid);

@@ -16,14 +16,13 @@ use hearth_state::State;
 use hearth_state::encoding::{self, DecodeError};
 use hearth_state::files::{File, FileHash, Owner};
 use hearth_state::pubsub::Item;
-use hearth_state::undeletions::{Link, Undeletion};
+use hearth_state::undeletions::{Link, Name, Undeletion};
 use hearth_store::Keyspace;
 
 use super::extract::BackupState;
-use super::names::Name;
 use super::protocol::{MESSAGE_BYTES_MAX, Message, Outcome, PROBE, Status, Step, UndeleteResult};
 use super::report::{Report, ReportItem};
-use super::restrictions::locked_without;
+use super::restrictions::lacks_group;
 use crate::backup::Inspection;
 
 /// How many names or files one request asks about.
@@ -215,13 +214,15 @@ impl<'t> Plan<'t> {
         let named = self.outcomes.iter().map(|(name, outcome)| {
             let ((kind, name), mut outcome) = (name.kind_and_text(), outcome.clone());
             if outcome.status == Status::Planned {
-                // Groups return before accounts.
+                // Groups return before accounts and rooms.
                 for other in outcome
                     .missing
                     .iter()
                     .filter(|other| returning.contains(*other))
                 {
-                    outcome.notes.retain(|note| *note != locked_without(other));
+                    outcome
+                        .notes
+                        .retain(|note| !note.ends_with(&lacks_group(other)));
                 }
             }
             outcome.missing.retain(|other| !returning.contains(other));

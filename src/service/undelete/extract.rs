@@ -11,11 +11,11 @@ use hearth_state::groups::Sharing;
 use hearth_state::pubsub::{Affiliation, Host, ImportedItem, Item};
 use hearth_state::shared_bookmarks::Bookmark;
 use hearth_state::undeletions::{
-    Account, DeletedGroup, DeletedRoom, HostedNode, Link, Object, RoomId,
+    Account, DeletedGroup, DeletedRoom, HostedNode, Link, Name, Object, RoomId,
 };
 use hearth_state::{Authority, Command, LogEntry, Proposal, State, audit, nodes};
 
-use super::names::{Name, Renamer};
+use super::names::Renamer;
 use super::{links, rights};
 use crate::properties::catalog::OIDC_EXCLUDED_USERS;
 
@@ -166,6 +166,7 @@ impl BackupState {
             },
             entry: group.entry.clone(),
             rules: Vec::new(),
+            deletion: 0,
         })
     }
 
@@ -182,8 +183,7 @@ impl BackupState {
             subject: room.subject.clone(),
             created: room.created,
             modified: room.modified,
-            // It tells the node whether the archive has newer messages.
-            history: Vec::from_iter(room.history.last().cloned()),
+            history: Vec::new(),
             bookmark: self
                 .state
                 .shared_bookmarks
@@ -246,7 +246,7 @@ impl BackupState {
                 self.service_nodes(name),
             ]
             .concat(),
-            Name::Group(name) if rights::is_privileged_group(&self.state, name) => {
+            Name::Group(name) if self.state.properties.is_privileged_group(name) => {
                 vec!["the administrative rights of its members".into()]
             }
             Name::Group(_) | Name::Room(_) => Vec::new(),

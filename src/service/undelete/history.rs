@@ -1,17 +1,20 @@
-//! What has become of a backup's accounts and groups, according to the audit log.
+//! What has happened since a backup, according to the journal. The audit log stands in for the time before that begins.
 //!
-//! The log's hash chain also proves that the backup is from this cluster's past. The cluster id cannot: a
+//! The log's hash chain proves that the backup is from this cluster's past. The cluster id cannot: a
 //! restore or a recovery changes it, and may abandon the history in which the backup was taken.
 
 use std::collections::{HashMap, HashSet};
 
 use hearth_base::clock::Timestamp;
-use hearth_base::single_line::one_line;
+use hearth_base::jid::Domain;
+use hearth_state::State;
 use hearth_state::audit::{Audit, Entry, Link};
-use hearth_state::undeletions::{ARCHIVE_LABEL, FILE_NUMBER_LABEL};
+use hearth_state::undeletions::{
+    Change, Digest, JournalEntry, LastDeletion, Name, RoomId, Tombstone,
+};
 
-/// Precedes the number of the deletion's entry, in the details of an undeletion.
-pub(super) const DELETION_LABEL: &str = "undoes audit entry ";
+use super::holders::{Deletion, Evidence, Holders, Position};
+use crate::audit::{Deleted, Recorded, recorded_by};
 
 /// How many names, files and rules are tracked. They take about 100 MiB then.
 const TRACKED_MAX: usize = 500_000;
@@ -34,156 +37,6 @@ pub(super) enum Unusable {
     TooOld,
 }
 
-/// The account or group that had a name in the backup.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Holder {
-    /// Its last name, if that is another.
-    pub renamed: Option<String>,
-    /// Set while it is deleted.
-    pub deletion: Option<Deletion>,
-    pub has_returned: bool,
-    /// Also true for an erasure that has only begun.
-    pub is_erased: bool,
-    /// Its last lockout, or `Some(None)` if it was unlocked.
-    pub lockout: Option<Option<Timestamp>>,
-    pub has_new_password: bool,
-    pub is_unbound: bool,
-    /// The communication rules that named it when it was deleted.
-    pub rules: Vec<u64>,
-}
-
-#[derive(Clone, Debug)]
-pub(super) struct Deletion {
-    pub entry: u64,
-    pub at: Timestamp,
-    pub by: String,
-    pub archive: Option<u64>,
-}
-
-/// A name that no entry mentions still has its holder.
-#[derive(Debug, Default)]
-pub(super) struct Holders {
-    by_original: HashMap<String, Box<Holder>>,
-    /// For each name that has changed hands, the original name of its holder, if the backup has them.
-    originals: HashMap<String, Option<String>>,
-    /// The original names, by the entry of their deletion.
-    deleted: HashMap<u64, String>,
-    /// By the last name of anything that was renamed.
-    former_names: HashMap<String, Vec<(String, Timestamp)>>,
-    renames: usize,
-}
-
-impl Holders {
-    /// The holder that had this name in the backup.
-    pub(super) fn get(&self, original: &str) -> Holder {
-        let holder = self.by_original.get(&one_line(original.to_owned()));
-        holder
-            .map(|holder| Holder::clone(holder))
-            .unwrap_or_default()
-    }
-
-    /// The names that preceded this one since the backup, each with the time of its rename.
-    pub(super) fn former_names(&self, last: &str) -> &[(String, Timestamp)] {
-        self.former_names.get(last).map_or(&[], Vec::as_slice)
-    }
-
-    fn original(&self, name: &str) -> Option<String> {
-        self.originals
-            .get(name)
-            .cloned()
-            .unwrap_or_else(|| Some(name.to_owned()))
-    }
-
-    /// The holder that has this name now.
-    fn current(&mut self, name: &str) -> Option<&mut Box<Holder>> {
-        let original = self.original(name)?;
-        Some(self.by_original.entry(original).or_default())
-    }
-
-    fn record(&mut self, verb: &str, name: &str, entry: &Entry) -> Option<()> {
-        match verb {
-            "deleted" => self.delete(name, entry),
-            "erased" => {
-                self.current(name)
-                    .into_iter()
-                    .for_each(|holder| holder.is_erased = true);
-                self.delete(name, entry);
-                // The only way to erase a deleted account is to create and erase one of its name.
-                let first = self.by_original.get_mut(name)?;
-                first.is_erased |= first.deletion.is_some();
-            }
-            "undeleted" => {
-                let original = self
-                    .deleted
-                    .remove(&detail(entry, DELETION_LABEL)?.parse().ok()?)?;
-                let holder = self.by_original.get_mut(&original)?;
-                (holder.deletion, holder.has_returned) = (None, true);
-                self.originals.insert(name.to_owned(), Some(original));
-            }
-            "locked out" => {
-                let holder = self.current(name)?;
-                holder.lockout = Some(Some(entry.at));
-                holder.is_erased |= detail(entry, "until the account is erased").is_some();
-            }
-            "unlocked" => {
-                let holder = self.current(name)?;
-                (holder.lockout, holder.is_erased) = (Some(None), false);
-            }
-            "edited" => match detail(entry, "renamed to ") {
-                Some(to) => self.rename(
-                    name,
-                    to.strip_suffix(" in the directory").unwrap_or(to),
-                    entry.at,
-                ),
-                None if detail(entry, "set name = ")?.ends_with(", set password") => {
-                    self.current(name)?.has_new_password = true
-                }
-                None => {}
-            },
-            _ => {}
-        }
-        Some(())
-    }
-
-    fn rename(&mut self, from: &str, to: &str, at: Timestamp) {
-        let mut names = self.former_names.remove(from).unwrap_or_default();
-        names.push((from.to_owned(), at));
-        self.former_names.insert(to.to_owned(), names);
-        self.renames += 1;
-        let original = self.original(from);
-        if let Some(holder) = self.current(from) {
-            holder.renamed = (original.as_deref() != Some(to)).then(|| to.to_owned());
-        }
-        self.originals.insert(from.to_owned(), None);
-        self.originals.insert(to.to_owned(), original);
-    }
-
-    fn delete(&mut self, name: &str, entry: &Entry) {
-        if let Some(holder) = self.current(name) {
-            let archive = entry
-                .text
-                .changes
-                .as_deref()
-                .and_then(|text| text.strip_prefix(ARCHIVE_LABEL));
-            holder.deletion = Some(Deletion {
-                entry: entry.id,
-                at: entry.at,
-                by: entry.text.username.clone(),
-                archive: archive.and_then(leading_number),
-            });
-            holder.rules.extend(rules_in(entry));
-        }
-        let original = self.original(name);
-        self.deleted
-            .extend(original.map(|original| (entry.id, original)));
-        self.originals.insert(name.to_owned(), None);
-    }
-
-    fn len(&self) -> usize {
-        self.by_original.len() + self.originals.len() + self.renames
-    }
-}
-
 #[derive(Debug, Default)]
 pub(super) struct History {
     /// The newest entry of the backup.
@@ -191,13 +44,15 @@ pub(super) struct History {
     /// The newest entry that has been read.
     pub last: Link,
     problem: Option<Unusable>,
-    pub users: Holders,
-    pub groups: Holders,
-    /// The communication rules that ended with an account.
-    pub ended_rules: HashSet<u64>,
+    pub holders: Holders,
+    /// The time of each change. Its position is twice its number, so that a room of format 5 fits between two.
+    times: Vec<Timestamp>,
+    /// The number of the next entry of the journal.
+    next_change: u64,
     pub edited_rules: HashSet<u64>,
-    /// The files that an administrator has removed, under all numbers that they have had.
-    pub removed_files: HashSet<u64>,
+    /// The files that somebody has removed: by their ids, and before the journal under all numbers that they have had.
+    pub removed_files: HashSet<Digest>,
+    pub removed_numbers: HashSet<u64>,
     /// The number that each undeleted file had before.
     former_numbers: HashMap<u64, u64>,
 }
@@ -223,86 +78,170 @@ impl History {
         }
     }
 
-    pub(super) fn record(&mut self, entry: &Entry) {
+    /// Reads the next audit entry, and the changes that precede it in the journal of `state`.
+    pub(super) fn record(&mut self, state: &State, domain: &Domain, entry: &Entry) {
         self.problem = self.problem.or_else(|| self.problem_with(entry));
-        if self.problem.is_none() {
-            self.last = Link {
-                id: entry.id,
-                hash: entry.hash,
-            };
-            self.interpret(entry);
+        if self.problem.is_some() {
+            return;
+        }
+
+        if state.rules().journals_deletions() && entry.id > state.audit.journal().starts_after() {
+            self.read_journal(state, domain, Some(entry));
+        } else if let Some(recorded) = recorded_by(entry) {
+            self.apply_recorded(state, domain, entry, recorded);
+        }
+        self.last = Link {
+            id: entry.id,
+            hash: entry.hash,
+        };
+    }
+
+    /// Applies the changes that follow the last audit entry that was read. `next` is the entry after that.
+    pub(super) fn read_journal(&mut self, state: &State, domain: &Domain, next: Option<&Entry>) {
+        let last = self.last.id;
+        let unread = state.audit.journal().entries_from(self.next_change);
+
+        for (number, entry) in unread.take_while(|(_, entry)| entry.follows <= last) {
+            self.next_change = number + 1;
+            if entry.follows == last {
+                let audited = next.filter(|next| next.at == entry.at);
+                self.apply_change(domain, entry, audited);
+            }
         }
     }
 
+    /// The deletion of a room before format 6, which left nothing in the audit log's texts to identify the room by.
+    pub(super) fn earlier_deletion(&self, state: &State, room: &RoomId) -> Deletion {
+        let found = state.undeletions.format_5.get(Digest::room(room));
+        let Some(found) = found.filter(|one| one.returned.is_none()) else {
+            return Deletion::new(Position::MAX - 1, 0, Timestamp::now(), Evidence::None);
+        };
+
+        let position = 2 * self.times.iter().take_while(|at| **at <= found.at).count() + 1;
+        let mut deletion = Deletion::new(position, 0, found.at, Evidence::Partial);
+        deletion.extend(&tombstone_of(Some(found)));
+        deletion
+    }
+
     fn problem_with(&self, entry: &Entry) -> Option<Unusable> {
-        let numbers = self.ended_rules.len()
+        let numbers = self.times.len()
             + self.edited_rules.len()
             + self.removed_files.len()
+            + self.removed_numbers.len()
             + self.former_numbers.len();
         let next = self.last.id.saturating_add(1);
         match entry.follows(&self.last.hash) {
             false if entry.id == next && self.last == self.anchor => Some(Unusable::Foreign),
             false => Some(Unusable::Gap(next)),
-            true => (self.users.len() + self.groups.len() + numbers / 8 > TRACKED_MAX)
-                .then_some(Unusable::TooOld),
+            true => (self.holders.size() + numbers / 8 > TRACKED_MAX).then_some(Unusable::TooOld),
         }
     }
 
-    /// The summaries of audit entries stay as released, so this also reads those of earlier releases.
-    fn interpret(&mut self, entry: &Entry) -> Option<()> {
-        let summary = entry.text.summary.as_str();
-        let (verb, rest) = match summary.strip_prefix("locked out ") {
-            Some(rest) => ("locked out", rest),
-            None => summary.split_once(' ')?,
-        };
-        let (noun, name) = rest.split_once(' ')?;
-        let rule = || leading_number(name.strip_prefix("rule ")?);
-        match (verb, noun) {
-            (_, "user") => {
-                self.ended_rules
-                    .extend(rules_in(entry).filter(|_| verb == "deleted"));
-                self.users.record(verb, name, entry)?;
+    fn next_position(&mut self, at: Timestamp) -> Position {
+        self.times.push(at);
+        2 * self.times.len()
+    }
+
+    fn apply_change(
+        &mut self,
+        domain: &Domain,
+        entry: &JournalEntry,
+        audited: Option<&Entry>,
+    ) -> Option<()> {
+        match &entry.change {
+            Change::Renamed(from, to) => {
+                let position = self.next_position(entry.at);
+                self.holders.rename(from, to, position)?;
             }
-            (_, "group") => self.groups.record(verb, name, entry)?,
-            ("changed", "communication") => self.edited_rules.extend(rule()),
-            ("deleted", "communication") => {
-                self.ended_rules.remove(&rule()?);
+            Change::Deleted(name) => {
+                let position = self.next_position(entry.at);
+                let mut deletion =
+                    Deletion::new(position, entry.follows + 1, entry.at, Evidence::Complete);
+                deletion.by = audited.map(|audited| audited.text.username.clone());
+                self.holders.delete(name, domain, deletion)?;
             }
-            ("undeleted", "file") => {
-                let new = leading_number(detail(entry, FILE_NUMBER_LABEL)?)?;
-                self.former_numbers.insert(new, leading_number(name)?);
+            Change::Tombstone(item, part) => self.holders.extend_tombstone(*item, part)?,
+            Change::Undeleted(name, deletion) => {
+                let position = self.next_position(entry.at);
+                self.holders.undelete(name, *deletion, position)?;
             }
-            ("removed", "file") => {
-                let numbers = std::iter::successors(leading_number(name), |one| {
-                    self.former_numbers.remove(one)
-                });
-                self.removed_files.extend(numbers);
+            Change::RuleEdited(id) => self.edited_rules.extend([id]),
+            Change::FileRemoved(file) => self.removed_files.extend([file]),
+        }
+        Some(())
+    }
+
+    fn apply_recorded(
+        &mut self,
+        state: &State,
+        domain: &Domain,
+        entry: &Entry,
+        recorded: Recorded,
+    ) -> Option<()> {
+        let position = self.next_position(entry.at);
+
+        match recorded {
+            Recorded::Renamed { from, to } => self.holders.rename(&from, &to, position)?,
+            Recorded::Deleted(deleted) => {
+                self.apply_deleted(state, domain, entry, deleted, position)?
             }
-            _ => {
-                let name = summary.strip_prefix("removed the single sign-on binding of ")?;
-                self.users.current(name)?.is_unbound = true;
+            Recorded::Undeleted(name, deletion) => {
+                self.holders.undelete(&name, deletion, position)?
+            }
+
+            Recorded::ErasureBegun(name) => self.holders.current_mut(&name)?.is_erased = true,
+            Recorded::Unlocked(name) => self.holders.current_mut(&name)?.is_erased = false,
+            Recorded::PasswordChanged(name) => {
+                self.holders.current_mut(&name)?.has_new_password = true
+            }
+            Recorded::IdentityUnbound(name) => self.holders.current_mut(&name)?.is_unbound = true,
+
+            Recorded::RuleEdited(id) => self.edited_rules.extend([id]),
+            Recorded::FileUndeleted { old, new } => self.former_numbers.extend([(new, old)]),
+            Recorded::FileRemoved(number) => {
+                let numbers =
+                    std::iter::successors(Some(number), |one| self.former_numbers.remove(one));
+                self.removed_numbers.extend(numbers);
             }
         }
         Some(())
     }
+
+    fn apply_deleted(
+        &mut self,
+        state: &State,
+        domain: &Domain,
+        entry: &Entry,
+        deleted: Deleted,
+        position: Position,
+    ) -> Option<()> {
+        let name: &Name = &deleted.name;
+
+        // Format 5 keeps only the last tombstone of each name.
+        let found = state.undeletions.format_5.get(name.digest(domain));
+        let found = found.filter(|one| one.at == entry.at);
+        let evidence = found.map_or(Evidence::None, |_| Evidence::Partial);
+
+        let mut deletion = Deletion::new(position, entry.id, entry.at, evidence);
+        deletion.by = Some(entry.text.username.clone());
+        self.holders.delete(name, domain, deletion)?;
+
+        let tombstone = Tombstone {
+            rules: deleted.rules,
+            archive: deleted.archive,
+            is_erasure: deleted.is_erasure,
+            ..tombstone_of(found)
+        };
+        self.holders
+            .extend_tombstone(name.digest(domain), &tombstone)
+    }
 }
 
-/// The rest of the line of details that begins with `label`.
-fn detail<'e>(entry: &'e Entry, label: &str) -> Option<&'e str> {
-    let mut lines = entry.text.details.as_deref()?.lines();
-    lines.find_map(|line| line.strip_prefix(label))
-}
-
-fn leading_number(text: &str) -> Option<u64> {
-    text.split(' ').next()?.parse().ok()
-}
-
-fn rules_in(entry: &Entry) -> impl Iterator<Item = u64> {
-    let deleted = detail(entry, "also deleted communication rules: ");
-    let ids = deleted.or_else(|| detail(entry, "also changed communication rules: "));
-    ids.unwrap_or_default()
-        .split(", ")
-        .filter_map(leading_number)
+fn tombstone_of(format_5: Option<&LastDeletion>) -> Tombstone {
+    Tombstone {
+        access: format_5.map(|one| one.access.clone()).unwrap_or_default(),
+        ..Tombstone::default()
+    }
 }
 
 #[cfg(test)]
@@ -335,7 +274,7 @@ mod tests {
                 hash: entries[0].hash,
             });
             let kept = entries[1..].iter().filter(|entry| entry.id != lost);
-            kept.for_each(|entry| history.record(entry));
+            kept.for_each(|entry| history.record(&state, &Domain::localhost(), entry));
             assert_eq!(
                 history.check(&state.audit).err(),
                 (lost > 1).then_some(Unusable::Gap(lost))

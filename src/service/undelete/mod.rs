@@ -1,20 +1,23 @@
 //! Brings deleted accounts, groups and rooms back from a backup into the running cluster.
 //!
 //! The client reads the backup and sends only what is missing, so a node never holds a second state.
-//! Nodes keep nothing between requests that they cannot read from the audit log again.
+//! Nodes keep nothing between requests that they cannot read from the journal and the audit log again.
 //!
 //! ```text
 //! client, report       reads a backup and sends its parts to a node; what the operator is told
 //! extract, links       what the backup has about an account, a group or a room
 //! protocol, names      the requests; the names in a link
-//! history, planner     what has happened since the backup, and what therefore returns
-//! restrictions         those that were added between the backup and the deletion
+//! history, holders     what has happened since the backup, and to whom
+//! planner              what therefore returns
+//! grants, restrictions what was revoked and what was restricted between the backup and the deletion
 //! rights, room_texts   what never returns; the history and the subject of a room
 //! ```
 
 mod client;
 mod extract;
+mod grants;
 mod history;
+mod holders;
 mod links;
 mod names;
 mod planner;
@@ -33,21 +36,20 @@ use futures_util::StreamExt;
 use futures_util::future::LocalBoxFuture;
 use futures_util::stream::{self, LocalBoxStream};
 use hearth_state::files::File;
-use hearth_state::undeletions::{self, Object, Undeletion};
+use hearth_state::undeletions::{self, Name, Object, Undeletion};
 use hearth_state::{Command, Refusal, State, encoding};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 pub use self::client::{ClientError, Plan, Selection, Transport};
-use self::history::{DELETION_LABEL, History};
-use self::names::Name;
+use self::history::History;
 use self::planner::Planner;
 use self::protocol::{MESSAGE_BYTES_MAX, Message, PROBE, Step};
 pub use self::protocol::{Outcome, Status, UndeleteResult};
 pub use self::report::{Report, ReportItem};
 use self::room_texts::RebuildError;
 use crate::archive::{ArchiveError, ArchiveManager};
-use crate::audit::AuditManager;
+use crate::audit::{AuditManager, DELETION_LABEL};
 use crate::backend::Request;
 use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
@@ -165,22 +167,24 @@ impl Undeleter {
 
     /// Extends the history to this node's state, and returns that. After a failure it is read anew.
     async fn catch_up(&self, history: &mut History) -> Result<Arc<State>, ServiceError> {
-        let (state, known) = (self.backend.local(), std::mem::take(history));
+        let state = self.backend.local();
+        let known = std::mem::take(history);
+        let (journaled, domain) = (Arc::clone(&state), self.backend.domain().clone());
+        let record =
+            move |history: &mut History, entry: &_| history.record(&journaled, &domain, entry);
+
         let read = self
             .audit
-            .fold(
-                &state,
-                known.last.id.saturating_add(1),
-                known,
-                History::record,
-            )
+            .fold(&state, known.last.id.saturating_add(1), known, record)
             .await;
-        let read = read.map_err(|error| {
+        let mut read = read.map_err(|error| {
             temporary(format!(
                 "The audit log cannot be read, so renames and erasures are unknown: {error}"
             ))
         })?;
         read.check(&state.audit).map_err(invalid)?;
+
+        read.read_journal(&state, self.backend.domain(), None);
         *history = read;
         Ok(state)
     }
@@ -206,12 +210,9 @@ impl Undeleter {
             "from the backup that ends with audit entry {}",
             planner.history.anchor.id
         )];
-        details.extend(
-            planner
-                .holder(&name)
-                .deletion
-                .map(|one| format!("{DELETION_LABEL}{}", one.entry)),
-        );
+        let holder = planner.holder(&name);
+        let deletion = holder.deletion().filter(|_| !matches!(name, Name::Room(_)));
+        details.extend(deletion.map(|one| format!("{DELETION_LABEL}{}", one.entry)));
         details.extend(outcome.notes.iter().cloned());
         Ok((
             outcome,

@@ -3,7 +3,6 @@
 //! One traversal serves both sides: the client finds the links of a name with it, and the node replaces
 //! each name with the one that its holder has today.
 
-use std::fmt;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain, Localpart};
@@ -11,43 +10,7 @@ use hearth_state::affiliations::Affiliate;
 use hearth_state::blocks::Peer;
 use hearth_state::communication_rules::Party;
 use hearth_state::pubsub::Host;
-use hearth_state::undeletions::{Link, NodeId, Object, RoomId};
-use serde::{Deserialize, Serialize};
-
-/// They return in this order. An account then joins its groups in the entry that creates it, and a room
-/// finds its owners.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Name {
-    Group(Arc<str>),
-    User(Localpart),
-    Room(RoomId),
-}
-
-impl Name {
-    pub(super) fn of(object: &Object) -> Option<Self> {
-        match object {
-            Object::Account(account) => Some(Self::User(account.name.clone())),
-            Object::Group(group) => Some(Self::Group(Arc::clone(&group.name))),
-            Object::Room(room) => Some(Self::Room(room.id.clone())),
-            Object::File(_) => None,
-        }
-    }
-
-    pub(super) fn kind_and_text(&self) -> (&'static str, String) {
-        match self {
-            Self::Group(name) => ("group", name.to_string()),
-            Self::User(name) => ("user", name.to_string()),
-            Self::Room(id) => ("room", id.address.jid().to_string()),
-        }
-    }
-}
-
-impl fmt::Display for Name {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (kind, text) = self.kind_and_text();
-        write!(f, "{kind} {text}")
-    }
-}
+use hearth_state::undeletions::{Link, Name, NodeId, RoomId};
 
 /// Replaces names. Each method returns `None` if a name has no replacement.
 pub(super) struct Renamer<'r> {

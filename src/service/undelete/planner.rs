@@ -1,19 +1,22 @@
 //! Decides whether something from a backup can return, and adapts it to what has happened since.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::jid::{BareJid, Domain};
 use hearth_state::State;
-use hearth_state::communication_rules::{Action, Party, Rule};
 use hearth_state::files::File;
-use hearth_state::undeletions::{Account, DeletedGroup, Link, Object, Undeletion};
+use hearth_state::undeletions::{Account, Digest, Link, Name, Object, Undeletion};
+use hearth_state::users::EntryId;
 
-use super::history::{History, Holder};
-use super::names::{Name, Renamer};
+use super::grants::Comparison;
+use super::history::History;
+use super::holders::{Deletion, Holder};
+use super::names::Renamer;
 use super::protocol::{Outcome, Status};
-use super::rights::{is_privileged_group, roles};
+use super::rights::roles;
 use crate::files;
 
 const NEW_HOLDER: &str = "the name has a new holder";
@@ -28,44 +31,66 @@ pub(super) struct Planner<'p> {
 }
 
 impl Planner<'_> {
-    pub(super) fn holder(&self, name: &Name) -> Holder {
+    /// What had this name in the backup.
+    pub(super) fn holder(&self, name: &Name) -> Cow<'_, Holder> {
+        self.history.holders.original(name)
+    }
+
+    fn exists(&self, name: &Name) -> bool {
         match name {
-            Name::User(name) => self.history.users.get(name),
-            Name::Group(name) => self.history.groups.get(name),
-            Name::Room(_) => Holder::default(),
+            Name::User(name) => self.state.users.contains(name),
+            Name::Group(name) => self.state.groups.contains(name),
+            Name::Room(id) => self
+                .state
+                .rooms
+                .get(&id.address.service, &id.address.room)
+                .is_some(),
+        }
+    }
+
+    /// The directory entry of the account or group that has this name now.
+    fn entry_of(&self, name: &Name) -> Option<EntryId> {
+        match name {
+            Name::User(name) => self.state.users.get(name)?.entry_id(),
+            Name::Group(name) => self.state.groups.get(name)?.entry_id(),
+            Name::Room(_) => None,
         }
     }
 
     pub(super) fn survey(&self, name: &Name) -> Outcome {
-        let is_taken = match name {
-            Name::User(name) => self.state.users.contains(name),
-            Name::Group(name) => self.state.groups.contains(name),
-            Name::Room(id) => {
-                return match self.state.rooms.get(&id.address.service, &id.address.room) {
-                    None => Status::Planned.into(),
-                    Some(room) if room.since == id.since => Status::Present.into(),
-                    Some(_) => Status::Skipped.because(NEW_HOLDER),
-                };
-            }
-        };
+        if let Name::Room(id) = name {
+            return match id.find(&self.state.rooms) {
+                Some(_) => Status::Present.into(),
+                None if self.exists(name) => Status::Skipped.because(NEW_HOLDER),
+                None => Status::Planned.into(),
+            };
+        }
+
         let holder = self.holder(name);
-        match (holder.deletion, holder.renamed) {
+        let renamed = (holder.name != *holder.name_at(0)).then(|| holder.name.kind_and_text().1);
+        // A holder from the directory may have the same entry, which only the plan can tell.
+        let is_taken = self.exists(name) && self.entry_of(name).is_none();
+
+        match (holder.deletion(), renamed) {
             (Some(_), _) if holder.is_erased => Status::Skipped.because("it was erased"),
             (Some(_), Some(new)) => Status::Skipped.because(format!(
                 "it was renamed to {new} and then deleted; use a backup that has that name"
             )),
             (None, Some(new)) => Status::Skipped.because(format!("it was renamed to {new}")),
             (Some(_), None) if is_taken => Status::Skipped.because(NEW_HOLDER),
-            (Some(deletion), None) => Status::Planned.because(format!(
-                "deleted by {} at {}",
-                deletion.by,
-                deletion.at.to_stamp()
-            )),
-            (None, None) if !is_taken => {
+            (Some(deletion), None) => {
+                let by = deletion
+                    .by
+                    .as_ref()
+                    .map(|by| format!(" by {by}"))
+                    .unwrap_or_default();
+                Status::Planned.because(format!("deleted{by} at {}", deletion.at.to_stamp()))
+            }
+            (None, None) if !self.exists(name) => {
                 Status::Skipped.because("the audit log has no record of its deletion")
             }
-            (None, None) if holder.has_returned => Status::Returned.into(),
-            (None, None) => Status::Present.into(),
+            (None, None) if holder.deletions.is_empty() => Status::Present.into(),
+            (None, None) => Status::Returned.into(),
         }
     }
 
@@ -73,7 +98,9 @@ impl Planner<'_> {
         let expiry = files::expiry(self.state, self.retention_days, (number, file));
         if self.state.files.with_id(&file.id).is_some() && self.state.files.orphan(file).is_none() {
             Status::Present.into()
-        } else if self.history.removed_files.contains(&number) {
+        } else if self.history.removed_files.contains(&Digest::file(&file.id))
+            || self.history.removed_numbers.contains(&number)
+        {
             Status::Skipped.because("an administrator has removed it")
         } else if expiry.is_some_and(|at| at < Timestamp::now()) {
             Status::Skipped.because("it has expired")
@@ -100,31 +127,29 @@ impl Planner<'_> {
         if outcome.status != Status::Planned {
             return outcome;
         }
-        if let Some(reason) = self.obstacle(&new.object) {
-            return Status::Skipped.because(reason);
-        }
-        let (holder, notes) = (self.holder(name), &mut outcome.notes);
-        match &mut new.object {
-            Object::Account(account) => self.adapt_account(account, &holder, notes),
-            Object::Group(group) => adapt_group(group, &holder, &new.links, notes),
-            Object::Room(_) | Object::File(_) => {}
-        }
-        let must_lock = self.restrict(name, new, notes);
-        let mut lost_rules = self.select_rules(&holder, &mut new.links);
-        outcome.missing = self.follow_names(name, new);
+
+        let holder = self.holder(name);
+        let deletion = match (holder.deletion(), name) {
+            (Some(deletion), _) => Cow::Borrowed(deletion),
+            (None, Name::Room(id)) => Cow::Owned(self.history.earlier_deletion(self.state, id)),
+            (None, _) => return Status::Failed.because("its deletion is unknown"),
+        };
+        let target = match self.target(name, &new.object, &deletion) {
+            Ok(target) => target,
+            Err(reason) => return Status::Skipped.because(reason),
+        };
+
+        let comparison = Comparison {
+            planner: self,
+            holder: &holder,
+            deletion: &deletion,
+        };
+        comparison.restrict(new, &mut outcome.notes);
+        self.adapt(&mut new.object, &target, &deletion, &mut outcome.notes);
+        outcome.missing = self.follow_names(name, &target, new);
+
         for group in self.withhold_memberships(&mut new.links) {
-            notes.push(format!("does not return: membership of the group {group}, which grants administrative rights"));
-            lost_rules.extend(self.deny_rules_of(group));
-        }
-        if let Object::Account(account) = &mut new.object {
-            if let Some(id) = lost_rules.first() {
-                account.locked.get_or_insert_with(Timestamp::now);
-                notes.push(format!("returns locked out, because communication rule {id} cannot apply to it as it last did"));
-            } else if account.locked.is_some() {
-                notes.push("returns locked out".into());
-            } else if must_lock {
-                account.locked = Some(Timestamp::now());
-            }
+            outcome.notes.push(format!("does not return: membership of the group {group}, which grants administrative rights"));
         }
         match new.check_limits(self.state) {
             Ok(()) => outcome,
@@ -132,106 +157,126 @@ impl Planner<'_> {
         }
     }
 
-    fn obstacle(&self, object: &Object) -> Option<String> {
-        let bound = |other: &str| format!("its directory entry now belongs to {other}");
-        match object {
-            Object::Account(account) => {
-                if let Some(role) = roles(self.state, self.domain, &account.name).first() {
-                    return Some(format!("its name has been given {role}; revoke that first"));
-                }
-                let id = account.user.entry.as_ref()?.id?;
-                let mut users = self.state.users.after(None);
-                let other = users.find(|(_, user)| {
-                    user.entry
-                        .as_ref()
-                        .is_some_and(|entry| entry.id == Some(id))
-                });
-                other.map(|(name, _)| bound(name))
-            }
-            Object::Group(group) => {
-                let id = group.entry.as_ref()?.id?;
-                let mut groups = self.state.groups.iter();
-                let other = groups.find(|(_, group)| {
-                    group
-                        .entry
-                        .as_ref()
-                        .is_some_and(|entry| entry.id == Some(id))
-                });
-                other.map(|(name, _)| bound(name))
-            }
+    /// The name under which it returns. That is the name of the new account or group of its directory entry, if the
+    /// entry has returned. The error says why it cannot return.
+    fn target(&self, name: &Name, object: &Object, deletion: &Deletion) -> Result<Name, String> {
+        let returned = match object {
+            Object::Account(account) => deletion
+                .tombstone
+                .entry
+                .or(account.user.entry_id())
+                .and_then(|id| {
+                    let found = self
+                        .state
+                        .users
+                        .after(None)
+                        .find(|(_, user)| user.entry_id() == Some(id));
+                    found.map(|(name, _)| Name::User(name.clone()))
+                }),
+            Object::Group(group) => deletion
+                .tombstone
+                .entry
+                .or(group.entry_id())
+                .and_then(|id| {
+                    let found = self
+                        .state
+                        .groups
+                        .iter()
+                        .find(|(_, group)| group.entry_id() == Some(id));
+                    found.map(|(name, _)| Name::Group(Arc::clone(name)))
+                }),
             Object::Room(_) | Object::File(_) => None,
+        };
+
+        match (returned, name) {
+            (Some(other), _) if self.state.rules().journals_deletions() => Ok(other),
+            (Some(other), _) => Err(format!(
+                "its directory entry now belongs to the {other}, which can get its data once the cluster's upgrade is finished"
+            )),
+            (None, _) if self.exists(name) => Err(NEW_HOLDER.to_owned()),
+            (None, Name::User(user)) => match roles(self.state, self.domain, user).first() {
+                Some(role) => Err(format!("its name has been given {role}; revoke that first")),
+                None => Ok(name.clone()),
+            },
+            (None, _) => Ok(name.clone()),
         }
     }
 
-    fn adapt_account(&self, account: &mut Account, holder: &Holder, notes: &mut Vec<String>) {
-        if let Some(deletion) = &holder.deletion {
-            account.deletion = deletion.entry;
-            // A recovery can lose the backup's last messages, whose numbers are then used again.
-            let is_free = |number: &u64| {
-                number / 2 < self.state.messages.archived().end
-                    && self.state.messages.archives.owner(*number).is_none()
-            };
-            account.archive = deletion.archive.or_else(|| account.archive.filter(is_free));
-        }
-        account.locked = holder.lockout.unwrap_or(account.locked);
-        account.binding.take_if(|_| holder.is_unbound);
-        if let Some(binding) = &account.binding
-            && let Some(other) = self.state.identities.user(&binding.identity)
-        {
-            // Unbound, it would go to whoever has its name at the provider.
-            account.is_excluded_from_sso = true;
+    /// Ties an account or a group to its deletion, and to the holder of its directory entry.
+    fn adapt(
+        &self,
+        object: &mut Object,
+        target: &Name,
+        deletion: &Deletion,
+        notes: &mut Vec<String>,
+    ) {
+        let is_merged = self.exists(target);
+        if is_merged {
             notes.push(format!(
-                "is excluded from single sign-on, because its identity now belongs to {other}"
+                "its directory entry has returned, so its data goes to the {target}"
             ));
         }
-        if account.user.entry.is_some() {
-            notes.push("stays locked until a sync finds it in the directory".into());
-        } else if holder.has_new_password {
-            notes.push(
-                "its password was changed after the backup, and the earlier one returns".into(),
-            );
+
+        match (object, target) {
+            (Object::Account(account), Name::User(name)) => {
+                account.name = name.clone();
+                account.deletion = deletion.entry;
+                self.adapt_archive(account, deletion, notes);
+
+                if let Some(returned) = self.state.users.get(name) {
+                    Arc::make_mut(&mut account.user).entry = returned.entry.clone();
+                } else if account.user.entry.is_some() {
+                    notes.push("stays locked until a sync finds it in the directory".into());
+                }
+            }
+            (Object::Group(group), Name::Group(name)) => {
+                group.name = Arc::clone(name);
+                if self.state.rules().journals_deletions() {
+                    group.deletion = deletion.entry;
+                }
+
+                if let Some(returned) = self.state.groups.get(name) {
+                    group.entry = returned.entry.clone();
+                } else if group.entry.is_some() {
+                    notes.push("stays empty until a sync finds it in the directory".into());
+                }
+            }
+            _ => {}
         }
     }
 
-    /// Keeps the rules that ended with an account. Returns those of which the backup lacks the last version.
-    fn select_rules(&self, holder: &Holder, links: &mut Vec<Link>) -> BTreeSet<u64> {
-        let History {
-            ended_rules,
-            edited_rules,
-            ..
-        } = self.history;
-        let is_known =
-            |id: &u64| !edited_rules.contains(id) && rule_ids(links).any(|own| own == *id);
-        let lost = holder
-            .rules
-            .iter()
-            .copied()
-            .filter(|id| !is_known(id))
-            .collect();
-        links.retain(|link| match link {
-            Link::Rule { id, rule, .. } => {
-                ended_rules.contains(id)
-                    && (rule.action == Action::Deny || !edited_rules.contains(id))
-            }
-            _ => true,
-        });
-        lost
+    fn adapt_archive(&self, account: &mut Account, deletion: &Deletion, notes: &mut Vec<String>) {
+        let messages = &self.state.messages;
+
+        // A recovery can lose the backup's last messages, whose numbers are then used again.
+        let is_free = |number: &u64| {
+            number / 2 < messages.archived().end && messages.archives.owner(*number).is_none()
+        };
+        account.archive = deletion
+            .tombstone
+            .archive
+            .or_else(|| account.archive.filter(is_free));
+
+        if account.archive.is_some() && messages.archives.number(&account.name).is_some() {
+            notes.push("its message history replaces that of the new account, whose messages stay only in the histories of its contacts".into());
+        }
     }
 
-    fn deny_rules_of(&self, group: Arc<str>) -> impl Iterator<Item = u64> {
-        let party = Party::Group(group);
-        let denies = move |rule: &Rule| {
-            rule.is_enabled && rule.action == Action::Deny && rule.parties().contains(&&party)
+    /// The name that the backup's group has now, if an account can return to it.
+    pub(super) fn group_to_join(&self, name: &Arc<str>) -> Option<Arc<str>> {
+        let Name::Group(current) = self.current(&Name::Group(Arc::clone(name)))? else {
+            return None;
         };
-        let rules = self.state.communication_rules.list().iter();
-        rules.filter_map(move |(id, rule)| denies(rule).then_some(*id))
+        let is_open = !self.state.groups.get(&current)?.is_missing();
+
+        (is_open && !self.state.properties.is_privileged_group(&current)).then_some(current)
     }
 
     /// Removes the memberships that would make somebody an administrator, and returns their groups.
     fn withhold_memberships(&self, links: &mut Vec<Link>) -> BTreeSet<Arc<str>> {
         let mut groups = BTreeSet::new();
         links.retain(|link| match link {
-            Link::Member { group, .. } if is_privileged_group(self.state, group) => {
+            Link::Member { group, .. } if self.state.properties.is_privileged_group(group) => {
                 groups.insert(Arc::clone(group));
                 false
             }
@@ -241,11 +286,11 @@ impl Planner<'_> {
     }
 
     /// Makes the links follow renames, and removes those to what has been deleted. Returns the latter.
-    fn follow_names(&self, own: &Name, new: &mut Undeletion) -> Vec<String> {
+    fn follow_names(&self, own: &Name, target: &Name, new: &mut Undeletion) -> Vec<String> {
         let mut missing = BTreeSet::new();
         let mut replace = |name: Name| {
             let current = if name == *own {
-                Some(own.clone())
+                Some(target.clone())
             } else {
                 self.current(&name)
             };
@@ -273,38 +318,26 @@ impl Planner<'_> {
 
     /// Whether the account that had this JID in the backup is erased, or is being erased.
     pub(super) fn is_erased(&self, jid: &BareJid) -> bool {
-        jid.local_name(self.domain)
-            .is_some_and(|name| self.history.users.get(name).is_erased)
+        let Some(name) = jid.local_user(self.domain) else {
+            return false;
+        };
+        let holder = self.holder(&Name::User(name));
+        let is_erasing =
+            |name: &str| holder.deletion().is_none() && self.state.audit.journal().is_erasing(name);
+
+        holder.is_erased || matches!(&holder.name, Name::User(name) if is_erasing(name))
     }
 
-    /// The name that the holder has today.
-    fn current(&self, name: &Name) -> Option<Name> {
+    /// The name that the holder has today. `None` while it is deleted.
+    pub(super) fn current(&self, name: &Name) -> Option<Name> {
         let holder = self.holder(name);
-        match (name, holder.renamed) {
-            _ if holder.deletion.is_some() => None,
-            (Name::Room(id), _) => id.find(&self.state.rooms).map(|_| name.clone()),
-            (_, None) => Some(name.clone()),
-            (Name::User(_), Some(new)) => Localpart::parse(&new).ok().map(Name::User),
-            (Name::Group(_), Some(new)) => Some(Name::Group(new.into())),
-        }
-    }
-}
+        let exists = match &holder.name {
+            Name::Room(id) => id.find(&self.state.rooms).is_some(),
+            Name::Group(name) => self.state.groups.contains(name),
+            // A link can name a user who has no account yet.
+            Name::User(_) => true,
+        };
 
-fn adapt_group(group: &mut DeletedGroup, holder: &Holder, links: &[Link], notes: &mut Vec<String>) {
-    group.rules = holder
-        .rules
-        .iter()
-        .copied()
-        .chain(rule_ids(links))
-        .collect();
-    if group.entry.is_some() {
-        notes.push("stays empty until a sync finds it in the directory".into());
+        (exists && holder.deletion().is_none()).then(|| holder.name.clone())
     }
-}
-
-fn rule_ids(links: &[Link]) -> impl Iterator<Item = u64> {
-    links.iter().filter_map(|link| match link {
-        Link::Rule { id, .. } => Some(*id),
-        _ => None,
-    })
 }

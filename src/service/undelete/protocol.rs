@@ -9,11 +9,9 @@ use hearth_base::formats::NEWEST;
 use hearth_state::audit;
 use hearth_state::encoding::{self, DecodeError};
 use hearth_state::files::File;
-use hearth_state::undeletions::Undeletion;
+use hearth_state::undeletions::{Name, Undeletion};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::names::Name;
 
 /// The largest encoded message. An undeletion of this size is within the budget of a log entry.
 pub(super) const MESSAGE_BYTES_MAX: usize = 24 << 20;

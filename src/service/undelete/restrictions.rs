@@ -1,313 +1,366 @@
-//! Keeps the restrictions that were added between a backup and a deletion.
+//! Keeps an undeletion from giving back access that was taken away between the backup and the deletion.
 //!
-//! The tombstone of the deletion tells what still held then. What it lacks does not return. If it has a
-//! restriction that cannot be rebuilt, an account returns locked out, and a room closed.
+//! A grant returns only if the tombstone has it. If the tombstone has a restriction that cannot be rebuilt, or is
+//! incomplete, an account returns locked out, a room closed, and a group without its grants.
 
-use std::collections::BTreeSet;
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::blocks::Peer;
-use hearth_state::communication_rules::{Action, Party};
-use hearth_state::rooms::Settings;
-use hearth_state::undeletions::{Digest, Link, Object, RESTRICTIONS, Tombstone, Undeletion};
+use hearth_state::communication_rules::{Action, Party, Rule};
+use hearth_state::groups::{PresumedGroup, Sharing};
+use hearth_state::pubsub::{self, AccessModel};
+use hearth_state::undeletions::{
+    Account, DeletedGroup, DeletedRoom, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, HostedNode, Link,
+    Name, Object, RESTRICTIONS, Undeletion,
+};
 
-use super::history::Holder;
-use super::names::Name;
-use super::planner::Planner;
+use super::grants::Comparison;
+use super::holders::{Evidence, Holder};
 
-/// The client withdraws this note from a plan that also has the group.
-pub(super) fn locked_without(group: &str) -> String {
-    format!("returns locked out, because the deleted {group} restricted it")
+const LOCKED: &str = "returns locked out, because";
+const CLOSED: &str = "returns members-only and without its members, because";
+const UNKNOWN: &str = "it is unknown what was taken from it after the backup";
+
+/// The reason for a restriction that the client withdraws from a plan that also has the group.
+pub(super) fn lacks_group(group: &str) -> String {
+    format!("the deleted {group} restricted it")
 }
 
-/// Makes a room members-only, and leaves new members to its owners and administrators.
-pub(super) fn close(settings: &mut Settings) {
-    settings.members_only = true;
-    settings.registration_enabled = false;
-    settings.can_occupants_invite = false;
-}
+impl Comparison<'_> {
+    /// `new` must still have the backup's names.
+    pub(super) fn restrict(&self, new: &mut Undeletion, notes: &mut Vec<String>) {
+        let has_new_barrier = self.has_new_barrier(new);
 
-/// One end of a membership or an affiliation.
-struct End {
-    last: Digest,
-    /// Its earlier names, each with the time until which it had it.
-    former: Vec<(Digest, Timestamp)>,
-    holder: Holder,
-}
-
-impl End {
-    fn fixed(last: Digest) -> Self {
-        Self {
-            last,
-            former: Vec::new(),
-            holder: Holder::default(),
+        let revoked = self.drop_revoked_grants(&mut new.links);
+        if revoked > 0 {
+            notes.push(format!("does not return: memberships, affiliations and contacts that were revoked after the backup ({revoked})"));
         }
-    }
 
-    fn names_since(&self, at: Timestamp) -> impl Iterator<Item = Digest> {
-        let former = self.former.iter().filter(move |(_, until)| *until >= at);
-        let existed = self.holder.deletion.as_ref().is_none_or(|one| one.at >= at);
-        former
-            .map(|(name, _)| *name)
-            .chain(existed.then_some(self.last))
-    }
-}
-
-/// A room or a group, and who has which affiliation with it. A block is a ban by a user.
-struct Grant(End, End, Affiliation);
-
-impl Grant {
-    fn digests(&self, at: Timestamp) -> impl Iterator<Item = Digest> {
-        self.0.names_since(at).flat_map(move |place| {
-            self.1
-                .names_since(at)
-                .map(move |holder| place.link(holder, self.2))
-        })
-    }
-}
-
-impl Planner<'_> {
-    /// `None` before format 5, for a room that ended as a temporary one, and once it is dropped or replaced.
-    pub(super) fn tombstone(&self, name: &Name) -> Option<&Tombstone> {
-        let end = self.end(name);
-        let found = self.state.undeletions.tombstones.get(end.last)?;
-        let is_own = end.holder.deletion.is_none_or(|one| one.at == found.at);
-        (is_own && found.returned.is_none()).then_some(found)
-    }
-
-    /// `new` must still have the backup's names. Returns whether an account must be locked out.
-    pub(super) fn restrict(
-        &self,
-        name: &Name,
-        new: &mut Undeletion,
-        notes: &mut Vec<String>,
-    ) -> bool {
-        let (tombstone, mut locks) = (self.tombstone(name), Vec::new());
-        if let Some(tombstone) = tombstone {
-            let before = new.links.len();
-            new.links.retain(|link| {
-                self.grant(link).is_none_or(|grant| {
-                    grant.2 == Affiliation::Outcast || self.held(&grant, tombstone) != Some(false)
-                })
-            });
-            if let count @ 1.. = before - new.links.len() {
-                notes.push(format!("does not return: memberships and affiliations that were revoked after the backup ({count})"));
+        match &mut new.object {
+            Object::Account(account) => {
+                self.restrict_credentials(account, notes);
+                self.restrict_nodes(&mut new.nodes, &new.links, notes);
+                let reasons = self.reasons_to_lock(&mut new.links, has_new_barrier);
+                self.lock(account, &reasons, notes);
             }
-            let has_new_barrier = self.has_new_barrier(new, tombstone);
-            match &mut new.object {
-                Object::Room(room) => {
-                    let settings = Arc::make_mut(&mut room.settings);
-                    tighten(settings, tombstone, notes);
-                    if has_new_barrier {
-                        close(settings);
-                        new.links.retain(|link| {
-                            !matches!(
-                                link,
-                                Link::Affiliation {
-                                    affiliation: Affiliation::Member,
-                                    ..
-                                }
-                            )
-                        });
-                        notes.push("returns members-only and without its members, because it got a ban or a password after the backup".into());
-                    }
-                }
-                Object::Account(_) if has_new_barrier => locks.push(
-                    "returns locked out, because it was blocked or banned after the backup".into(),
-                ),
-                Object::Group(_) if has_new_barrier => {
-                    notes.push("does not return: its bans from rooms after the backup".into())
-                }
-                _ => {}
-            }
-        } else {
-            notes.push("restrictions added after the backup are unknown; check them".into());
+            Object::Group(group) => self.restrict_group(group, &mut new.links, notes),
+            Object::Room(room) => self.restrict_room(room, &mut new.links, has_new_barrier, notes),
+            Object::File(_) => {}
         }
-        if let Name::User(_) = name {
-            locks.extend(self.escaped_groups(name, &new.links, tombstone));
-        }
-        let must_lock = !locks.is_empty();
-        notes.extend(locks);
-        must_lock
     }
 
-    fn has_new_barrier(&self, new: &Undeletion, tombstone: &Tombstone) -> bool {
-        let mut known = BTreeSet::new();
-        for grant in new.links.iter().filter_map(|link| self.grant(link)) {
-            known.extend(grant.digests(tombstone.at));
-        }
+    fn has_new_barrier(&self, new: &Undeletion) -> bool {
+        let mut known: HashSet<Digest> = new
+            .links
+            .iter()
+            .filter_map(|link| self.barrier(link))
+            .collect();
         if let Object::Room(room) = &new.object {
             known.extend(Digest::room(&room.id).password(&room.settings));
         }
-        tombstone
-            .access
-            .barriers
-            .iter()
-            .any(|one| !known.contains(one))
+
+        let barriers = &self.deletion.tombstone.access.barriers;
+        barriers.iter().any(|one| !known.contains(one))
     }
 
-    /// Whether a grant lasted until a deletion ended it: `own`, or an earlier one of its other end. `None` if
-    /// that one has no tombstone.
-    fn held(&self, grant: &Grant, own: &Tombstone) -> Option<bool> {
-        let mut held = Some(false);
-        for end in [&grant.0, &grant.1] {
-            let names = end.former.iter().map(|(name, _)| *name).chain([end.last]);
-            let found = Vec::from_iter(
-                names.filter_map(|name| self.state.undeletions.tombstones.get(name)),
-            );
-            if found.is_empty() && (end.holder.deletion.is_some() || end.holder.has_returned) {
-                held = None;
-            }
-            let mut in_force = found.iter().filter(|one| {
-                (one.deleted..one.returned.unwrap_or(u64::MAX)).contains(&own.deleted)
-            });
-            if in_force.any(|one| grant.digests(one.at).any(|fact| one.has(&fact))) {
-                return Some(true);
-            }
-        }
-        held
-    }
+    fn restrict_credentials(&self, account: &mut Account, notes: &mut Vec<String>) {
+        let (deletion, holder) = (self.deletion, self.holder);
+        let is_complete = deletion.evidence == Evidence::Complete;
 
-    /// A note for each group with a deny rule or a ban, which an account was in and does not return to.
-    fn escaped_groups(
-        &self,
-        account: &Name,
-        links: &[Link],
-        tombstone: Option<&Tombstone>,
-    ) -> Vec<String> {
-        let mut restricted = self.restricted_groups();
-        let mut notes = Vec::new();
-        for link in links {
-            let Link::Member { group, .. } = link else {
-                continue;
-            };
-            let name = Name::Group(Arc::clone(group));
-            let holder = self.holder(&name);
-            let is_deleted = holder.deletion.is_some();
-            let last = holder.renamed.map_or_else(|| Arc::clone(group), Arc::from);
-            let is_restricted = restricted.remove(&(last, is_deleted))
-                || self
-                    .tombstone(&name)
-                    .is_some_and(|one| !one.access.barriers.is_empty());
-            if is_deleted && is_restricted {
-                notes.push(locked_without(&name.to_string()));
-            }
-        }
-        for (group, _) in restricted {
-            let grant = Grant(
-                self.group_end(&group),
-                self.end(account),
-                Affiliation::Member,
-            );
-            if tombstone.is_some_and(|own| self.held(&grant, own) == Some(true)) {
-                notes.push(format!("returns locked out, because it joined the restricted group {group} after the backup"));
-            }
-        }
-        notes
-    }
-
-    /// The groups that a deny rule or a ban names, and whether they are deleted.
-    fn restricted_groups(&self) -> BTreeSet<(Arc<str>, bool)> {
-        let rules = self.state.communication_rules.list().iter();
-        let denied = rules
-            .filter(|(_, rule)| rule.is_enabled && rule.action == Action::Deny)
-            .flat_map(|(_, rule)| rule.parties())
-            .filter_map(|party| match party {
-                Party::Group(name) => Some((Arc::clone(name), false)),
-                Party::MissingGroup(name) => Some((Arc::clone(name), true)),
-                _ => None,
-            });
-        let groups = self.state.groups.iter().map(|(name, _)| name);
-        let banned = groups.filter(|name| {
-            self.state
-                .rooms
-                .is_banned_anywhere(&Affiliate::Group(name.to_string()))
-        });
-        denied
-            .chain(banned.map(|name| (Arc::clone(name), false)))
-            .collect()
-    }
-
-    fn grant(&self, link: &Link) -> Option<Grant> {
-        let of_group = |name: &str| self.end(&Name::Group(name.into()));
-        let of_user = |jid: &BareJid| match jid.local_user(self.domain) {
-            Some(name) => self.end(&Name::User(name)),
-            None => End::fixed(Digest::user(jid)),
+        let has_same_password = match is_complete {
+            true => deletion.has(Digest::credential(account.user.verifier.strongest())),
+            false => !holder.has_new_password,
         };
-        match link {
-            Link::PrivacyItem { owner, item, .. } => match &item.peer {
-                Peer::Jid(jid) if !item.allows => Some(Grant(
-                    self.end(&Name::User(owner.clone())),
-                    of_user(&jid.bare),
-                    Affiliation::Outcast,
-                )),
-                _ => None,
-            },
-            Link::Member { group, jid, .. } => {
-                Some(Grant(of_group(group), of_user(jid), Affiliation::Member))
+        if !has_same_password && account.user.entry.is_none() {
+            let key = self.planner.state.properties.cluster_key();
+            let user = Arc::make_mut(&mut account.user);
+            user.verifier = user.verifier.decoy_like(&account.name, key.as_bytes());
+            notes.push("returns without a password, because that was changed after the backup; set a new one".into());
+        }
+
+        account.binding.take_if(|binding| match is_complete {
+            true => !deletion.has(Digest::identity(&binding.identity)),
+            false => holder.is_unbound,
+        });
+        account.is_excluded_from_sso |= deletion.has(Digest::setting(EXCLUDED_FROM_SSO));
+
+        // Unbound, it would go to whoever has its name at the provider.
+        let identities = &self.planner.state.identities;
+        let owner = account
+            .binding
+            .as_ref()
+            .and_then(|binding| identities.user(&binding.identity));
+        let reason = match owner {
+            Some(other) if *other != account.name => format!("its identity now belongs to {other}"),
+            None if account.binding.is_none() && deletion.has(Digest::setting(HAS_IDENTITY)) => {
+                "it was bound to an identity after the backup".into()
             }
-            Link::Affiliation {
-                room,
-                affiliate,
-                affiliation,
-                ..
-            } => {
-                let holder = match affiliate {
-                    Affiliate::User(jid) => of_user(jid),
-                    Affiliate::Group(name) => of_group(name),
-                };
-                Some(Grant(End::fixed(Digest::room(room)), holder, *affiliation))
+            _ => return,
+        };
+        account.is_excluded_from_sso = true;
+        notes.push(format!("is excluded from single sign-on, because {reason}"));
+    }
+
+    /// A PEP node can be read while its account is locked out, so that does not protect it.
+    fn restrict_nodes(&self, nodes: &mut Vec<HostedNode>, links: &[Link], notes: &mut Vec<String>) {
+        if self.deletion.evidence != Evidence::Complete {
+            return;
+        }
+        let host = self.holder.name.digest(self.planner.domain);
+
+        for node in nodes.extract_if(.., |node| !self.deletion.has(host.node(&node.name))) {
+            notes.push(format!(
+                "does not return: the node {}, which was deleted after the backup",
+                node.name
+            ));
+        }
+
+        for node in nodes {
+            let is_ban = |link: &&Link| {
+                matches!(link, Link::NodeAffiliation { node: id, affiliation: pubsub::Affiliation::Outcast, .. }
+                    if id.address.node == node.name && id.created == node.created)
+            };
+            let access = host
+                .node(&node.name)
+                .node_access(&node.config, links.iter().filter(is_ban).count());
+
+            if !self.deletion.has(access) {
+                node.config.access = AccessModel::Whitelist;
+                node.config.publish = pubsub::PublishModel::Publishers;
+                notes.push(format!("the node {} returns with a whitelist, because its access was changed after the backup", node.name));
+            }
+        }
+    }
+
+    /// Also removes the links that must not return with an account.
+    fn reasons_to_lock(&self, links: &mut Vec<Link>, has_new_barrier: bool) -> Vec<String> {
+        let mut reasons = Vec::new();
+        if self.deletion.evidence != Evidence::Complete {
+            reasons.push(UNKNOWN.to_owned());
+        }
+        if has_new_barrier {
+            reasons.push(
+                "it was blocked or banned, or has blocked somebody, after the backup".to_owned(),
+            );
+        }
+
+        let lost_rule = self.select_rules(links);
+        reasons.extend(
+            lost_rule
+                .map(|id| format!("communication rule {id} cannot apply to it as it last did")),
+        );
+
+        let denials = links.iter().filter_map(|link| match link {
+            Link::Rule { rule, .. } if rule.action == Action::Deny => Some(rule.parties()),
+            _ => None,
+        });
+        reasons.extend(denials.flatten().filter_map(|party| match party {
+            Party::Group(name) => self.lost_group(name),
+            Party::MissingGroup(name) => {
+                Some(lacks_group(&Name::Group(Arc::clone(name)).to_string()))
             }
             _ => None,
+        }));
+
+        reasons.extend(self.escaped_groups(links));
+        reasons.dedup();
+        reasons
+    }
+
+    fn lock(&self, account: &mut Account, reasons: &[String], notes: &mut Vec<String>) {
+        if self.deletion.evidence == Evidence::Complete {
+            account.locked = self.deletion.tombstone.locked;
+            notes.extend(account.locked.map(|_| "returns locked out".to_owned()));
+        }
+
+        for reason in reasons {
+            account.locked.get_or_insert_with(Timestamp::now);
+            notes.push(format!("{LOCKED} {reason}"));
         }
     }
 
-    /// What has this name in the backup.
-    fn end(&self, name: &Name) -> End {
-        let holder = self.holder(name);
-        let renamed = holder.renamed.as_deref();
-        let end = match name {
-            Name::Room(id) => End::fixed(Digest::room(id)),
-            Name::Group(name) => self.group_end(renamed.unwrap_or(name)),
-            Name::User(name) => {
-                let digest = |name: &str| {
-                    Digest::user(&BareJid::new(
-                        Localpart::parse(name).ok().as_ref(),
-                        self.domain,
-                    ))
-                };
-                let last = renamed.unwrap_or(name.as_str());
-                let former = self.history.users.former_names(last).iter();
-                End {
-                    former: former.map(|(name, until)| (digest(name), *until)).collect(),
-                    ..End::fixed(digest(last))
-                }
-            }
+    /// Keeps the rules that ended with an account. Returns one of which the backup lacks the last version.
+    fn select_rules(&self, links: &mut Vec<Link>) -> Option<u64> {
+        let edited = &self.planner.history.edited_rules;
+        let is_known = |id: &u64| {
+            let mut known = links.iter().filter_map(rule_of);
+            !edited.contains(id) && known.any(|(own, _)| own == *id)
         };
-        End { holder, ..end }
+        let lost = self
+            .deletion
+            .tombstone
+            .rules
+            .iter()
+            .copied()
+            .find(|id| !is_known(id));
+
+        links.retain(|link| {
+            rule_of(link).is_none_or(|(id, rule)| {
+                self.has_ended_with_account(id, rule)
+                    && (rule.action == Action::Deny || !edited.contains(&id))
+            })
+        });
+        lost
     }
 
-    /// The group that last had this name.
-    fn group_end(&self, last: &str) -> End {
-        let former = self.history.groups.former_names(last).iter();
-        End {
-            former: former
-                .map(|(name, until)| (Digest::group(name), *until))
-                .collect(),
-            ..End::fixed(Digest::group(last))
+    /// Why a ban or a deny rule of the backup's group of this name would apply to nobody. Its last members are only
+    /// known to the restrictions that existed when it was lost.
+    fn lost_group(&self, name: &str) -> Option<String> {
+        let name = Name::Group(name.into());
+        let live = match self.planner.current(&name) {
+            Some(Name::Group(current)) => self.planner.state.groups.get(&current),
+            _ => None,
+        };
+
+        match live {
+            None => Some(lacks_group(&name.to_string())),
+            Some(group) => group
+                .is_missing()
+                .then(|| format!("its restricting {name} has left the directory")),
         }
+    }
+
+    /// A reason for each group with a deny rule or a ban, which the account was in and does not return to.
+    fn escaped_groups(&self, links: &[Link]) -> Vec<String> {
+        let (state, holders) = (self.planner.state, &self.planner.history.holders);
+        let returning =
+            HashSet::<Arc<str>>::from_iter(links.iter().filter_map(|link| match link {
+                Link::Member { group, .. } => self.planner.group_to_join(group),
+                _ => None,
+            }));
+
+        let mut reasons = Vec::new();
+        for (name, _) in state
+            .groups
+            .iter()
+            .filter(|(name, _)| !returning.contains(*name))
+        {
+            let named = PresumedGroup::Named(Arc::clone(name));
+            let is_restricted =
+                state.communication_rules.restricts(&named) || state.rooms.restricts(&named);
+
+            if is_restricted && self.was_member(&holders.current(&Name::Group(Arc::clone(name)))) {
+                reasons.push(format!(
+                    "it had joined the restricted group {name}, and does not return to it"
+                ));
+            }
+        }
+
+        for group in holders
+            .groups()
+            .filter(|group| self.is_deleted_and_restricted(group))
+        {
+            reasons.extend(
+                self.was_member(group)
+                    .then(|| lacks_group(&group.name.to_string())),
+            );
+        }
+        reasons
+    }
+
+    fn is_deleted_and_restricted(&self, group: &Holder) -> bool {
+        let (Some(deletion), Name::Group(name)) = (group.deletion(), &group.name) else {
+            return false;
+        };
+        let deleted = PresumedGroup::Deleted(Arc::clone(name));
+        let state = self.planner.state;
+
+        // A group that had no members left has lost its bans.
+        state.communication_rules.restricts(&deleted)
+            || state.rooms.restricts(&deleted)
+            || !deletion.tombstone.access.barriers.is_empty()
+    }
+
+    fn restrict_group(
+        &self,
+        group: &mut DeletedGroup,
+        links: &mut Vec<Link>,
+        notes: &mut Vec<String>,
+    ) {
+        let deletion = self.deletion;
+
+        // The rules that ended with an account, and have returned without the group, are only in the backup.
+        let rules = self.planner.state.communication_rules.list().iter();
+        let backup = Vec::from_iter(links.iter().filter_map(rule_of).map(|(id, _)| id));
+        let own =
+            rules.filter(|(id, _)| deletion.tombstone.rules.contains(id) || backup.contains(id));
+        let own = own
+            .filter(|(_, rule)| rule.action == Action::Deny || deletion.evidence != Evidence::None);
+        group.rules = own.map(|(id, _)| *id).collect();
+        links.retain(|link| rule_of(link).is_none());
+
+        group.sharing.with_everybody &= deletion.has(Digest::sharing(true));
+        if group.shared && !deletion.has(Digest::sharing(false)) {
+            group.shared = false;
+            group.sharing = Sharing::default();
+            notes.push(
+                "returns unshared, because it may not have been shared at its deletion".into(),
+            );
+        }
+
+        match deletion.evidence {
+            Evidence::Complete => {}
+            Evidence::Partial => notes
+                .push("does not return: any ban from a room that it got after the backup".into()),
+            Evidence::None => notes.push(format!("returns without its grants, because {UNKNOWN}")),
+        }
+    }
+
+    fn restrict_room(
+        &self,
+        room: &mut DeletedRoom,
+        links: &mut Vec<Link>,
+        has_new_barrier: bool,
+        notes: &mut Vec<String>,
+    ) {
+        let settings = Arc::make_mut(&mut room.settings);
+        for (name, switch, strict) in RESTRICTIONS {
+            if self.deletion.has(Digest::setting(name))
+                && std::mem::replace(switch(settings), strict) != strict
+            {
+                notes.push(format!("returns {name}, as it was when it was destroyed"));
+            }
+        }
+
+        let banned_groups = links.iter().filter_map(|link| match link {
+            Link::Affiliation {
+                affiliate: Affiliate::Group(name),
+                affiliation: Affiliation::Outcast,
+                ..
+            } => Some(name),
+            _ => None,
+        });
+        let mut reasons = Vec::from_iter(banned_groups.filter_map(|name| self.lost_group(name)));
+        reasons.extend(
+            has_new_barrier.then(|| "it got a ban or a password after the backup".to_owned()),
+        );
+        reasons.extend((self.deletion.evidence == Evidence::None).then(|| UNKNOWN.to_owned()));
+        if reasons.is_empty() {
+            return;
+        }
+
+        // Only its owners and administrators can let anybody in.
+        settings.members_only = true;
+        settings.registration_enabled = false;
+        settings.can_occupants_invite = false;
+        links.retain(|link| {
+            !matches!(
+                link,
+                Link::Affiliation {
+                    affiliation: Affiliation::Member,
+                    ..
+                }
+            )
+        });
+        notes.extend(reasons.iter().map(|reason| format!("{CLOSED} {reason}")));
     }
 }
 
-fn tighten(settings: &mut Settings, tombstone: &Tombstone, notes: &mut Vec<String>) {
-    for (name, switch, strict) in RESTRICTIONS {
-        if tombstone.has(&Digest::setting(name))
-            && std::mem::replace(switch(settings), strict) != strict
-        {
-            notes.push(format!("returns {name}, as it was when it was destroyed"));
-        }
+fn rule_of(link: &Link) -> Option<(u64, &Rule)> {
+    match link {
+        Link::Rule { id, rule, .. } => Some((*id, rule)),
+        _ => None,
     }
 }

@@ -2,23 +2,11 @@
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
-use hearth_base::userref::{Reference, reference};
 use hearth_state::State;
 use hearth_state::issuer::Issuer;
 
 use crate::properties::catalog::{MUC_CREATORS, MUC_SYSADMINS, PUBSUB_CREATORS, PUBSUB_SYSADMINS};
 use crate::properties::list_contains_user;
-
-/// Whether the members of a group administer the server or one of its services.
-pub(super) fn is_privileged_group(state: &State, group: &str) -> bool {
-    let mut entries = MUC_SYSADMINS
-        .get(state)
-        .iter()
-        .chain(PUBSUB_SYSADMINS.get(state).iter());
-    state.properties.is_admin_group(group)
-        || entries
-            .any(|entry| matches!(reference(entry), Ok(Reference::Group(name)) if name == group))
-}
 
 /// The roles that properties give to this name, whether or not it has an account.
 pub(super) fn roles(state: &State, domain: &Domain, name: &Localpart) -> Vec<&'static str> {

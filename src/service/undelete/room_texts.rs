@@ -10,9 +10,7 @@ use hearth_state::rooms::GroupchatMessage;
 use hearth_state::undeletions::DeletedRoom;
 use hearth_xml::ns;
 
-use super::names::Name;
 use super::planner::Planner;
-use super::restrictions::close;
 use crate::ServiceError;
 use crate::archive::{
     ArchiveError, ArchiveManager, Content, IndexedMessage, Owner, PAGE_MAX, Query,
@@ -27,7 +25,7 @@ pub(super) enum RebuildError {
     Service(#[from] ServiceError),
 }
 
-/// Closes a room if it is unknown who could read its newest messages. Returns the notes for the plan.
+/// Returns the notes for the plan.
 pub(super) async fn rebuild(
     archive: &ArchiveManager,
     planner: &Planner<'_>,
@@ -41,16 +39,6 @@ pub(super) async fn rebuild(
     };
     let page = archive.page(owner.clone(), newest.clone()).await??;
     let mut notes = Vec::new();
-    let has_newer = page.messages.last().map(|(id, _)| *id) > room.history.last().map(|one| one.id);
-    if has_newer
-        && !room.settings.members_only
-        && planner.tombstone(&Name::Room(room.id.clone())).is_none()
-    {
-        close(Arc::make_mut(&mut room.settings));
-        notes.push(
-            "returns members-only, because it may have messages from after the backup".into(),
-        );
-    }
     // A page lacks the index keys, which identify the authors.
     let view = archive.open(Arc::new(planner.state.clone())).await?;
     let read = trace::spawn_blocking(move || {

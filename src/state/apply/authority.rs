@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::issuer::{Issuer, Provenance};
 use crate::permissions::Permissions;
 use crate::{
-    CollectionId, Command, Context, FormatRules, Lookup, ReadSet, Refusal, files, groups,
-    identities, keys, lockouts, messages, properties, rooms, sessions, users, webhooks,
+    Command, Context, FormatRules, Lookup, ReadSet, Refusal, files, groups, identities, keys,
+    lockouts, messages, properties, rooms, sessions, users, webhooks,
 };
 
 /// Properties that control API access or protect passwords, including all keys below them. Only
@@ -45,13 +45,6 @@ const GUARDED_SECURITY: [&str; 12] = [
     "xmpp.server.permission",
     "xmpp.push.includeSender",
     "xmpp.push.includeBody",
-];
-
-/// `conversation.maxAge`, `xmpp.archive_days` and the record.
-const RETENTIONS: [Lookup; 3] = [
-    Lookup::HasRetention(CollectionId::Properties),
-    Lookup::HasRetention(CollectionId::Nodes),
-    Lookup::HasRetention(CollectionId::Messages),
 ];
 
 /// On whose behalf a command is proposed.
@@ -135,7 +128,7 @@ impl Authority {
         lookups.extend(groups(command).map(|name| Lookup::IsAdminGroup(name.clone())));
         lookups.extend(changed_keys(command, cx.rules()));
         if can_remove_files(command, cx.rules()) {
-            lookups.extend(RETENTIONS);
+            lookups.extend(Lookup::RETENTIONS);
         }
         lookups
     }
@@ -225,8 +218,7 @@ impl Authority {
             };
         }
 
-        let removes_retained_files =
-            can_remove_files(command, cx.rules()) && RETENTIONS.iter().any(|one| reads.is(one));
+        let removes_retained_files = can_remove_files(command, cx.rules()) && reads.has_retention();
         match controls_access || removes_retained_files || needs_administrator(command) {
             true => Err(Refusal::AdministratorsOnly),
             false => Ok(()),
@@ -303,6 +295,7 @@ fn scopes(command: &Command, rules: FormatRules) -> Vec<Scope> {
         Command::Rosters(_) | Command::Blocks(_) => Area::Rosters,
         Command::Services(_) | Command::Rooms(_) | Command::SharedBookmarks(_) => Area::Rooms,
         Command::Messages(messages::Command::Push(_)) => Area::Sessions,
+        Command::Messages(messages::Command::ReleaseRetention(_)) => Area::Cluster,
         Command::Sessions(Broadcast(_) | Announce(_)) | Command::Messages(_) => Area::Messages,
         Command::Sessions(_) | Command::Devices(_) => Area::Sessions,
         Command::Properties(_) => Area::Properties,
@@ -370,6 +363,7 @@ fn needs_administrator(command: &Command) -> bool {
         Command::Certificates(_)
             | Command::CommunicationRules(_)
             | Command::Nodes(crate::nodes::Command::SetRetention(_))
+            | Command::Messages(messages::Command::ReleaseRetention(_))
     )
 }
 
@@ -378,6 +372,7 @@ fn is_guarded(command: &Command, rules: FormatRules) -> bool {
     let command = match command {
         Command::Properties(command) => command,
         Command::Undeletions(_)
+        | Command::Keys(keys::Command::TakeOver(_))
         | Command::Webhooks(
             webhooks::Command::TakeOver(_) | webhooks::Command::TakeOverWithin(_),
         ) => {
@@ -396,7 +391,10 @@ fn can_remove_files(command: &Command, rules: FormatRules) -> bool {
     rules.guards_attachments()
         && match command {
             Command::Properties(command) => can_change(command, properties::UPLOAD_DAYS),
-            command => matches!(command, Command::Files(files::Command::Remove(_))),
+            command => matches!(
+                command,
+                Command::Files(files::Command::Remove(_) | files::Command::Delete(_))
+            ),
         }
 }
 

@@ -12,26 +12,27 @@ use uuid::Uuid;
 
 use crate::CollectionId::{
     self, Audit, Blocks, Changes, Cleanups, CommunicationRules, Components, Devices, Federation,
-    Files, Groups, Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Private,
+    Files, Groups, Identities, Jobs, Keys, Lockouts, LoginTokens, Logins, Messages, Nodes, Private,
     Properties, PubSub, Rooms, Rosters, Services, Sessions, SharedBookmarks, Undeletions, Users,
     Vcards, Webhooks,
 };
 use crate::audit::NewEntry;
 use crate::blocks::Filtering;
 use crate::changes::{AffectedRosters, ChangeSet};
-use crate::communication_rules::PresumedGroup;
 use crate::devices::DeviceLogin;
 use crate::federation::Outbound;
+use crate::groups::{self, PresumedGroup};
 use crate::issuer::KeyId;
 use crate::jobs::Progress;
 use crate::logins::TokenHash;
 use crate::messages::{Message, MessageLocation};
+use crate::nodes::ArchiveLimits;
 use crate::permissions::Permissions;
 use crate::pubsub::{Host, Revision, Split};
 use crate::reach::Reach;
 use crate::rooms::{Address, GroupchatMessage};
 use crate::sessions::{Departure, EndReason, Session};
-use crate::undeletions::{Access, Digest, Undeletion};
+use crate::undeletions::{Access, Change, Digest, Undeletion};
 use crate::webhooks::Webhook;
 use crate::{Authority, FormatRules, IndexKey};
 
@@ -44,6 +45,8 @@ pub enum Effect {
     Undeleted(Arc<Undeletion>),
     /// An account, a group or a room is deleted, and this governed its access. From format 5 on.
     AccessEnded(Digest, Box<Access>),
+    /// A later undeletion has to know of this. From format 6 on.
+    Journaled(Change),
     /// Data of a deleted account is left for a later entry.
     CleanupPending(Localpart),
     /// The next slice of a deleted account's data is removed.
@@ -91,9 +94,11 @@ pub enum Effect {
         node: Uuid,
         incarnation: u64,
     },
-    GroupDeleted(String),
-    /// The deleted group was bound to a directory entry. A later group of its name is a different one.
-    DirectoryGroupDeleted(Arc<str>),
+    GroupDeleted {
+        name: Arc<str>,
+        /// `None` for a local group.
+        entry: Option<groups::Entry>,
+    },
     GroupRenamed {
         from: Arc<str>,
         to: Arc<str>,
@@ -312,8 +317,10 @@ pub enum Effect {
     JobProgressed(Box<Progress>),
     /// An API key or a delegated administrator with this reach is about to lose all permissions.
     PermissionsEnding(Authority, Arc<Reach>),
-    /// These users may be in a directory group that does not list them.
+    /// These users may be in a group that does not list them.
     MembershipsUnknown(PresumedGroup, Vec<BareJid>),
+    /// A directory sync has stored whether these users are members.
+    MembershipsKnown(PresumedGroup, Vec<BareJid>),
     KeyDeleted(String),
     /// A key is about to be deleted with what it has issued: its webhooks and its jobs end.
     KeyRevoked(String),
@@ -337,6 +344,12 @@ pub enum Effect {
         user: Localpart,
         recorded_end: u64,
     },
+    /// The old and the new value of `conversation.maxAge`.
+    MaxAgeChanged([Option<u32>; 2]),
+    /// The old and the new limits that the members have agreed on.
+    ArchiveLimitsChanged([ArchiveLimits; 2]),
+    /// The old and the new limits that follow from both of those.
+    RetentionChanged([ArchiveLimits; 2]),
 }
 
 impl Effect {
@@ -389,7 +402,7 @@ impl Effect {
                 Audit,
             ],
             Self::CleanupPending(_) | Self::RevocationPending(_) => &[Cleanups],
-            Self::AccessEnded(..) => &[Undeletions],
+            Self::AccessEnded(..) => &[Undeletions, Audit],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
             Self::UserLocked(_) => &[
                 Sessions,
@@ -400,7 +413,8 @@ impl Effect {
                 Identities,
                 Messages,
             ],
-            Self::UserUnlocked(_) | Self::PermissionsGranted { .. } => &[Keys],
+            Self::UserUnlocked(_) => &[Keys, Audit],
+            Self::PermissionsGranted { .. } => &[Keys],
             Self::UserLoggedOut(_) => &[Sessions, Logins, Identities],
             Self::DirectoryLockChanged { .. } => &[Lockouts],
             Self::PasswordChanged(_) => &[Logins, Devices, LoginTokens, Identities, Messages],
@@ -411,11 +425,24 @@ impl Effect {
             Self::IdentityUnbound(_) => &[Logins, LoginTokens],
             Self::NodeGone { .. } | Self::LoginTokensRevoked { .. } => &[Sessions],
             Self::DevicesRevoked { .. } => &[Messages, Sessions],
-            Self::GroupChanged { .. } => &[Sessions, Properties, SharedBookmarks],
+            Self::GroupChanged { .. } => &[
+                Sessions,
+                Properties,
+                SharedBookmarks,
+                Rooms,
+                CommunicationRules,
+            ],
             Self::DeviceLoggedIn { .. } => &[Devices],
             Self::SessionsEnded { .. } => &[Rooms, Messages, Federation],
             Self::SessionMoved(_) => &[Rooms, Messages],
-            Self::GroupDeleted(_) => &[Rooms, CommunicationRules, SharedBookmarks, Undeletions],
+            Self::GroupDeleted { .. } => &[
+                Rooms,
+                CommunicationRules,
+                SharedBookmarks,
+                Undeletions,
+                Properties,
+                Audit,
+            ],
             Self::SessionsRegrouped { .. }
             | Self::RoomsInherited { .. }
             | Self::RoomMessageSent { .. }
@@ -424,19 +451,21 @@ impl Effect {
             | Self::RoomMessageModerated { .. }
             | Self::RoomMessageRestored { .. }
             | Self::RoomAvatarChanged(_) => &[Rooms],
-            Self::RoomsOrphaned(_)
-            | Self::DirectoryGroupDeleted(_)
-            | Self::FirstAdminChecked(_) => &[Properties],
+            Self::RoomsOrphaned(_) | Self::ArchiveLimitsChanged(_) | Self::FirstAdminChecked(_) => {
+                &[Properties]
+            }
             Self::GroupRenamed { .. } => &[
                 Rooms,
                 Properties,
                 CommunicationRules,
                 SharedBookmarks,
                 Undeletions,
+                Audit,
             ],
-            Self::FormatRaised { .. } => {
-                &[Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit]
-            }
+            Self::MaxAgeChanged(_) => &[Nodes],
+            Self::FormatRaised { .. } => &[
+                Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit, Keys,
+            ],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } => &[PubSub],
             Self::RoomEnded(_) => &[PubSub, SharedBookmarks],
@@ -460,16 +489,19 @@ impl Effect {
             | Self::MessagesCharged { .. }
             | Self::ChatArchivingSet(_)
             | Self::RecordingSet(_)
+            | Self::RetentionChanged(_)
             | Self::MessagesReceived { .. } => &[Messages],
             Self::ForOtherDomain(_)
             | Self::SubscriptionCancelled(_)
             | Self::ComponentMessagesAccepted { .. } => &[Components],
             Self::ForRemoteServer(_) => &[Federation],
             Self::FilesOrphaned { .. } => &[Files],
-            Self::Audited(_) => &[Audit],
+            Self::Audited(_) | Self::Journaled(_) => &[Audit],
             Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
             Self::PublicGroupsSeen(_) => &[Rosters],
-            Self::MembershipsUnknown(..) => &[CommunicationRules],
+            Self::MembershipsUnknown(..) | Self::MembershipsKnown(..) => {
+                &[CommunicationRules, Rooms]
+            }
             Self::Touched(_) => &[Changes],
             Self::JobProgressed(_) => &[Jobs],
             Self::KeyDeleted(_) | Self::KeyRevoked(_) => &[Jobs, Webhooks],

@@ -63,6 +63,8 @@ pub enum Lookup {
     SharedSecret,
     /// The API key of this name.
     Key(String),
+    /// The API key of this name, and the account of its holder.
+    KeyWithHolder(String),
     /// The API key of this name, and all keys that it has issued.
     KeyWithIssued(String),
     /// Whether this token of a user's device is still valid.
@@ -96,6 +98,13 @@ pub enum Lookup {
 }
 
 impl Lookup {
+    /// `conversation.maxAge`, `xmpp.archive_days` and the record.
+    pub(crate) const RETENTIONS: [Self; 3] = [
+        Self::HasRetention(CollectionId::Properties),
+        Self::HasRetention(CollectionId::Nodes),
+        Self::HasRetention(CollectionId::Messages),
+    ];
+
     pub fn privacy(owner: &BareJid, peer: &BareJid) -> Self {
         let (owner, peer) = (owner.clone(), peer.clone());
         Self::Privacy { owner, peer }
@@ -118,6 +127,10 @@ impl Lookup {
             }
             (Self::Occupant(_, nick), LookupResult::Room(Some(room))) => {
                 messages::occupant_lookups(room, nick)
+            }
+            (Self::KeyWithHolder(_), LookupResult::Keys(keys)) => {
+                let holders = keys.iter().filter_map(|key| key.by.clone());
+                holders.map(Self::User).collect()
             }
             (Self::CommunicationRules, LookupResult::CommunicationRules(Some(_))) => {
                 vec![Self::AllGroups]
@@ -154,7 +167,7 @@ impl Lookup {
             Self::Component(_) => CollectionId::Components,
             Self::CommunicationRules => CollectionId::CommunicationRules,
             Self::Capacity { .. } => CollectionId::Federation,
-            Self::Key(_) | Self::KeyWithIssued(_) => CollectionId::Keys,
+            Self::Key(_) | Self::KeyWithHolder(_) | Self::KeyWithIssued(_) => CollectionId::Keys,
             Self::IsTokenValid(..) => CollectionId::Devices,
             Self::LoginToken(..) => CollectionId::LoginTokens,
             Self::Content(item) => item.collection(),
@@ -234,6 +247,11 @@ impl ReadSet {
 
     pub(crate) fn is(&self, lookup: &Lookup) -> bool {
         matches!(self.get(lookup), LookupResult::Is(true))
+    }
+
+    /// Whether a retention guards the uploaded files. Needs [`Lookup::RETENTIONS`].
+    pub(crate) fn has_retention(&self) -> bool {
+        Lookup::RETENTIONS.iter().any(|one| self.is(one))
     }
 
     pub fn user(&self, name: &Localpart) -> Option<&Arc<User>> {

@@ -21,6 +21,7 @@ use self::personal::{AccountKeys, KeyRecord};
 pub use self::personal::{Field, KeyBytes, PersonalDetails, Sealed, Span};
 pub use self::receipt::Receipt;
 use super::encoding::{self, DecodeError};
+use super::undeletions::{Journal, journal};
 use super::util::text::truncate;
 use super::{
     Collection, Context, Effect, FormatRules, Output, ReadSet, Records, Refusal, Table, TablePut,
@@ -179,6 +180,9 @@ pub struct Audit {
     keys: AccountKeys,
     #[serde(with = "Since::<6>")]
     receipt: Receipt,
+    /// It has snapshot records of its own.
+    #[serde(skip)]
+    journal: Journal,
 }
 
 /// A snapshot record from format 4 on. Older formats have only the first, without this enum.
@@ -188,6 +192,8 @@ enum Record<Chain> {
     Key(KeyRecord),
     #[serde(serialize_with = "Since::<6>::variant")]
     Receipt(Vec<u64>),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Journal(journal::Record),
 }
 
 impl Audit {
@@ -226,6 +232,7 @@ impl Audit {
         if (self.expired.id + 1..self.last).contains(&upto.id) {
             self.expired = upto;
             self.keys.expire(upto.id);
+            self.journal.drop_before(upto.id);
         }
     }
 
@@ -237,6 +244,10 @@ impl Audit {
     /// What the imports have stored.
     pub fn receipt(&self) -> &Receipt {
         &self.receipt
+    }
+
+    pub fn journal(&self) -> &Journal {
+        &self.journal
     }
 
     fn begin(&mut self, import: ImportId) {
@@ -278,25 +289,34 @@ impl Audit {
 impl Collection for Audit {
     type Command = Command;
 
-    fn execute(&mut self, _: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
+    fn execute(&mut self, cx: &Context, command: Command, _: &ReadSet) -> Result<Output, Refusal> {
         match command {
             Command::WriteEntry => {}
             Command::Expire(upto) => self.expire(upto),
             Command::BeginImport(import) => self.begin(import),
             Command::EndImport(import) => self.end(&import),
-            Command::EraseDetails(account) => self.keys.erase(&account),
+            Command::EraseDetails(account) => {
+                self.keys.erase(&account);
+                self.journal.begin_erasure(cx, &account);
+            }
             Command::ExtendReceipt(digests) => self.receipt.add(digests),
         }
         Ok(Output::default())
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        self.journal.follow(cx, self.last, &effect);
+
         let mut output = Output::default();
         match effect {
             Effect::Audited(entry) => output.table.push(self.append(cx, *entry)),
             Effect::UserRenamed { from, to } => self.keys.rename(&from, to),
             Effect::Undeleted(new) => {
                 if let Some(account) = new.account() {
+                    // The account of a directory entry that has returned can have a key already.
+                    if cx.rules().journals_deletions() {
+                        self.keys.retire(&account.name, self.last);
+                    }
                     self.keys.reinstate(&account.name, account.deletion);
                 }
             }
@@ -317,7 +337,8 @@ impl Collection for Audit {
         }
         let records = std::iter::once(Record::Chain(self))
             .chain(self.keys.records().map(Record::Key))
-            .chain(self.receipt.records().map(Record::Receipt));
+            .chain(self.receipt.records().map(Record::Receipt))
+            .chain(self.journal.records().map(Record::Journal));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -331,6 +352,7 @@ impl Collection for Audit {
             Record::Chain(chain) => *self = chain,
             Record::Key(key) => self.keys.restore(key),
             Record::Receipt(digests) => self.receipt.restore(digests),
+            Record::Journal(record) => self.journal.restore(record),
         }
         Ok(())
     }

@@ -269,10 +269,11 @@ impl Collection for Blocks {
         match effect {
             Effect::Undeleted(new) => self.undelete(&new),
             Effect::UserDeleted(name) => {
-                self.store(&name, Lists::default());
+                let own = self.store(&name, Lists::default());
                 let ending = self.blocks_ending(cx, &jid(&name));
                 let mut output = self.replace_user(&jid(&name), None);
                 output.effects.extend(ending);
+                output.effects.extend(own.ending(cx, &jid(&name)));
                 output
             }
             Effect::UserRenamed { from, to } => {

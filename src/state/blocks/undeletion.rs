@@ -7,8 +7,23 @@ use hearth_base::jid::BareJid;
 
 use super::{Blocks, Item, List, Lists, Peer};
 use crate::affiliations::Affiliation;
-use crate::undeletions::{Access, Digest, Link, Undeletion};
+use crate::undeletions::{Access, Digest, Link, Tombstone, Undeletion};
 use crate::{Context, Effect, Output};
+
+impl Lists {
+    /// Reports whom their owner, who is being deleted, has blocked.
+    pub(super) fn ending(&self, cx: &Context, owner: &BareJid) -> Option<Effect> {
+        let account = Digest::user(owner);
+        let items = self.iter().flat_map(|(_, list)| list.items());
+        let denials = items.filter(|item| !item.allows);
+
+        let mut tombstone = Tombstone::default();
+        tombstone.access.barriers = denials
+            .map(|item| account.denial(&item.peer, Digest::user))
+            .collect();
+        tombstone.into_effect(cx, account)
+    }
+}
 
 impl Blocks {
     /// Reports who has blocked an account that is being deleted.

@@ -40,9 +40,12 @@ pub(super) fn users(command: &users::Command, size: usize, domain: &Domain, stat
         }
         Import(_) | SyncFromDirectory(_) | MarkMissing(_) => Cost::bulk(size),
         // What a deleted account leaves behind is removed in slices: see `state::cleanups`.
-        Delete(_) | Update { .. } | UpgradeHash(_) | SetDelegation(_) | CacheCredentials(_) => {
-            Cost::default()
-        }
+        Delete(_)
+        | Update { .. }
+        | UpgradeHash(_)
+        | SetDelegation(_)
+        | CacheCredentials(_)
+        | ForgetCredentials(_) => Cost::default(),
     }
 }
 

@@ -47,6 +47,7 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         | Command::Withdraw(_)
         | Command::Unlist(_)
         | Command::UnlistBefore(_)
+        | Command::ReleaseRetention(_)
         | Command::Discard(_) => Cost::default(),
     }
 }

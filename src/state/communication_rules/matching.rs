@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
 
-use super::{Action, CommunicationRules, Party, PresumedMembers, Rule};
-use crate::groups::Groups;
+use super::{Action, CommunicationRules, Party, Rule};
+use crate::groups::{Groups, PresumedMembers};
 use crate::{Context, Lookup, LookupResult, ReadSet, Refusal};
 
 /// Whom a sender wants to contact.

@@ -17,9 +17,9 @@ use hearth_base::jid::{BareJid, Domain};
 use serde::{Deserialize, Serialize};
 
 pub use self::matching::{SenderRules, Target};
-pub(crate) use self::presumed::memberships_unknown;
-pub use self::presumed::{PresumedGroup, PresumedMembers};
 use crate::encoding::{self, DecodeError};
+use crate::groups::{PresumedGroup, PresumedMembers};
+use crate::undeletions::{self, Tombstone};
 use crate::{
     Collection, Context, Effect, Exceeded, Item, Lookup, LookupResult, Output, ReadSet, Records,
     Refusal, Reply,
@@ -41,7 +41,8 @@ pub enum Party {
     /// One address: an account, a room, or one at another domain.
     User(BareJid),
     Group(Arc<str>),
-    /// A group that no longer exists. It has no members, and keeps the rule for an administrator to correct.
+    /// A group that no longer exists. It keeps the rule for an administrator to correct, and only a deny rule still applies
+    /// to its last members.
     MissingGroup(Arc<str>),
     /// A domain and its subdomains.
     Domain(Domain),
@@ -86,7 +87,7 @@ pub enum Command {
     /// Replaces the whole list. The rules get new ids, unless the list is the same.
     #[serde(serialize_with = "Since::<4>::variant")]
     Replace(Vec<Arc<Rule>>),
-    /// Makes the deny rules of a group apply to these users too.
+    /// Makes the deny rules and the bans of a group apply to these users too.
     #[serde(serialize_with = "Since::<5>::variant")]
     AddPresumed((PresumedGroup, Vec<BareJid>)),
     /// A directory sync has stored whether these users are members.
@@ -170,13 +171,33 @@ impl CommunicationRules {
         Ok(())
     }
 
+    /// The ids of the rules that name this party.
+    fn naming(&self, party: &Party) -> impl Iterator<Item = u64> {
+        let rules = self.list.iter();
+        rules.filter_map(move |(id, rule)| rule.parties().contains(&party).then_some(*id))
+    }
+
+    /// Like [`Self::replace_party`], and reports the rules for the tombstone of the party.
+    fn end_party(
+        &mut self,
+        cx: &Context,
+        old: &Party,
+        new: Option<&Party>,
+        item: undeletions::Digest,
+    ) -> Output {
+        let tombstone = Tombstone {
+            rules: self.naming(old).collect(),
+            ..Tombstone::default()
+        };
+
+        let mut output = self.replace_party(old, new);
+        output.effects.extend(tombstone.into_effect(cx, item));
+        output
+    }
+
     /// Replaces a party in all rules, or deletes the rules that name it.
     fn replace_party(&mut self, old: &Party, new: Option<&Party>) -> Output {
-        let named = self
-            .list
-            .iter()
-            .filter(|(_, rule)| rule.parties().contains(&old));
-        let ids: Vec<String> = named.map(|(id, _)| id.to_string()).collect();
+        let ids: Vec<String> = self.naming(old).map(|id| id.to_string()).collect();
         if ids.is_empty() {
             return Output::default();
         }
@@ -199,7 +220,6 @@ impl CommunicationRules {
             ))
         });
         self.list = Arc::new(rules.collect());
-        self.prune_presumed();
         let verb = new.map_or("deleted", |_| "changed");
         Output {
             note: Some(format!(
@@ -254,7 +274,12 @@ impl Collection for CommunicationRules {
                 output.reply = Some(Reply::Number(self.last_id));
                 output.note = Some(format!("id = {}", self.last_id));
             }
-            Command::Update((id, changes)) => self.update(id, *changes)?,
+            Command::Update((id, changes)) => {
+                self.update(id, *changes)?;
+                output
+                    .effects
+                    .extend(undeletions::Change::RuleEdited(id).into_effect(cx));
+            }
             Command::Delete(id) => drop(self.remove(id)?),
             Command::Replace(rules) if rules.len() > MAX_RULES => return Err(too_many()),
             Command::Replace(rules) if self.list.iter().map(|(_, rule)| rule).eq(&rules) => {}
@@ -262,32 +287,49 @@ impl Collection for CommunicationRules {
                 self.list = Arc::default();
                 rules.into_iter().for_each(|rule| self.add(rule, None));
             }
-            Command::AddPresumed((group, users)) => self.presume(group, users),
-            Command::RemovePresumed((group, users)) => self.presumed.remove(&group, &users),
+            Command::AddPresumed((group, users)) => output
+                .effects
+                .push(Effect::MembershipsUnknown(group, users)),
+            Command::RemovePresumed((group, users)) => {
+                output.effects.push(Effect::MembershipsKnown(group, users))
+            }
         }
         self.prune_presumed();
         Ok(output)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
-        let user = |name| Party::User(BareJid::new(Some(&name), &cx.domain));
-        let (old, new) = match effect {
-            Effect::Undeleted(new) => return self.undelete(&new),
-            Effect::MembershipsUnknown(group, users) => {
-                self.presume(group, users);
-                return Output::default();
-            }
-            Effect::UserDeleted(name) => (user(name), None),
-            Effect::UserRenamed { from, to } => (user(from), Some(user(to))),
-            Effect::GroupDeleted(name) => (
-                Party::Group(name.as_str().into()),
-                Some(Party::MissingGroup(name.into())),
-            ),
-            Effect::GroupRenamed { from, to, .. } => (Party::Group(from), Some(Party::Group(to))),
-            _ => return Output::default(),
+        let jid = |name| BareJid::new(Some(name), &cx.domain);
+        let presumption = match &effect {
+            Effect::UserDeleted(name) => self.presumed.ending(cx, &jid(name)),
+            _ => None,
         };
-        self.presumed.follow(&old, new.as_ref());
-        self.replace_party(&old, new.as_ref())
+        self.presumed.follow(cx, &effect);
+
+        let mut output = match &effect {
+            Effect::Undeleted(new) => self.undelete(new),
+            Effect::UserDeleted(name) => {
+                let item = undeletions::Digest::user(&jid(name));
+                self.end_party(cx, &Party::User(jid(name)), None, item)
+            }
+            Effect::GroupDeleted { name, .. } => {
+                let missing = Party::MissingGroup(Arc::clone(name));
+                let item = undeletions::Digest::group(name);
+                self.end_party(cx, &Party::Group(Arc::clone(name)), Some(&missing), item)
+            }
+            Effect::UserRenamed { from, to } => {
+                self.replace_party(&Party::User(jid(from)), Some(&Party::User(jid(to))))
+            }
+            Effect::GroupRenamed { from, to, .. } => {
+                let [from, to] = [from, to].map(|name| Party::Group(Arc::clone(name)));
+                self.replace_party(&from, Some(&to))
+            }
+            _ => Output::default(),
+        };
+
+        self.prune_presumed();
+        output.effects.extend(presumption);
+        output
     }
 
     fn records(&self) -> Records<'_> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{Action, CommunicationRules, Party, PresumedGroup};
+use super::{Action, CommunicationRules, Party};
 use crate::Output;
 use crate::undeletions::{DeletedGroup, Link, Object, Undeletion};
 
@@ -33,10 +33,6 @@ impl CommunicationRules {
                 }
             }
         }
-        let deleted = PresumedGroup::Deleted(Arc::clone(&group.name));
-        let users = self.presumed.of(&deleted).cloned().collect();
-        self.presume(PresumedGroup::Named(Arc::clone(&group.name)), users);
-        self.prune_presumed();
     }
 
     /// A rule returns between its former neighbours. Among newer rules there, a denial comes first.

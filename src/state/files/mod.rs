@@ -21,7 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use super::encoding::{self, DecodeError};
 use super::util::multimap::MultiMap;
 use super::{Collection, Context, Effect, Lookup, Output, ReadSet, Records, Refusal, Reply};
-use crate::undeletions::{FILE_NUMBER_LABEL, Object};
+use crate::undeletions::{Change, Digest, FILE_NUMBER_LABEL, Object};
 
 /// The random part of a file's URL. Anyone who knows it can read the file, so it is never logged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -149,6 +149,9 @@ pub enum Command {
     /// Removes files by their numbers. Replies with how many existed.
     #[serde(serialize_with = "Since::<2>::variant")]
     Remove(Vec<u64>),
+    /// Like `Remove`, for a file that somebody has chosen. No undeletion brings it back.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Delete(u64),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -297,7 +300,7 @@ impl Collection for Files {
                 user.flat_map(|name| [Lookup::User(name.clone()), Lookup::IsLocked(name.clone())])
                     .collect()
             }
-            Command::Remove(_) => Vec::new(),
+            Command::Remove(_) | Command::Delete(_) => Vec::new(),
         }
     }
 
@@ -315,6 +318,16 @@ impl Collection for Files {
                 Some(name) if reads.is_locked(name) => Err(Refusal::UserLocked(name.to_string())),
                 _ => self.add(cx, upload).map(|()| Output::default()),
             },
+            Command::Delete(number) => {
+                let removed = self
+                    .remove(number)
+                    .map(|file| Change::FileRemoved(Digest::file(&file.id)));
+                Ok(Output {
+                    reply: Some(Reply::Count(removed.is_some().into())),
+                    effects: Vec::from_iter(removed.and_then(|change| change.into_effect(cx))),
+                    ..Output::default()
+                })
+            }
             Command::Remove(numbers) => {
                 let removed = numbers.into_iter().filter_map(|number| self.remove(number));
                 Ok(Output {
@@ -400,6 +413,7 @@ pub mod arbitrary {
         prop_oneof![
             3 => file().prop_map(move |file| Command::Add(Upload { file, limits })),
             1 => prop::collection::vec(0..30_u64, 0..3).prop_map(Command::Remove),
+            1 => (0..30_u64).prop_map(Command::Delete),
         ]
         .boxed()
     }

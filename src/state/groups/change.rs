@@ -9,7 +9,10 @@ use imbl::OrdMap;
 use super::digest::DigestCache;
 use super::index::MembershipDiff;
 use super::undeletion::memberships_ending;
-use super::{Definition, Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
+use super::{
+    Definition, Group, Groups, MAX_GROUP_SIZE, PresumedGroup, Role, SharedGroupChange,
+    memberships_unknown,
+};
 use crate::diff::difference;
 use crate::undeletions::Digest;
 use crate::{Context, Effect, Event, FormatRules, Output, Refusal};
@@ -42,18 +45,29 @@ impl Groups {
 
     pub(super) fn delete(&mut self, cx: &Context, name: &str) -> Result<Output, Refusal> {
         let (name, old) = self.require(name)?;
+        let sharing = self.sharing_ending(cx, &name, &old);
+
         let mut output = self.put(&name, Group::default());
         self.by_name.remove(&name);
         self.replace_audience(&name, None);
-        output.effects.push(Effect::GroupDeleted(name.to_string()));
+
+        if cx.rules().keeps_restrictions_of_lost_groups() {
+            let group = PresumedGroup::Named(Arc::clone(&name));
+            let members = old.members().cloned().collect();
+            output
+                .effects
+                .extend(memberships_unknown(cx, group, members));
+        }
+        output.effects.push(Effect::GroupDeleted {
+            name: Arc::clone(&name),
+            entry: old.entry.clone(),
+        });
+
         let members = old.members.keys().map(|jid| (&name, jid));
+        let memberships = memberships_ending(cx, Digest::group(&name), members);
         output
             .effects
-            .extend(memberships_ending(cx, Digest::group(&name), members));
-        // Groups have no id before format 3.
-        if old.entry.as_ref().is_some_and(|entry| entry.id.is_some()) {
-            output.effects.push(Effect::DirectoryGroupDeleted(name));
-        }
+            .extend(memberships.into_iter().chain(sharing));
         Ok(output)
     }
 

@@ -8,8 +8,9 @@ use hearth_base::formats::Since;
 use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
-use super::{Group, Groups, MAX_GROUP_SIZE, Role, SharedGroupChange};
-use crate::communication_rules::{PresumedGroup, memberships_unknown};
+use super::{
+    Group, Groups, MAX_GROUP_SIZE, PresumedGroup, Role, SharedGroupChange, memberships_unknown,
+};
 use crate::users::EntryId;
 use crate::{Context, Effect, Event, Output, Refusal, Reply};
 
@@ -34,6 +35,19 @@ impl Entry {
             (None, Some(_)) => self.missing_since.is_some() && !self.dn.eq_ignore_ascii_case(dn),
             (_, None) => false,
         }
+    }
+}
+
+impl Group {
+    pub fn entry_id(&self) -> Option<EntryId> {
+        self.entry.as_ref()?.id
+    }
+
+    /// Whether it has left the directory, and is empty for that reason.
+    pub fn is_missing(&self) -> bool {
+        self.entry
+            .as_ref()
+            .is_some_and(|entry| entry.missing_since.is_some())
     }
 }
 

@@ -11,6 +11,7 @@ mod directory;
 mod feed;
 mod index;
 mod member_union;
+mod presumed;
 mod regrouping;
 mod sharing;
 #[cfg(test)]
@@ -27,6 +28,8 @@ use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 use index::Index;
 pub use member_union::MergedJids;
+pub(crate) use presumed::memberships_unknown;
+pub use presumed::{PresumedGroup, PresumedMembers};
 pub use regrouping::{AffectedContacts, SharedGroupChange};
 use serde::{Deserialize, Serialize};
 pub(crate) use sharing::SharedGroupLinks;

@@ -1,5 +1,5 @@
 //! Puts back an undeleted group, memberships, and the groups that a group is shared with. A deletion
-//! reports the memberships that it ends.
+//! reports the memberships and the sharing that it ends.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use hearth_base::jid::BareJid;
 
 use super::{Entry, Group, Groups};
 use crate::affiliations::Affiliation;
-use crate::undeletions::{Access, Digest, Link, Object, Undeletion};
+use crate::undeletions::{Access, Digest, Link, Object, Tombstone, Undeletion};
 use crate::{Context, Effect, Output};
 
 impl Groups {
@@ -26,13 +26,21 @@ impl Groups {
                 missing_since: Some(cx.at),
                 ..entry
             };
-            let group = Group {
+            let mut group = Group {
                 description: old.description.clone(),
-                shared: old.shared,
-                sharing: old.sharing.clone(),
                 entry: old.entry.clone().map(missing),
                 ..Group::default()
             };
+
+            // Its entry can have returned to the directory, and have a new group.
+            if let Some(returned) = self.get(&old.name) {
+                group = Group::clone(returned);
+            }
+            if !group.shared {
+                group.shared = old.shared;
+                group.sharing = old.sharing.clone();
+            }
+
             let links = by_group.remove(&old.name).unwrap_or_default();
             output.append(self.put(&old.name, linked(group, &links)));
         }
@@ -42,6 +50,38 @@ impl Groups {
             }
         }
         output
+    }
+
+    /// Reports to whom a group was shown, what was shown to it, and its directory entry.
+    pub(super) fn sharing_ending(
+        &self,
+        cx: &Context,
+        name: &Arc<str>,
+        group: &Group,
+    ) -> Option<Effect> {
+        let own = Digest::group(name);
+        let mut tombstone = Tombstone {
+            entry: group.entry.as_ref().and_then(|entry| entry.id),
+            ..Tombstone::default()
+        };
+
+        let facts = &mut tombstone.access.facts;
+        facts.extend(group.shared.then(|| Digest::sharing(false)));
+        facts.extend(group.sharing.with_everybody.then(|| Digest::sharing(true)));
+        facts.extend(
+            group
+                .sharing
+                .with_groups
+                .iter()
+                .map(|viewers| own.audience(Digest::group(viewers))),
+        );
+        facts.extend(
+            self.index
+                .shown_to(name)
+                .map(|shown| Digest::group(shown).audience(own)),
+        );
+
+        tombstone.into_effect(cx, own)
     }
 }
 
@@ -60,10 +100,7 @@ pub(super) fn memberships_ending<'a>(
 }
 
 fn linked(mut group: Group, links: &[&Link]) -> Group {
-    let is_missing = group
-        .entry
-        .as_ref()
-        .is_some_and(|entry| entry.missing_since.is_some());
+    let is_missing = group.is_missing();
     for link in links {
         match link {
             Link::Member { jid, role, .. } if !is_missing => {

@@ -7,9 +7,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::undeletions::{Digest, HAS_IDENTITY, Tombstone};
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{BareJid, Localpart};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
@@ -192,18 +193,33 @@ impl Collection for Identities {
         }
     }
 
-    fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::Undeleted(new) => {
                 if let Some(account) = new.account()
                     && let Some(binding) = &account.binding
                     && self.user(&binding.identity).is_none()
+                    && self.of(&account.name).is_none()
                 {
                     self.insert(account.name.clone(), binding.clone());
                     self.end_self_service(&account.name);
                 }
             }
-            Effect::UserDeleted(name) => drop(self.remove(&name)),
+            Effect::UserDeleted(name) => {
+                let mut tombstone = Tombstone::default();
+                if let Some(binding) = self.remove(&name) {
+                    tombstone.access.facts = vec![
+                        Digest::setting(HAS_IDENTITY),
+                        Digest::identity(&binding.identity),
+                    ];
+                }
+
+                let item = Digest::user(&BareJid::new(Some(&name), &cx.domain));
+                return tombstone
+                    .into_effect(cx, item)
+                    .map(Output::with_effect)
+                    .unwrap_or_default();
+            }
             Effect::UserRenamed { from, to } => {
                 if let Some(mut binding) = self.remove(&from) {
                     binding.self_service = None;

@@ -3,6 +3,7 @@
 //! Only the digest of a secret is stored. Secrets are random, so a fast hash is enough. Instead of
 //! a secret, a key can name the JWTs that stand for it; the service layer verifies those.
 
+mod holders;
 pub(crate) mod issued;
 
 use std::sync::Arc;
@@ -64,7 +65,7 @@ pub struct Key {
     /// lose.
     #[serde(with = "Since::<2>")]
     pub by: Option<Localpart>,
-    /// Whether that account is locked, in which case the key cannot be used.
+    /// Whether the key cannot be used: while that account is locked, or without a holder until a takeover.
     #[serde(with = "Since::<2>")]
     pub is_paused: bool,
     /// Set if the key is used with JWTs. It then accepts no secret.
@@ -73,6 +74,9 @@ pub struct Key {
     /// `None` if it was issued before format 4.
     #[serde(with = "Since::<4>")]
     pub provenance: Option<Provenance>,
+    /// The other delegated administrators who know a secret because they have rotated it, the last one first.
+    #[serde(with = "Since::<6>")]
+    pub(crate) rotated_by: Vec<Localpart>,
 }
 
 impl Key {
@@ -88,7 +92,7 @@ impl Key {
         self.permissions.account.as_ref() == Some(account)
     }
 
-    /// Transfers the key to this delegated administrator, or with `None` to the administrators.
+    /// Before format 6, an edit or a rotation transfers the key to its sender. `None` is any administrator.
     fn transfer_to(&mut self, by: Option<Localpart>) {
         (self.by, self.is_paused) = (by, false);
     }
@@ -148,6 +152,9 @@ pub enum Command {
     /// Deletes a key, and revokes the keys, webhooks, jobs and login tokens that it has issued.
     #[serde(serialize_with = "Since::<4>::variant")]
     DeleteWithIssued(String),
+    /// Frees a key from its holders, and ends its suspension.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    TakeOver(String),
 }
 
 impl Command {
@@ -207,11 +214,6 @@ impl Keys {
         }
     }
 
-    /// Changes the keys that a delegated administrator holds.
-    fn change_held_by(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
-        self.change_where(|key| key.by.as_ref() == Some(by), change);
-    }
-
     fn delete_limited_to(&mut self, account: &Localpart) -> Output {
         let limited = self.iter().filter(|(_, key)| key.is_limited_to(account));
         let names: Vec<String> = limited.map(|(name, _)| name.clone()).collect();
@@ -224,13 +226,47 @@ impl Keys {
         }
     }
 
-    /// Expires a user's keys and detaches them, so that a later account with the same name does not
-    /// inherit them.
-    fn expire_held_by(&mut self, by: &Localpart, at: Timestamp) {
-        self.change_held_by(by, |key| {
-            key.permissions.expire(at);
-            key.transfer_to(None);
-        });
+    /// Replaces the permissions of a key.
+    fn update(
+        &mut self,
+        cx: &Context,
+        name: &str,
+        permissions: Permissions,
+        by: Option<Localpart>,
+        reads: &ReadSet,
+    ) -> Result<(), Refusal> {
+        let keeps_holder = cx.rules().keeps_key_holders();
+        let has_expired_role = |holder: &Localpart| {
+            let role = reads
+                .user(holder)
+                .and_then(|user| user.permissions.as_deref());
+            role.is_some_and(|role| role.is_expired(cx.at))
+        };
+
+        self.change(name, |key| {
+            let was_expired = key.permissions.is_expired(cx.at);
+            let is_taken_over = !keeps_holder && by.is_none() && key.by.is_some();
+            if was_expired || is_taken_over || !key.permissions.has_scopes_of(&permissions) {
+                key.reissue(name, reads.provenance.as_ref())?;
+            }
+
+            if !keeps_holder && (by.is_none() || was_expired) {
+                key.transfer_to(by);
+            } else if keeps_holder && key.by.as_ref().is_some_and(has_expired_role) {
+                // The key has expired with that role, and a later expiry must not revive it.
+                key.detach(true);
+            }
+
+            let account = key.permissions.account.take();
+            key.permissions = Permissions {
+                account,
+                ..permissions
+            };
+            Ok(())
+        })?;
+
+        self.restrict_issued(name, cx.at);
+        Ok(())
     }
 }
 
@@ -238,12 +274,17 @@ impl Collection for Keys {
     type Command = Command;
 
     fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
-        Vec::from_iter(command.account().cloned().map(Lookup::User))
+        match command {
+            Command::Update { name, .. } => vec![Lookup::KeyWithHolder(name.clone())],
+            command => Vec::from_iter(command.account().cloned().map(Lookup::User)),
+        }
     }
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
         match lookup {
-            Lookup::Key(name) => LookupResult::Keys(Vec::from_iter(self.get(name).cloned())),
+            Lookup::Key(name) | Lookup::KeyWithHolder(name) => {
+                LookupResult::Keys(Vec::from_iter(self.get(name).cloned()))
+            }
             Lookup::KeyWithIssued(name) => LookupResult::Keys(
                 self.with_issued(name)
                     .map(|(_, key)| Arc::clone(key))
@@ -297,6 +338,7 @@ impl Collection for Keys {
                     is_paused: false,
                     jwt: None,
                     provenance: provenance.cloned().map(issued::bounded).transpose()?,
+                    rotated_by: Vec::new(),
                 };
                 self.by_name.insert(name, Arc::new(key));
             }
@@ -314,6 +356,7 @@ impl Collection for Keys {
                     is_paused: false,
                     jwt: Some(new.jwt),
                     provenance: provenance.cloned(),
+                    rotated_by: Vec::new(),
                 };
                 self.by_name.insert(new.name, Arc::new(key));
             }
@@ -326,27 +369,7 @@ impl Collection for Keys {
                 name,
                 permissions,
                 by,
-            } => {
-                self.change(&name, |key| {
-                    let was_expired = key.permissions.is_expired(cx.at);
-                    let is_taken_over = by.is_none() && key.by.is_some();
-                    if was_expired || is_taken_over || !key.permissions.has_scopes_of(&permissions)
-                    {
-                        key.reissue(&name, provenance)?;
-                    }
-                    // A delegated administrator who reactivates an expired key becomes its holder.
-                    if by.is_none() || was_expired {
-                        key.transfer_to(by);
-                    }
-                    let account = key.permissions.account.take();
-                    key.permissions = Permissions {
-                        account,
-                        ..permissions
-                    };
-                    Ok(())
-                })?;
-                self.restrict_issued(&name, cx.at);
-            }
+            } => self.update(cx, &name, permissions, by, reads)?,
             Command::Rotate {
                 name,
                 secret,
@@ -356,8 +379,15 @@ impl Collection for Keys {
                 key.reissue(&name, provenance)?;
                 key.previous = Some((key.secret, until));
                 key.secret = secret;
-                key.transfer_to(by);
+                match cx.rules().keeps_key_holders() {
+                    true => key.add_rotator(by, cx.at < until),
+                    false => key.transfer_to(by),
+                }
                 Ok(())
+            })?,
+            Command::TakeOver(name) => self.change(&name, |key| {
+                key.detach(false);
+                key.reissue(&name, provenance)
             })?,
             Command::Delete(name) => {
                 let permissions = self.get(&name).map(|key| &key.permissions);
@@ -380,36 +410,20 @@ impl Collection for Keys {
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         self.follow_issuers(&effect);
+        self.follow_holders(cx, &effect);
+
         match effect {
-            Effect::WebhookOwnerInDoubt(id, webhook) => return webhook.check_key(id, self),
-            Effect::PermissionsGranted { user, permissions } => {
-                self.change_held_by(&user, |key| {
-                    key.permissions.restrict_to(&permissions, cx.at)
-                });
-            }
-            Effect::UserLocked(user) => self.change_held_by(&user, |key| key.is_paused = true),
-            Effect::UserUnlocked(user) => self.change_held_by(&user, |key| key.is_paused = false),
+            Effect::WebhookOwnerInDoubt(id, webhook) => webhook.check_key(id, self),
+            Effect::UserDeleted(user) => self.delete_limited_to(&user),
             Effect::UserRenamed { from, to } => {
-                self.change_held_by(&from, |key| key.by = Some(to.clone()));
                 self.change_where(
                     |key| key.is_limited_to(&from),
                     |key| key.permissions.account = Some(to.clone()),
                 );
+                Output::default()
             }
-            Effect::UserDeleted(user) => {
-                self.expire_held_by(&user, cx.at);
-                return self.delete_limited_to(&user);
-            }
-            Effect::DelegationRevoked(user) => self.expire_held_by(&user, cx.at),
-            // An administrator who was a delegated administrator before has lost that role too.
-            Effect::AdminsChanged { before, after } => {
-                let removed = before.iter().filter(|jid| !after.contains(jid));
-                let removed = removed.filter_map(|jid| jid.local_user(&cx.domain));
-                removed.for_each(|user| self.expire_held_by(&user, cx.at));
-            }
-            _ => {}
+            _ => Output::default(),
         }
-        Output::default()
     }
 
     fn track(&mut self) {
@@ -472,6 +486,7 @@ pub mod arbitrary {
             1 => key().prop_map(Command::Delete),
             1 => key().prop_map(Command::DeleteWithIssued),
             1 => key().prop_map(Command::Touch),
+            1 => key().prop_map(Command::TakeOver),
             1 => (key(), permissions(), "[12]")
                 .prop_map(|(name, permissions, subject)| Command::CreateForJwt(NewJwtKey { name, permissions, jwt: jwt(&subject) })),
         ]

@@ -22,6 +22,7 @@ mod purpose;
 pub mod push;
 pub(crate) mod remote;
 mod restore;
+mod retention_hold;
 mod retraction;
 pub(crate) mod skipped;
 mod snapshot;
@@ -34,6 +35,7 @@ mod visibility;
 use std::ops::Range;
 use std::sync::Arc;
 
+use crate::undeletions::{self, Digest};
 pub use archives::{
     Archives, archives_with, author_archive, conversation_keys_in, find_author_key,
 };
@@ -56,6 +58,7 @@ pub use post::{MAX_GROUP_RECIPIENTS, Post, Posted, PostedRetraction, Recipient, 
 pub use purpose::{Purpose, Reference, room_texts_key};
 pub use remote::RemoteMessages;
 pub use restore::{ImportedMessage, MessageImportBatch};
+pub use retention_hold::RetentionHold;
 pub use retraction::{
     ModerationNotice, Removal, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone,
     is_same_message,
@@ -130,6 +133,9 @@ pub enum Command {
     /// Unlists messages of older formats. The proposer has checked that they are in no archive.
     #[serde(serialize_with = "Since::<5>::variant")]
     Unlist(Vec<u64>),
+    /// Lets a shorter retention apply. Refused with [`Refusal::PreconditionFailed`] unless this is the current hold.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    ReleaseRetention(RetentionHold),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -145,6 +151,7 @@ pub struct Messages {
     pub retracted: Erased,
     unlisted: unlisted::Unlisted,
     visibility: visibility::Visibility,
+    retention_hold: Option<RetentionHold>,
     pub times: ArchiveClock,
     /// The newest message that clients may know by its number. Format 1 exposed all numbers.
     last_exposed_number: Option<u64>,
@@ -469,6 +476,7 @@ impl Collection for Messages {
             | Command::Withdraw(_)
             | Command::Unlist(_)
             | Command::UnlistBefore(_)
+            | Command::ReleaseRetention(_)
             | Command::Discard(_) => return Vec::new(),
             Command::Restore(restoration) => return restore::lookups(cx, restoration),
         };
@@ -521,6 +529,7 @@ impl Collection for Messages {
             Command::Withdraw(erasures) => self.erase(erasures, Self::withdraw),
             Command::Unlist(messages) => self.unlist_legacy(cx, &messages),
             Command::UnlistBefore(number) => Ok(self.unlist_before(number)),
+            Command::ReleaseRetention(hold) => self.release_retention(hold),
             Command::Discard(messages) => self.discard(&messages),
             Command::Restore(restoration) => self.restore(cx, restoration, reads),
         }
@@ -601,8 +610,16 @@ impl Collection for Messages {
                 }
             }
             Effect::RecordingSet(is_on) => self.visibility.set_recording(cx, is_on),
+            Effect::RetentionChanged([old, new]) => return self.follow_retention(cx, old, new),
             Effect::UserDeleted(user) => {
+                let tombstone = undeletions::Tombstone {
+                    archive: self.archives.number(&user),
+                    ..Default::default()
+                };
+                let item = Digest::user(&BareJid::new(Some(&user), &cx.domain));
+
                 let mut output = self.delete(cx, &user);
+                output.effects.extend(tombstone.into_effect(cx, item));
                 if cx.rules().has_recording() {
                     let recorded_end = self.recorded_files_end();
                     output

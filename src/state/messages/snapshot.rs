@@ -59,6 +59,8 @@ enum Record {
     Coverage(super::coverage::Record),
     #[serde(serialize_with = "Since::<5>::variant")]
     Visibility(super::visibility::Record),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    RetentionHold(super::RetentionHold),
 }
 
 impl Messages {
@@ -104,6 +106,7 @@ impl Messages {
         let records = records.chain(unlisted.map(Record::Unlisted)).chain(chats);
         let records = records.chain(self.coverage.records().map(Record::Coverage));
         let records = records.chain(self.visibility.records().map(Record::Visibility));
+        let records = records.chain(self.retention_hold.map(Record::RetentionHold));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -139,6 +142,7 @@ impl Messages {
             Record::Received((peer, usage)) => drop(self.received.insert(peer, usage)),
             Record::Push((user, all)) => self.push.set(&user, all),
             Record::Coverage(record) => self.coverage.restore(record),
+            Record::RetentionHold(hold) => self.retention_hold = Some(hold),
             Record::Visibility(record) => self.visibility.restore(record),
             Record::Import(record) => self.load_import_record(record),
             Record::Archive(username, number) => self.archives.restore(username, number),

@@ -4,7 +4,8 @@
 use hearth_base::jid::{BareJid, Localpart};
 
 use super::{ADMINS, JID_LISTS, OIDC_EXCLUDED, OIDC_EXCLUDED_DEFAULT, OIDC_ISSUER, Properties};
-use crate::{Context, Output};
+use crate::undeletions::{Digest, EXCLUDED_FROM_SSO, Tombstone};
+use crate::{Context, Effect, Output};
 
 /// The entries of a comma-separated list.
 pub(super) fn entries(list: &str) -> impl Iterator<Item = &str> {
@@ -33,6 +34,20 @@ impl Properties {
         }
         let list = Vec::from_iter(entries(list).chain([account.as_str()])).join(",");
         Output::with_event(self.set(OIDC_EXCLUDED.into(), list))
+    }
+
+    /// Reports that a deleted account was excluded from single sign-on.
+    pub(super) fn exclusion_ending(&self, cx: &Context, account: &Localpart) -> Option<Effect> {
+        let list = self.value(OIDC_EXCLUDED).unwrap_or(OIDC_EXCLUDED_DEFAULT);
+        entries(list)
+            .find(|entry| Localpart::parse(entry).is_ok_and(|listed| listed == *account))?;
+
+        let mut tombstone = Tombstone::default();
+        tombstone
+            .access
+            .facts
+            .push(Digest::setting(EXCLUDED_FROM_SSO));
+        tombstone.into_effect(cx, Digest::user(&BareJid::new(Some(account), &cx.domain)))
     }
 
     /// Renames an account in all lists, or without `to` removes it from them.

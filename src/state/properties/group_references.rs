@@ -5,10 +5,21 @@ use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, reference};
 
 use super::account_references::entries;
-use super::{ADMIN_GROUP, JID_LISTS, Properties};
+use super::{ADMIN_GROUP, JID_LISTS, MUC_SYSADMINS, PUBSUB_SYSADMINS, Properties};
 use crate::{Context, Event, Output};
 
 impl Properties {
+    /// Whether the members of a group administer the server or one of its services.
+    pub fn is_privileged_group(&self, group: &str) -> bool {
+        let lists = [MUC_SYSADMINS, PUBSUB_SYSADMINS]
+            .into_iter()
+            .filter_map(|key| self.value(key));
+        self.is_admin_group(group)
+            || lists
+                .flat_map(entries)
+                .any(|entry| names_group(entry, group))
+    }
+
     pub(super) fn rename_group(
         &mut self,
         cx: &Context,
@@ -52,10 +63,13 @@ impl Properties {
     }
 }
 
+fn names_group(entry: &str, group: &str) -> bool {
+    matches!(reference(entry), Ok(Reference::Group(name)) if name == group)
+}
+
 /// A comma-separated list with the JID of a group replaced or removed. `None` if it lacks that group.
 fn replaced(list: &str, from: &str, to: Option<&str>, domain: &Domain) -> Option<String> {
-    let is_group =
-        |entry: &&str| matches!(reference(entry), Ok(Reference::Group(name)) if name == from);
+    let is_group = |entry: &&str| names_group(entry, from);
     let (found, mut others): (Vec<&str>, Vec<&str>) = entries(list).partition(is_group);
     let new = to.map(|to| groupjid::encode(to, domain).to_string());
     others.extend(new.as_deref());

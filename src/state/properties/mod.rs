@@ -77,6 +77,8 @@ pub const GUESTS_ENABLED: &str = "xmpp.auth.anonymous";
 /// messages are.
 pub const ARCHIVE_CHATS: &str = "conversation.messageArchiving";
 pub const ARCHIVE_MAX_AGE: &str = "conversation.maxAge";
+/// The largest value of a property that is a number of days.
+pub const MAX_RETENTION_DAYS: u32 = 36_500;
 pub const ARCHIVING_POLICY: [&str; 2] = [ARCHIVE_CHATS, ARCHIVE_MAX_AGE];
 /// Whether all messages and files are kept for the compliance search.
 pub const RECORD_ALL: &str = "conversation.recordAll";
@@ -213,6 +215,14 @@ impl Properties {
 
     fn records_all(&self) -> bool {
         self.value(RECORD_ALL).and_then(boolean::parse) == Some(true)
+    }
+
+    /// For how many days messages are kept, if [`ARCHIVE_MAX_AGE`] has a valid value.
+    pub fn max_age(&self) -> Option<u32> {
+        let days = self.value(ARCHIVE_MAX_AGE)?.trim().parse::<i128>().ok()?;
+        u32::try_from(days)
+            .ok()
+            .filter(|days| *days <= MAX_RETENTION_DAYS)
     }
 
     fn archives_chats(&self) -> bool {
@@ -435,7 +445,13 @@ impl Collection for Properties {
         let is_seed = matches!(command, Command::Seed(_));
         let archived_chats = self.archives_chats();
         let recorded_all = self.records_all();
+        let max_age = self.max_age();
         let mut output = self.apply_command(cx, command)?;
+        if cx.rules().guards_retention() && self.max_age() != max_age {
+            output
+                .effects
+                .push(Effect::MaxAgeChanged([max_age, self.max_age()]));
+        }
         if cx.rules().has_recording() && self.records_all() != recorded_all {
             output.effects.push(Effect::RecordingSet(!recorded_all));
         }
@@ -477,7 +493,12 @@ impl Collection for Properties {
                 let excluded = new.account().filter(|one| one.is_excluded_from_sso);
                 excluded.map_or_else(Output::default, |one| self.exclude_from_sso(&one.name))
             }
-            Effect::UserDeleted(name) => self.follow_account(cx, &name, None),
+            Effect::UserDeleted(name) => {
+                let exclusion = self.exclusion_ending(cx, &name);
+                let mut output = self.follow_account(cx, &name, None);
+                output.effects.extend(exclusion);
+                output
+            }
             Effect::UserRenamed { from, to } => self.follow_account(cx, &from, Some(&to)),
             Effect::FirstAdminChecked(exists) => self.list_first_admin(&cx.domain, exists),
             Effect::FormatRaised { from, to } => {
@@ -497,7 +518,17 @@ impl Collection for Properties {
             Effect::GroupRenamed { from, to, members } => {
                 self.rename_group(cx, &from, &to, members)
             }
-            Effect::DirectoryGroupDeleted(name) => self.replace_group(cx, &name, None),
+            // Before format 6, only a group with the id of a directory entry leaves the properties.
+            Effect::GroupDeleted { name, entry }
+                if cx.rules().keeps_restrictions_of_lost_groups()
+                    || entry.as_ref().is_some_and(|entry| entry.id.is_some()) =>
+            {
+                self.replace_group(cx, &name, None)
+            }
+            Effect::ArchiveLimitsChanged(limits) => {
+                let limits = limits.map(|limits| limits.with_max_age(self.max_age()));
+                Output::with_effect(Effect::RetentionChanged(limits))
+            }
             Effect::RoomsOrphaned(rooms) => {
                 let owner = self.admins(&cx.domain).next();
                 owner.map_or_else(Output::default, |owner| {

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::cleanups::Slice;
 use crate::messages::{Handling, Message};
+use crate::undeletions::{Digest, Tombstone};
 use crate::{Context, Effect, Exceeded, Output, Refusal, Reply};
 
 /// The maximum number of owners that are asked to approve a subscription.
@@ -199,12 +200,31 @@ impl PubSub {
         jid: &BareJid,
     ) -> Output {
         let mut slice = Slice::new(cx);
+        let mut ended = Tombstone::default();
+
         let own = self.all_of(&Host::Account(name.clone()));
         for address in slice.take(own, |address| self.weight(address)) {
+            self.record_node(cx, &address, &mut ended.access);
             self.remove(&address);
         }
-        let output = self.replace_references(jid, None, &mut slice);
+
+        let referring = self.referring(jid, &mut slice);
+        for address in &referring {
+            self.record_links(cx, address, Some(jid), &mut ended.access);
+        }
+
+        let mut output = self.replace_references(referring, jid, None);
+        output
+            .effects
+            .extend(ended.into_effect(cx, Digest::user(jid)));
         slice.finish(name, output)
+    }
+
+    /// The nodes that refer to a user, as far as the slice reaches.
+    fn referring(&self, jid: &BareJid, slice: &mut Slice) -> Vec<Address> {
+        slice.take(self.by_jid.get(jid).cloned(), |address| {
+            self.weight(address)
+        })
     }
 
     /// The cost of removing a node, in references of a [`Slice`].
@@ -236,7 +256,8 @@ impl PubSub {
                 self.put(&moved, Some(Node::clone(&node)), node.referenced_jids());
             }
         }
-        self.replace_references(old, Some(new), &mut Slice::unlimited())
+        let referring = self.referring(old, &mut Slice::unlimited());
+        self.replace_references(referring, old, Some(new))
     }
 
     fn all_of(&self, host: &Host) -> Vec<Address> {
@@ -251,13 +272,10 @@ impl PubSub {
     /// owner.
     fn replace_references(
         &mut self,
+        referring: Vec<Address>,
         from: &BareJid,
         to: Option<&BareJid>,
-        slice: &mut Slice,
     ) -> Output {
-        let referring = slice.take(self.by_jid.get(from).cloned(), |address| {
-            self.weight(address)
-        });
         let mut output = Output::default();
         for address in referring {
             let Ok(mut node) = self.find(&address) else {

@@ -1,4 +1,5 @@
-//! Puts back the nodes of an undeleted account or room, and an account's roles in other nodes.
+//! Puts back the nodes of an undeleted account or room, and an account's roles in other nodes. A deletion reports
+//! what it ends.
 
 use std::sync::Arc;
 
@@ -6,14 +7,74 @@ use hearth_base::jid::BareJid;
 
 use super::publish::payload_put;
 use super::{Address, Affiliation, Host, Item, MAX_CACHED_PAYLOAD, Node, PubSub};
-use crate::Output;
-use crate::undeletions::{HostedNode, Link, NodeId, Undeletion};
+use crate::undeletions::{Access, Digest, HostedNode, Link, NodeId, Undeletion};
+use crate::{Context, Output};
+
+fn node_digest(cx: &Context, address: &Address) -> Digest {
+    let host = match &address.host {
+        Host::Account(name) => Digest::user(&BareJid::new(Some(name), &cx.domain)),
+        Host::Service | Host::Room(_) => Digest::pubsub_service(),
+    };
+    host.node(&address.node)
+}
 
 impl PubSub {
+    /// Records that a node existed, and who could use it.
+    pub(super) fn record_node(&self, cx: &Context, address: &Address, access: &mut Access) {
+        let Some(node) = self.get(address) else {
+            return;
+        };
+        let outcasts = node
+            .affiliations()
+            .filter(|(_, role)| *role == Affiliation::Outcast);
+
+        let digest = node_digest(cx, address);
+        access
+            .facts
+            .extend([digest, digest.node_access(&node.config, outcasts.count())]);
+        self.record_links(cx, address, None, access);
+    }
+
+    /// Records the affiliations and the subscriptions of one user with a node, or those of everybody.
+    pub(super) fn record_links(
+        &self,
+        cx: &Context,
+        address: &Address,
+        only: Option<&BareJid>,
+        access: &mut Access,
+    ) {
+        let Some(node) = self.get(address) else {
+            return;
+        };
+        let digest = node_digest(cx, address);
+        let is_selected = |jid: &BareJid| only.is_none_or(|only| only == jid);
+
+        for (jid, role) in node.affiliations().filter(|(jid, _)| is_selected(jid)) {
+            let link = digest.node_affiliation(Digest::user(jid), role);
+            match role {
+                Affiliation::Outcast => access.barriers.push(link),
+                _ => access.facts.push(link),
+            }
+        }
+
+        for ((jid, _), subscription) in node
+            .subscriptions
+            .iter()
+            .filter(|((jid, _), _)| is_selected(jid))
+        {
+            access
+                .facts
+                .push(digest.node_subscription(Digest::user(jid), *subscription));
+        }
+    }
+
     pub(super) fn undelete(&mut self, host: &Host, new: &Undeletion) -> Output {
         let mut output = Output::default();
         for node in &new.nodes {
-            self.put_back(host, node, &mut output);
+            // The account of a directory entry that has returned can have newer nodes.
+            if self.get(&Address::new(host.clone(), &node.name)).is_none() {
+                self.put_back(host, node, &mut output);
+            }
         }
         for link in &new.links {
             match link {

@@ -20,6 +20,7 @@ use crate::affiliations::Affiliate;
 use crate::changes::{ItemChange, Kind, diff_maps, item_changes};
 use crate::cleanups::Slice;
 use crate::encoding::{self, DecodeError};
+use crate::groups::PresumedGroup;
 use crate::quotas;
 use crate::{
     Collection, Context, Effect, Item, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
@@ -33,6 +34,8 @@ enum Record {
     Lost(Arc<LostOccupant>),
     #[serde(serialize_with = "Since::<3>::variant")]
     Charge(quotas::Record<Address>),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Presumed((PresumedGroup, Vec<BareJid>)),
 }
 
 impl Rooms {
@@ -106,6 +109,111 @@ impl Rooms {
             Command::ExpireLostOccupants(before) => Ok(self.expire_lost(before)),
             Command::SetVcard(new) => self.set_vcard(reads, new),
             Command::Decline(decline) => self.decline(cx, reads, &decline),
+        }
+    }
+
+    fn react(&mut self, cx: &Context, effect: Effect) -> Output {
+        self.meter.charges.follow(&effect);
+        let user = |name| Affiliate::User(BareJid::new(Some(&name), &cx.domain));
+        let is_deletion = matches!(effect, Effect::UserDeleted(_));
+        match effect {
+            Effect::Undeleted(new) => self.undelete(cx, &new),
+            Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
+                let mut slice = Slice::new(cx);
+                let affiliate = user(name.clone());
+                let ending = is_deletion.then(|| self.affiliate_ending(cx, &affiliate));
+                let mut output = self.rename(&affiliate, None, &mut slice);
+                output.effects.extend(ending.flatten());
+                slice.finish(&name, output)
+            }
+            Effect::UserRenamed { from, to } => {
+                self.rename(&user(from), Some(&user(to)), &mut Slice::unlimited())
+            }
+            Effect::GroupDeleted { name, .. } => {
+                let affiliate = Affiliate::Group(name.to_string());
+                let ending = self.affiliate_ending(cx, &affiliate);
+                let mut output = self.rename(&affiliate, None, &mut Slice::unlimited());
+                output.effects.extend(ending);
+                output
+            }
+            Effect::FormatRaised { from, to } => self.migrate(from, to),
+            Effect::GroupRenamed { from, to, .. } => self.rename_group(&from, &to),
+            Effect::SessionsRegrouped {
+                group,
+                joined,
+                left,
+            } => self.update_group_membership(&group, &joined, &left),
+            Effect::RoomsInherited { rooms, owner } => {
+                self.assign_owner(rooms, &Affiliate::User(owner))
+            }
+            Effect::SessionsEnded {
+                sessions, reason, ..
+            } => self.leave_all(cx, &sessions, reason),
+            Effect::SessionMoved(session) => self.relocate(&session),
+            Effect::RoomMessageSent {
+                address,
+                message,
+                stanza,
+                is_subject,
+                is_transient,
+                history_size: keep,
+            } => {
+                let remote = self.send_to_remote(&address, message.id);
+                let event = RoomEvent::Message {
+                    message,
+                    stanza,
+                    is_transient,
+                };
+                let mut output = self.record_message(&address, event, is_subject, keep);
+                output.effects.extend(remote);
+                output
+            }
+            Effect::RoomAvatarChanged(address) => self.events(&address, [RoomEvent::AvatarChanged]),
+            Effect::RoomMessagesRetracted {
+                address,
+                messages,
+                subjects,
+                placeholder,
+            } => self.redact(&address, &messages, &subjects, &placeholder),
+            Effect::RoomMessageModerated {
+                address,
+                notice,
+                stanza,
+                history_size: keep,
+            } => {
+                let mut output = self.record_moderation(&address, &notice, stanza, keep);
+                output
+                    .effects
+                    .extend(self.send_to_remote(&address, notice.id));
+                output
+            }
+            Effect::RoomMessageErased { message, location } => {
+                self.erase_message(message, &location)
+            }
+            Effect::RoomMessageRestored {
+                address,
+                message,
+                history_size: keep,
+            } => {
+                if let Some(mut room) = self.copy(&address) {
+                    // From format 3 on, an imported message can be older than the history, which
+                    // must stay sorted.
+                    let times = room.history.iter().rev().map(|other| other.at);
+                    let count = times
+                        .take_while(|at| {
+                            cx.rules().backfills_imported_messages() && *at > message.at
+                        })
+                        .count();
+                    let newer = room.history.split_off(room.history.len() - count);
+                    push_history(&mut room, Some(&message), keep);
+                    for other in &newer {
+                        push_history(&mut room, Some(other), keep);
+                    }
+                    self.insert(&address, room);
+                }
+                Output::default()
+            }
+            _ => Output::default(),
         }
     }
 }
@@ -200,108 +308,16 @@ impl Collection for Rooms {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
-        self.meter.charges.follow(&effect);
-        let user = |name| Affiliate::User(BareJid::new(Some(&name), &cx.domain));
-        let is_deletion = matches!(effect, Effect::UserDeleted(_));
-        match effect {
-            Effect::Undeleted(new) => self.undelete(cx, &new),
-            Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
-                let mut slice = Slice::new(cx);
-                let affiliate = user(name.clone());
-                let ending = is_deletion.then(|| self.affiliate_ending(cx, &affiliate));
-                let mut output = self.rename(&affiliate, None, &mut slice);
-                output.effects.extend(ending.flatten());
-                slice.finish(&name, output)
-            }
-            Effect::UserRenamed { from, to } => {
-                self.rename(&user(from), Some(&user(to)), &mut Slice::unlimited())
-            }
-            Effect::GroupDeleted(name) => {
-                let affiliate = Affiliate::Group(name);
-                let ending = self.affiliate_ending(cx, &affiliate);
-                let mut output = self.rename(&affiliate, None, &mut Slice::unlimited());
-                output.effects.extend(ending);
-                output
-            }
-            Effect::FormatRaised { from, to } => self.migrate(from, to),
-            Effect::GroupRenamed { from, to, .. } => self.rename_group(&from, &to),
-            Effect::SessionsRegrouped {
-                group,
-                joined,
-                left,
-            } => self.update_group_membership(&group, &joined, &left),
-            Effect::RoomsInherited { rooms, owner } => {
-                self.assign_owner(rooms, &Affiliate::User(owner))
-            }
-            Effect::SessionsEnded {
-                sessions, reason, ..
-            } => self.leave_all(cx, &sessions, reason),
-            Effect::SessionMoved(session) => self.relocate(&session),
-            Effect::RoomMessageSent {
-                address,
-                message,
-                stanza,
-                is_subject,
-                is_transient,
-                history_size: keep,
-            } => {
-                let remote = self.send_to_remote(&address, message.id);
-                let event = RoomEvent::Message {
-                    message,
-                    stanza,
-                    is_transient,
-                };
-                let mut output = self.record_message(&address, event, is_subject, keep);
-                output.effects.extend(remote);
-                output
-            }
-            Effect::RoomAvatarChanged(address) => self.events(&address, [RoomEvent::AvatarChanged]),
-            Effect::RoomMessagesRetracted {
-                address,
-                messages,
-                subjects,
-                placeholder,
-            } => self.redact(&address, &messages, &subjects, &placeholder),
-            Effect::RoomMessageModerated {
-                address,
-                notice,
-                stanza,
-                history_size: keep,
-            } => {
-                let mut output = self.record_moderation(&address, &notice, stanza, keep);
-                output
-                    .effects
-                    .extend(self.send_to_remote(&address, notice.id));
-                output
-            }
-            Effect::RoomMessageErased { message, location } => {
-                self.erase_message(message, &location)
-            }
-            Effect::RoomMessageRestored {
-                address,
-                message,
-                history_size: keep,
-            } => {
-                if let Some(mut room) = self.copy(&address) {
-                    // From format 3 on, an imported message can be older than the history, which
-                    // must stay sorted.
-                    let times = room.history.iter().rev().map(|other| other.at);
-                    let count = times
-                        .take_while(|at| {
-                            cx.rules().backfills_imported_messages() && *at > message.at
-                        })
-                        .count();
-                    let newer = room.history.split_off(room.history.len() - count);
-                    push_history(&mut room, Some(&message), keep);
-                    for other in &newer {
-                        push_history(&mut room, Some(other), keep);
-                    }
-                    self.insert(&address, room);
-                }
-                Output::default()
-            }
-            _ => Output::default(),
-        }
+        let presumption = match &effect {
+            Effect::UserDeleted(name) => self
+                .presumed
+                .ending(cx, &BareJid::new(Some(name), &cx.domain)),
+            _ => None,
+        };
+
+        let mut output = self.with_presumed_following(cx, effect, Self::react);
+        output.effects.extend(presumption);
+        output
     }
 
     fn track(&mut self) {
@@ -332,7 +348,14 @@ impl Collection for Rooms {
         let lost = lost.cloned().map(Record::Lost);
         // Charges come first, so that a room is not counted for its first owner when it is restored.
         let charges = self.meter.charges.records().map(Record::Charge);
-        let records = charges.chain(rooms).chain(retired).chain(lost);
+        let members =
+            |group: &PresumedGroup| (group.clone(), self.presumed.of(group).cloned().collect());
+        let presumed = self.presumed.groups().map(members).map(Record::Presumed);
+        let records = charges
+            .chain(presumed)
+            .chain(rooms)
+            .chain(retired)
+            .chain(lost);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -341,8 +364,10 @@ impl Collection for Rooms {
             Record::Retired(address) => drop(self.retired.insert(address)),
             Record::Charge(charge) => self.meter.charges.restore(charge),
             Record::Lost(lost) => self.add_lost(LostOccupant::clone(&lost)),
+            Record::Presumed((group, members)) => self.presumed.add(group, members),
             Record::Room(address, stored) => {
-                let room = Room::from(*stored);
+                let mut room = Room::from(*stored);
+                self.attach_presumed(&mut room);
                 for affiliate in room.affiliations.affiliates() {
                     self.by_affiliate.insert(affiliate.clone(), address.clone());
                 }

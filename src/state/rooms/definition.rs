@@ -70,11 +70,16 @@ impl Definition {
     }
 
     /// All affiliations, in order.
-    fn affiliates(&self, reads: &ReadSet) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
+    fn affiliates(
+        &self,
+        reads: &ReadSet,
+        rooms: &Rooms,
+    ) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
         let (mut seen, mut duplicates) = (BTreeSet::new(), BTreeSet::new());
         let mut all = Vec::with_capacity(self.affiliations.len());
+        let current = rooms.affiliations_at(&self.address);
         for entry in &self.affiliations {
-            let affiliate = entry.name.affiliate(reads)?;
+            let affiliate = entry.name.affiliate(reads, entry.affiliation, current)?;
             if entry.must_be_unique && !seen.insert(affiliate.clone()) {
                 duplicates.insert(match &affiliate {
                     Affiliate::User(jid) => jid.to_string(),
@@ -115,7 +120,7 @@ impl Rooms {
         definition: Definition,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let affiliates = definition.affiliates(reads)?;
+        let affiliates = definition.affiliates(reads, self)?;
         let mut output = Output {
             effects: definition.service(reads)?.into_iter().collect(),
             ..Output::default()

@@ -6,7 +6,7 @@
 use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
-use crate::affiliations::Affiliate;
+use crate::affiliations::{Affiliate, Affiliation, Affiliations};
 use crate::{Lookup, ReadSet, Refusal};
 
 /// A user or group, parsed as far as possible without knowing which groups exist.
@@ -56,8 +56,21 @@ impl UserOrGroup {
         }
     }
 
-    /// Resolves it to an entry for an affiliation list.
-    pub(super) fn affiliate(&self, reads: &ReadSet) -> Result<Affiliate, Refusal> {
+    /// Resolves it to an entry for the list of this affiliation. A deleted group can only keep or lose a ban that it has
+    /// among the `current` affiliations.
+    pub(super) fn affiliate(
+        &self,
+        reads: &ReadSet,
+        affiliation: Affiliation,
+        current: Option<&Affiliations>,
+    ) -> Result<Affiliate, Refusal> {
+        if let (Self::Group(name) | Self::Either(name, _), Some(current)) = (self, current) {
+            let group = Affiliate::Group(name.clone());
+            if affiliation == Affiliation::Outcast && current.of(&group) == Some(affiliation) {
+                return Ok(group);
+            }
+        }
+
         Ok(match self.resolve(reads)? {
             Entity::Jid(jid) => Affiliate::User(jid.into_bare()),
             Entity::Group(name) => Affiliate::Group(name),

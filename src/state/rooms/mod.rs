@@ -18,6 +18,7 @@ mod groups;
 pub(crate) mod invite;
 mod legacy_formats;
 mod lost;
+mod lost_groups;
 mod metering;
 mod moderation;
 pub(crate) mod occupants;
@@ -46,6 +47,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
 use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet};
+pub use lost_groups::{banned_as, deleted_group_name};
 pub use moderation::{Change, ModerationAction};
 pub use occupants::{BODY_MAX, JoinRequest};
 pub(crate) use occupants::{PRESENCE_MAX, affiliation_of};
@@ -60,6 +62,7 @@ pub(crate) use speaker::default_nick;
 use super::affiliations::{Affiliate, Affiliation};
 use super::changes::TrackedMap;
 use super::cleanups::Slice;
+use super::groups::PresumedMembers;
 use super::pubsub::{Host, Revision};
 use super::util::multimap::MultiMap;
 use super::util::prefix_scan::prefix_scan;
@@ -178,6 +181,8 @@ pub struct Rooms {
     /// Addresses of destroyed rooms that cannot be used again.
     retired: OrdSet<Address>,
     lost: lost::LostOccupants,
+    /// Of the groups that a room bans.
+    presumed: PresumedMembers,
     /// The number of rooms. Derived, like the indexes below.
     count: usize,
     /// The number of rooms with occupants.
@@ -307,6 +312,9 @@ impl Rooms {
         if let Some(since) = room.abandoned {
             self.abandoned.remove(&(since, address.clone()));
         }
+        if !room.affiliations.presumed_outcasts.is_empty() {
+            self.prune_presumed();
+        }
         Some(room)
     }
 
@@ -407,6 +415,8 @@ impl Rooms {
         if room.settings.persistent {
             self.set_abandoned(address, &mut room, None);
         }
+        let had_presumed = !room.affiliations.presumed_outcasts.is_empty();
+        self.attach_presumed(&mut room);
         events.extend(occupants::refresh_occupants(&mut room));
         for event in &events {
             if let RoomEvent::Left(occupant, _) = event {
@@ -414,6 +424,9 @@ impl Rooms {
             }
         }
         self.insert(address, room);
+        if had_presumed {
+            self.prune_presumed();
+        }
         self.push_events(address, events, cause, output);
     }
 

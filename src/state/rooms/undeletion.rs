@@ -6,15 +6,11 @@ use std::sync::Arc;
 
 use super::{Address, Cause, Room, Rooms};
 use crate::affiliations::{Affiliate, Affiliation};
-use crate::undeletions::{Access, Digest, Link, Object, RoomId, Undeletion};
+use crate::issuer::DELETED;
+use crate::undeletions::{Access, Change, Digest, Link, Name, Object, RoomId, Undeletion};
 use crate::{Context, Effect, Output};
 
 impl Rooms {
-    pub fn is_banned_anywhere(&self, affiliate: &Affiliate) -> bool {
-        self.affiliations_held(affiliate)
-            .any(|(_, held)| held == Affiliation::Outcast)
-    }
-
     fn affiliations_held<'a>(
         &'a self,
         affiliate: &'a Affiliate,
@@ -40,20 +36,39 @@ impl Rooms {
         (access != Access::default()).then(|| Effect::AccessEnded(holder, Box::new(access)))
     }
 
-    pub(super) fn room_ending(&self, cx: &Context, address: &Address) -> Option<Effect> {
-        let room = self.get(&address.service, &address.room)?;
-        if !cx.rules().has_undeletion() || !room.settings.persistent {
-            return None;
-        }
-        let item = Digest::room(&RoomId {
+    pub(super) fn room_ending(&self, cx: &Context, address: &Address) -> Vec<Effect> {
+        let room = self.get(&address.service, &address.room);
+        let Some(room) =
+            room.filter(|room| cx.rules().has_undeletion() && room.settings.persistent)
+        else {
+            return Vec::new();
+        };
+        let id = RoomId {
             address: address.clone(),
             since: room.since,
-        });
+        };
+
+        let item = Digest::room(&id);
         let mut access = Access::of_settings(item, room.settings.as_ref().clone());
         for (affiliate, affiliation) in room.affiliations.in_order() {
-            access.add(item, Digest::affiliate(affiliate), affiliation);
+            // A backup knows a deleted group by the name that it had.
+            let holder = match affiliate {
+                Affiliate::Group(name)
+                    if cx.rules().journals_deletions() && affiliation == Affiliation::Outcast =>
+                {
+                    Digest::group(name.strip_suffix(DELETED).unwrap_or(name))
+                }
+                _ => Digest::affiliate(affiliate),
+            };
+            access.add(item, holder, affiliation);
         }
-        Some(Effect::AccessEnded(item, Box::new(access)))
+
+        let deletion = Change::Deleted(Name::Room(id)).into_effect(cx);
+        Vec::from_iter(
+            deletion
+                .into_iter()
+                .chain([Effect::AccessEnded(item, Box::new(access))]),
+        )
     }
 
     pub(super) fn undelete(&mut self, cx: &Context, new: &Undeletion) -> Output {

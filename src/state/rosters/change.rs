@@ -13,6 +13,7 @@ use super::{
     Subscription, SubscriptionStanza,
 };
 use crate::cleanups::Slice;
+use crate::undeletions::{Digest, Tombstone};
 use crate::{Context, Event, Exceeded, Output, ReadSet, Refusal, Reply};
 
 /// See [`super::Command::Update`].
@@ -206,21 +207,34 @@ impl Rosters {
         jid: &BareJid,
     ) -> Output {
         let (mut output, mut slice) = (Output::default(), Slice::new(cx));
+        let mut ended = Tombstone::default();
+
         let stanzas = |contact: &BareJid| 2 * usize::from(is_foreign(cx, contact));
         for contact in slice.take(self.referenced_jids(name), stanzas) {
             output.append(self.cancellations(cx, name, &contact));
-            if let Some(entry) = self.take(name, &contact)
-                && entry.subscription.has_from()
-            {
+            let Some(entry) = self.take(name, &contact) else {
+                continue;
+            };
+            ended.access.facts.push(entry.digest(jid, &contact));
+            if entry.subscription.has_from() {
                 output.append(roster_changed(name.clone(), contact, entry.subscription));
             }
         }
+
         let owners = self.index.owners_with(jid, slice.lookahead());
         for owner in slice.take(owners, |_| 0) {
             if let Some(entry) = self.take(&owner, jid) {
+                ended
+                    .access
+                    .facts
+                    .push(entry.digest(&BareJid::new(Some(&owner), &cx.domain), jid));
                 output.append(roster_changed(owner, jid.clone(), entry.subscription));
             }
         }
+
+        output
+            .effects
+            .extend(ended.into_effect(cx, Digest::user(jid)));
         slice.finish(name, output)
     }
 

@@ -7,8 +7,15 @@ use hearth_base::jid::{BareJid, Localpart};
 use super::account_end::is_foreign;
 use super::change::roster_changed;
 use super::{Contact, Rosters, Subscription};
-use crate::undeletions::{Link, Undeletion};
+use crate::undeletions::{Digest, Link, Undeletion};
 use crate::{Context, Output};
+
+impl Contact {
+    /// What a tombstone keeps of this item of the roster of `owner`.
+    pub(super) fn digest(&self, owner: &BareJid, contact: &BareJid) -> Digest {
+        Digest::user(owner).contact(Digest::user(contact), self.subscription, self.pre_approved)
+    }
+}
 
 impl Rosters {
     pub(super) fn undelete(&mut self, cx: &Context, new: &Undeletion) -> Output {

@@ -212,6 +212,11 @@ impl Sessions {
                 let seen = new
                     .account()
                     .and_then(|one| Some((one.name.clone(), one.last_seen?)));
+                // The account of a directory entry that has returned can have been used since.
+                let is_newer = |name: &Localpart| {
+                    cx.rules().journals_deletions() && self.last_seen_at.contains_key(name)
+                };
+                let seen = seen.filter(|(name, _)| !is_newer(name));
                 self.last_seen_at.extend(seen);
                 Output::default()
             }

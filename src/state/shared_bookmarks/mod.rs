@@ -221,7 +221,7 @@ impl Collection for SharedBookmarks {
             Effect::Undeleted(new) => self.undelete(cx, &new),
             Effect::UserDeleted(name) => self.replace_user(&name, None),
             Effect::UserRenamed { from, to } => self.replace_user(&from, Some(&to)),
-            Effect::GroupDeleted(name) => self.replace_group(&name, None),
+            Effect::GroupDeleted { name, .. } => self.replace_group(&name, None),
             Effect::GroupRenamed { from, to, .. } => self.replace_group(&from, Some(&to)),
             Effect::GroupChanged { name, joined, left } => {
                 self.regrouped(&name, joined.into_iter().chain(left).collect())

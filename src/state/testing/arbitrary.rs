@@ -176,9 +176,17 @@ pub fn effect() -> impl Strategy<Value = Effect> {
             node: Uuid::from_u128(node),
             incarnation
         }),
-        prop::sample::select(vec!["Crew", "Drivers"])
-            .prop_map(|name| Effect::GroupDeleted(name.into())),
-        Just(Effect::DirectoryGroupDeleted("Crew".into())),
+        prop::sample::select(vec!["Crew", "Drivers"]).prop_map(|name| Effect::GroupDeleted {
+            name: name.into(),
+            entry: None
+        }),
+        Just(Effect::GroupDeleted {
+            name: "Crew".into(),
+            entry: Some(groups::Entry {
+                id: Some([1; 16]),
+                ..Default::default()
+            })
+        }),
         Just(Effect::GroupRenamed {
             from: "Crew".into(),
             to: "Team".into(),

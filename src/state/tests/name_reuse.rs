@@ -43,11 +43,13 @@ fn retention(collection: CollectionId) -> Retention {
     match collection {
         Services | Undeletions | Nodes | Certificates | Changes => Retention::Never,
         Cleanups => Retention::DuringCleanup,
-        Users | Lockouts | Groups | Rosters | Vcards | Sessions | Messages | Properties | Audit
+        Users | Lockouts | Groups | Rosters | Vcards | Sessions | Messages | Properties
         | Private | Blocks | Logins | PubSub | Devices | Files | Identities | Components
         | Federation | CommunicationRules | SharedBookmarks => Retention::UntilAccountEnds,
         // The issuer, for display.
         Keys | Webhooks | Jobs | LoginTokens => Retention::Beyond,
+        // The journal of deletions and renames, which expires with the audit log.
+        Audit => Retention::Beyond,
         // Who said what in a room's history.
         Rooms => Retention::Beyond,
     }

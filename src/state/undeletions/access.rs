@@ -3,24 +3,27 @@
 //! An undeletion compares its backup with this, so that it does not undo a later restriction. The state
 //! keeps digests, which have a fixed size and contain no names.
 
-use std::sync::Arc;
-
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::BareJid;
-use imbl::{OrdMap, OrdSet};
+use hearth_base::secrets::Credential;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::RoomId;
-use crate::Context;
+use super::{Change, RoomId};
 use crate::affiliations::{Affiliate, Affiliation};
+use crate::blocks::Peer;
+use crate::files::FileId;
+use crate::identities::Identity;
+use crate::pubsub::{self, Config};
 use crate::rooms::Settings;
+use crate::rosters::Subscription;
+use crate::users::EntryId;
+use crate::{Context, Effect, encoding};
 
-/// The memory for all tombstones. Beyond it, the oldest are dropped.
-const TOMBSTONES_BYTES_MAX: usize = 32 << 20;
-
-/// The memory of a tombstone without its digests.
-const TOMBSTONE_BYTES: usize = 200;
+/// The setting of an account that is bound to some identity for single sign-on.
+pub const HAS_IDENTITY: &str = "has an identity";
+/// The setting of an account that is listed in `oidc.excludedUsers`.
+pub const EXCLUDED_FROM_SSO: &str = "excluded from single sign-on";
 
 type Switch = fn(&mut Settings) -> &mut bool;
 
@@ -46,7 +49,7 @@ pub const RESTRICTIONS: [(&str, Switch, bool); 6] = [
     ),
 ];
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Digest([u8; 8]);
 
 impl Digest {
@@ -88,7 +91,90 @@ impl Digest {
         Self::of(&[&self.0, &holder.0, affiliation.as_str().as_bytes()])
     }
 
-    /// One of the [`RESTRICTIONS`].
+    /// Something about this item, in the encoding of format 6.
+    fn with(self, label: &str, value: &impl Serialize) -> Self {
+        let encoded = hearth_base::formats::with_format(6, || encoding::record(value));
+        Self::of(&[label.as_bytes(), &self.0, &encoded])
+    }
+
+    /// An item of this account's roster.
+    pub fn contact(self, contact: Self, subscription: Subscription, is_pre_approved: bool) -> Self {
+        self.with("contact", &(contact, subscription, is_pre_approved))
+    }
+
+    /// An item of this account's privacy lists that denies. `user` gives the digest of a JID.
+    pub fn denial(self, peer: &Peer, user: impl FnOnce(&BareJid) -> Self) -> Self {
+        match peer {
+            Peer::Jid(jid) => self.link(user(&jid.bare), Affiliation::Outcast),
+            others => self.with("denial", others),
+        }
+    }
+
+    /// This group is shown to the members of another.
+    pub fn audience(self, viewers: Self) -> Self {
+        self.with("audience", &viewers)
+    }
+
+    /// A group is shared at all, or with everybody.
+    pub fn sharing(with_everybody: bool) -> Self {
+        Self::setting(if with_everybody {
+            "shared with everybody"
+        } else {
+            "shared"
+        })
+    }
+
+    /// Stands for the host of the nodes that belong to no account.
+    pub fn pubsub_service() -> Self {
+        Self::of(&[b"pubsub service"])
+    }
+
+    /// A PubSub node of this host.
+    pub fn node(self, name: &str) -> Self {
+        self.with("node", &name)
+    }
+
+    /// What decides who may use this node, besides its affiliations.
+    pub fn node_access(self, config: &Config, outcasts: usize) -> Self {
+        let groups = config.texts.iter().flat_map(|texts| &texts.groups);
+        self.with(
+            "access",
+            &(
+                config.access,
+                config.publish,
+                Vec::from_iter(groups),
+                outcasts,
+            ),
+        )
+    }
+
+    pub fn node_affiliation(self, holder: Self, affiliation: pubsub::Affiliation) -> Self {
+        self.with("affiliation", &(holder, affiliation))
+    }
+
+    pub fn node_subscription(self, subscriber: Self, subscription: pubsub::Subscription) -> Self {
+        self.with("subscription", &(subscriber, subscription))
+    }
+
+    /// The salt is not kept, so the digest does not help to guess the password.
+    pub fn credential(credential: &Credential) -> Self {
+        Self::of(&[b"credential", credential.salt(), credential.stored_key()])
+    }
+
+    /// An account's binding for single sign-on.
+    pub fn identity(identity: &Identity) -> Self {
+        Self::of(&[
+            b"identity",
+            identity.issuer.as_bytes(),
+            identity.subject.as_bytes(),
+        ])
+    }
+
+    pub fn file(id: &FileId) -> Self {
+        Self::of(&[b"file", &id.0])
+    }
+
+    /// One of the [`RESTRICTIONS`], or another switch.
     pub fn setting(name: &str) -> Self {
         Self::of(&[b"setting", name.as_bytes()])
     }
@@ -106,13 +192,17 @@ impl Digest {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Access {
-    /// Memberships, affiliations other than bans, and settings. Sorted in a tombstone.
+    /// Grants and settings.
     pub facts: Vec<Digest>,
     /// Bans, blocks and the password.
     pub barriers: Vec<Digest>,
 }
 
 impl Access {
+    pub(super) fn is_empty(&self) -> bool {
+        self.facts.is_empty() && self.barriers.is_empty()
+    }
+
     pub(crate) fn of_settings(room: Digest, mut settings: Settings) -> Self {
         let barriers = Vec::from_iter(room.password(&settings));
         let active = RESTRICTIONS
@@ -136,80 +226,31 @@ impl Access {
     }
 }
 
-/// The last deletion of a name or a room.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// What held when an item was deleted. Each collection reports its own part.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tombstone {
-    pub at: Timestamp,
-    /// The log indexes of the deletion and of the undeletion.
-    pub deleted: u64,
-    pub returned: Option<u64>,
     pub access: Access,
+    /// The communication rules that named it.
+    pub rules: Vec<u64>,
+    /// The id of its directory entry.
+    pub entry: Option<EntryId>,
+    /// Since when an administrator had locked the account.
+    pub locked: Option<Timestamp>,
+    /// The number of the account's message archive.
+    pub archive: Option<u64>,
+    /// Whether the deletion completed an erasure.
+    pub is_erasure: bool,
 }
 
 impl Tombstone {
-    pub fn has(&self, fact: &Digest) -> bool {
-        self.access.facts.binary_search(fact).is_ok()
+    /// How many digests and numbers it has.
+    pub fn len(&self) -> usize {
+        self.access.facts.len() + self.access.barriers.len() + self.rules.len()
     }
 
-    fn bytes(&self) -> usize {
-        TOMBSTONE_BYTES
-            + size_of::<Digest>() * (self.access.facts.len() + self.access.barriers.len())
-    }
-}
-
-#[derive(Clone, Debug, Default)]
-pub struct Tombstones {
-    pub(super) by_item: OrdMap<Digest, Arc<Tombstone>>,
-    by_age: OrdSet<(u64, Digest)>,
-    bytes: usize,
-}
-
-impl Tombstones {
-    pub fn get(&self, item: Digest) -> Option<&Tombstone> {
-        self.by_item.get(&item).map(Arc::as_ref)
-    }
-
-    /// Several collections contribute to the tombstone of one deletion.
-    pub(super) fn record(&mut self, cx: &Context, item: Digest, mut access: Access) {
-        if let Some(part) = self.remove(item).filter(|old| old.deleted == cx.index) {
-            access.facts.extend(&part.access.facts);
-            access.barriers.extend(&part.access.barriers);
-        }
-        access.facts.sort_unstable();
-        access.facts.shrink_to_fit();
-        access.barriers.shrink_to_fit();
-        self.insert(
-            item,
-            Arc::new(Tombstone {
-                at: cx.at,
-                deleted: cx.index,
-                returned: None,
-                access,
-            }),
-        );
-        while self.bytes > TOMBSTONES_BYTES_MAX
-            && let Some((_, oldest)) = self.by_age.remove_min()
-        {
-            self.remove(oldest);
-        }
-    }
-
-    pub(super) fn mark_returned(&mut self, cx: &Context, item: Digest) {
-        if let Some(tombstone) = self.by_item.get_mut(&item) {
-            Arc::make_mut(tombstone).returned.get_or_insert(cx.index);
-        }
-    }
-
-    pub(super) fn insert(&mut self, item: Digest, tombstone: Arc<Tombstone>) {
-        self.bytes += tombstone.bytes();
-        self.by_age.insert((tombstone.deleted, item));
-        self.by_item.insert(item, tombstone);
-    }
-
-    fn remove(&mut self, item: Digest) -> Option<Arc<Tombstone>> {
-        let old = self.by_item.remove(&item)?;
-        self.bytes -= old.bytes();
-        self.by_age.remove(&(old.deleted, item));
-        Some(old)
+    /// Reports this part of the tombstone of `item`, unless it is empty.
+    pub(crate) fn into_effect(self, cx: &Context, item: Digest) -> Option<Effect> {
+        let part = Some(self).filter(|part| *part != Self::default())?;
+        Change::Tombstone(item, Box::new(part)).into_effect(cx)
     }
 }

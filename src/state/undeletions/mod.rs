@@ -4,10 +4,14 @@
 //! had removed. It is one log entry, so an account never exists without its lockout, bans and deny rules.
 //!
 //! The proposer decides who holds the names of the backup today. This collection records when that
-//! last changed, and refuses a plan that is older. It also keeps a [`Tombstone`] of each deletion.
+//! last changed, and refuses a plan that is older.
+//! The [`Journal`] tells the proposer what has happened since the backup, with a [`Tombstone`] for each deletion.
 
 mod access;
+pub(crate) mod journal;
+mod legacy_formats;
 mod link;
+mod name;
 mod object;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -15,17 +19,20 @@ pub(crate) mod tests;
 use std::sync::Arc;
 
 use hearth_base::formats::Since;
-use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
-pub use self::access::{Access, Digest, RESTRICTIONS, Tombstone, Tombstones};
+pub use self::access::{Access, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, RESTRICTIONS, Tombstone};
+pub use self::journal::{Change, Journal, JournalEntry};
+pub use self::legacy_formats::{LastDeletion, LastDeletions};
 pub use self::link::{Link, NodeId, RoomId};
+pub use self::name::Name;
 pub use self::object::{Account, DeletedGroup, DeletedRoom, HostedNode, Object};
 use crate::affiliations::MAX_AFFILIATES;
 use crate::communication_rules::MAX_RULES;
 use crate::encoding::{self, DecodeError};
 use crate::groups::MAX_GROUP_SIZE;
 use crate::rooms::ROOMS_MAX;
+use crate::users::EntryId;
 use crate::{
     Collection, Context, Effect, Exceeded, Lookup, Output, ReadSet, Records, Refusal, State,
 };
@@ -93,13 +100,13 @@ impl Undeletion {
 pub struct Undeletions {
     /// The log index of the last undeletion, or deletion or rename of an account or a group.
     names_changed: u64,
-    pub tombstones: Tombstones,
+    pub format_5: LastDeletions,
 }
 
 #[derive(Serialize, Deserialize)]
 enum Record {
     NamesChanged(u64),
-    Tombstone(Digest, Arc<Tombstone>),
+    Tombstone(Digest, Arc<LastDeletion>),
 }
 
 impl Collection for Undeletions {
@@ -121,12 +128,21 @@ impl Collection for Undeletions {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         let Command::Undelete((new, planned_at)) = command;
+
+        // A directory entry that has returned has a new account or group, which gets the data of the deleted one.
+        let is_same_entry = |own: Option<EntryId>, other: Option<EntryId>| {
+            cx.rules().journals_deletions() && own.is_some() && own == other
+        };
         let is_taken = match &new.object {
             Object::Account(account) if cx.is_guest(&account.name) => {
                 return Err(Refusal::UserExists(account.name.to_string()));
             }
-            Object::Account(account) => reads.user(&account.name).is_some(),
-            Object::Group(group) => reads.group(&group.name).is_some(),
+            Object::Account(account) => reads
+                .user(&account.name)
+                .is_some_and(|user| !is_same_entry(user.entry_id(), account.user.entry_id())),
+            Object::Group(group) => reads
+                .group(&group.name)
+                .is_some_and(|live| !is_same_entry(live.entry_id(), group.entry_id())),
             Object::Room(room) => reads.room(&room.id.address).is_some(),
             Object::File(_) => false,
         };
@@ -134,16 +150,8 @@ impl Collection for Undeletions {
             return Err(Refusal::PreconditionFailed);
         }
         self.names_changed = cx.index;
-        let item = match &new.object {
-            Object::Account(account) => {
-                Some(Digest::user(&BareJid::new(Some(&account.name), &cx.domain)))
-            }
-            Object::Group(group) => Some(Digest::group(&group.name)),
-            Object::Room(room) => Some(Digest::room(&room.id)),
-            Object::File(_) => None,
-        };
-        if let Some(item) = item {
-            self.tombstones.mark_returned(cx, item);
+        if let Some(name) = Name::of(&new.object) {
+            self.format_5.mark_returned(cx, name.digest(&cx.domain));
         }
         Ok(Output::with_effect(Effect::Undeleted(new)))
     }
@@ -153,14 +161,16 @@ impl Collection for Undeletions {
             effect,
             Effect::UserDeleted(_)
                 | Effect::UserRenamed { .. }
-                | Effect::GroupDeleted(_)
+                | Effect::GroupDeleted { .. }
                 | Effect::GroupRenamed { .. }
         );
         if releases_name && cx.rules().has_undeletion() {
             self.names_changed = cx.index;
         }
-        if let Effect::AccessEnded(item, access) = effect {
-            self.tombstones.record(cx, item, *access);
+        if let Effect::AccessEnded(item, access) = effect
+            && !cx.rules().journals_deletions()
+        {
+            self.format_5.record(cx, item, *access);
         }
         Output::default()
     }
@@ -169,7 +179,7 @@ impl Collection for Undeletions {
         // Omitted while unset, because older releases do not know this collection.
         let record = (self.names_changed > 0).then_some(Record::NamesChanged(self.names_changed));
         let tombstones = self
-            .tombstones
+            .format_5
             .by_item
             .iter()
             .map(|(item, one)| Record::Tombstone(*item, Arc::clone(one)));
@@ -184,7 +194,7 @@ impl Collection for Undeletions {
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
             Record::NamesChanged(index) => self.names_changed = index,
-            Record::Tombstone(item, one) => self.tombstones.insert(item, one),
+            Record::Tombstone(item, one) => self.format_5.insert(item, one),
         }
         Ok(())
     }

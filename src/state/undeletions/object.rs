@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
 use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use crate::identities::Binding;
 use crate::pubsub::{Config, Host, ImportedItem};
 use crate::rooms::{GroupchatMessage, Settings, Subject};
 use crate::shared_bookmarks::Bookmark;
-use crate::users::User;
+use crate::users::{EntryId, User};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Object {
@@ -64,6 +65,15 @@ pub struct DeletedGroup {
     pub entry: Option<groups::Entry>,
     /// The communication rules that named it when it was deleted.
     pub rules: Vec<u64>,
+    /// The number of the audit entry of its deletion.
+    #[serde(with = "Since::<6>")]
+    pub deletion: u64,
+}
+
+impl DeletedGroup {
+    pub fn entry_id(&self) -> Option<EntryId> {
+        self.entry.as_ref()?.id
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

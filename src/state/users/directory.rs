@@ -10,13 +10,16 @@ use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use serde::{Deserialize, Serialize};
 
 use super::{Changes, User, Users};
-use crate::communication_rules::{PresumedGroup, memberships_unknown};
 use crate::diff::difference;
+use crate::groups::{PresumedGroup, memberships_unknown};
 use crate::pubsub::{AccessModel, Split};
 use crate::{Context, Effect, Event, Output, Refusal, Reply};
 
 /// A hash of the attribute that identifies a directory entry for life, such as `entryUUID`.
 pub type EntryId = [u8; 16];
+
+/// A time of verification that is too old for any outage. The credentials stay, so that a new password is recognised as one.
+pub const REFUSED: Timestamp = Timestamp(0);
 
 /// The directory's data for a synced account.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +36,8 @@ pub struct Entry {
     pub has_vcard: bool,
     /// Since when the entry has been missing from the directory.
     pub missing_since: Option<Timestamp>,
-    /// When the directory last accepted a password. The account has cached its credentials since.
+    /// When the directory last accepted a password. The account has cached its credentials since. It is [`REFUSED`] once
+    /// the directory has refused that password.
     pub verified: Option<Timestamp>,
     /// The SHA-1 of the directory's photo. If there is none, users publish their own avatar.
     pub photo: Option<Arc<str>>,
@@ -153,6 +157,10 @@ impl User {
     /// account, such as one imported from another server without its password.
     pub fn is_local(&self) -> bool {
         self.entry.is_none() && self.verifier != no_credentials()
+    }
+
+    pub fn entry_id(&self) -> Option<EntryId> {
+        self.entry.as_ref()?.id
     }
 
     /// The value that the ETag is computed from. It omits what a directory login changes.
@@ -313,6 +321,18 @@ impl Users {
         }
         output.reply = Some(Reply::Count(count));
         output
+    }
+
+    pub(super) fn forget_credentials(&mut self, username: Localpart, refused: &Verifier) {
+        let Some(user) = self.get(&username).filter(|user| user.verifier == *refused) else {
+            return;
+        };
+
+        let mut user = User::clone(user);
+        if let Some(entry) = user.entry.as_mut().filter(|entry| entry.verified.is_some()) {
+            Arc::make_mut(entry).verified = Some(REFUSED);
+        }
+        self.by_name.insert(username, Arc::new(user));
     }
 
     /// Caches a password's SCRAM credentials for directory outages. If they replace those of

@@ -15,7 +15,7 @@ use accounts::Accounts;
 pub(crate) use accounts::NamesRevision;
 pub use delegated_admins::Delegation;
 pub use directory::{
-    DirectoryUser, Entry, EntryId, EntryRename, OwnPhoto, SyncBatch, VerifiedPassword,
+    DirectoryUser, Entry, EntryId, EntryRename, OwnPhoto, REFUSED, SyncBatch, VerifiedPassword,
 };
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::Since;
@@ -36,7 +36,7 @@ use super::{
     Collection, Context, Effect, Event, Item, Lookup, LookupResult, Output, ReadSet, Records,
     Refusal, Reply,
 };
-use crate::undeletions::Account;
+use crate::undeletions::{Account, Digest, Tombstone};
 
 /// A property of an account: key and value.
 pub type Property = (String, String);
@@ -74,6 +74,22 @@ impl User {
     pub(crate) fn has_offline_queue(&self) -> bool {
         let mut properties = self.properties.iter();
         !properties.any(|(key, value)| key == "hearth.offlineQueue" && value == "false")
+    }
+
+    /// Its credentials and its directory entry. A hash upgrade keeps the weaker credential, so that shows the same password.
+    fn tombstone(&self) -> Tombstone {
+        let hashes = [ScramHash::Sha256, ScramHash::Sha1].into_iter();
+        let credentials = hashes.filter_map(|hash| self.verifier.credential(hash));
+
+        let mut tombstone = Tombstone {
+            entry: self.entry_id(),
+            ..Tombstone::default()
+        };
+        tombstone
+            .access
+            .facts
+            .extend(credentials.map(Digest::credential));
+        tombstone
     }
 
     /// For the audit log.
@@ -158,6 +174,9 @@ pub enum Command {
     /// Renames an account because its directory entry has a new username.
     #[serde(serialize_with = "Since::<3>::variant")]
     RenameEntry(EntryRename),
+    /// The directory has refused the password of these cached credentials, so they no longer count.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    ForgetCredentials((Localpart, Verifier)),
 }
 
 /// Accounts imported from another server.
@@ -380,6 +399,17 @@ impl Users {
 
     /// An account from the directory is locked, and has no credentials, until a sync finds it there.
     fn undelete(&mut self, cx: &Context, Account { name, user, .. }: &Account) -> Output {
+        // Its entry has returned, and the directory has the rest.
+        if let Some(returned) = self.get(name) {
+            let properties = user.properties.iter().chain(&returned.properties);
+            let merged = User {
+                properties: sorted(properties.cloned().collect()),
+                ..User::clone(returned)
+            };
+            self.by_name.insert(name.clone(), Arc::new(merged));
+            return Output::default();
+        }
+
         let mut user = User {
             permissions: None,
             ..User::clone(user)
@@ -393,19 +423,31 @@ impl Users {
         output
     }
 
-    fn delete(&mut self, cx: &Context, username: Localpart) -> Result<Output, Refusal> {
-        let ending = self.delegation_ending(cx, &username);
-        self.by_name
-            .remove(&username)
-            .ok_or_else(|| Refusal::UserNotFound(username.to_string()))?;
-        Ok(Output {
-            events: vec![Event::UserDeleted(username.clone())],
-            effects: ending
-                .into_iter()
-                .chain([Effect::UserDeleted(username)])
-                .collect(),
-            ..Output::default()
-        })
+    fn delete(
+        &mut self,
+        cx: &Context,
+        username: Localpart,
+        reads: &ReadSet,
+    ) -> Result<Output, Refusal> {
+        let delegation = self.delegation_ending(cx, &username);
+        let user = self.by_name.remove(&username);
+        let user = user.ok_or_else(|| Refusal::UserNotFound(username.to_string()))?;
+
+        let mut output = Output::with_event(Event::UserDeleted(username.clone()));
+        output.effects.extend(delegation);
+        if cx.rules().guards_retention() && reads.has_retention() {
+            output.effects.push(Effect::FilesOrphaned {
+                user: username.clone(),
+                recorded_end: u64::MAX,
+            });
+        }
+
+        let item = Digest::user(&BareJid::new(Some(&username), &cx.domain));
+        output.effects.push(Effect::UserDeleted(username));
+        output
+            .effects
+            .extend(user.tombstone().into_effect(cx, item));
+        Ok(output)
     }
 }
 
@@ -440,8 +482,9 @@ fn sorted(properties: Vec<Property>) -> Box<[Property]> {
 impl Collection for Users {
     type Command = Command;
 
-    fn lookups(_: &Context, command: &Command) -> Vec<Lookup> {
+    fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
+            Command::Delete(_) if cx.rules().guards_retention() => Lookup::RETENTIONS.into(),
             Command::SetDelegation(trust) => vec![Lookup::IsAdmin(trust.jid.clone())],
             Command::Create(_) => vec![Lookup::Welcome],
             _ => Vec::new(),
@@ -499,7 +542,7 @@ impl Collection for Users {
                 raw_username,
                 changes,
             } => self.rename(cx, from, to, raw_username, changes),
-            Command::Delete(username) => self.delete(cx, username),
+            Command::Delete(username) => self.delete(cx, username, reads),
             Command::UpgradeHash(upgrade) => {
                 self.upgrade_hash(upgrade);
                 Ok(Output::default())
@@ -510,6 +553,10 @@ impl Collection for Users {
             Command::MarkMissing(usernames) => Ok(self.mark_missing(cx, usernames)),
             Command::CacheCredentials(verified) => Ok(self.cache_credentials(cx, verified)),
             Command::RenameEntry(rename) => self.rename_entry(cx, rename),
+            Command::ForgetCredentials((username, refused)) => {
+                self.forget_credentials(username, &refused);
+                Ok(Output::default())
+            }
         }
     }
 

@@ -87,7 +87,9 @@ pub(super) fn details(problem: &Problem) -> String {
         Check::CommunicationRules => "rules".into(),
         Check::GroupNames => "groups".into(),
         Check::IdentityProvider => "topic?name=sso".into(),
-        Check::ArchiveSize | Check::ArchiveRetention => "topic?name=messages".into(),
+        Check::ArchiveSize | Check::ArchiveRetention | Check::PendingRetention => {
+            "topic?name=messages".into()
+        }
         Check::UploadSpace | Check::AttachmentRetention => "topic?name=files".into(),
         Check::PendingRestart => "settings".into(),
         Check::Elections => "history".into(),

@@ -1,7 +1,7 @@
 //! The communication rules in plain words, and the answer to "may A reach B?".
 
 use hearth_service::ServiceError;
-use hearth_service::communication_rules::{explain, lost_group};
+use hearth_service::communication_rules::{explain, last_members, lost_group};
 use hearth_state::communication_rules::{Action, Changes, Party, Rule};
 use hearth_state::{Item, Refusal};
 use maud::{Markup, html};
@@ -89,8 +89,16 @@ fn state(call: &Call, rule: &Rule) -> Markup {
         Party::MissingGroup(name) => Some(&**name),
         _ => None,
     });
+    let is_denial = rule.is_enabled && rule.action == Action::Deny;
+    let still_applies = is_denial
+        && rule
+            .parties()
+            .into_iter()
+            .any(|party| last_members(&call.state, party) > 0);
+
     html! {
         @if let Some(name) = lost.filter(|_| rule.is_enabled) { span.warn { b { "Group lost:" } " " (name) " has left the directory. Restore it there, or edit the rule." } }
+        @else if let Some(name) = missing.filter(|_| still_applies) { span.warn { b { "Group deleted:" } " the rule still holds for the last members of " (name) ". Edit or delete it." } }
         @else if let Some(name) = missing { span.warn { b { "No effect:" } " the group " (name) " is missing. Edit or delete the rule." } }
         @else if rule.is_enabled { "enabled" }
         @else { span.tag { "disabled" } }

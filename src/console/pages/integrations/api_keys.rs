@@ -50,7 +50,8 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             }
             td {
                 @match permissions.expires {
-                    _ if key.is_paused => span.bad { "paused: the user is locked" },
+                    _ if key.is_paused && key.by.is_some() => span.bad { "paused: the user is locked" },
+                    _ if key.is_paused => span.bad { "paused until it is taken over" },
                     Some(end) if permissions.is_expired(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
                     Some(end) => (last_day(end)),
                     None => "no expiry",
@@ -58,6 +59,9 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             }
             (call.cell(&id("used", name), "", key.last_used.map_or_else(|| "–".into(), ago)))
             td { div.row-actions {
+                @if (key.is_paused || key.by.is_some()) && call.viewer.operator.permissions.is_none() {
+                    (call.action_button("keys", "take-over", &[("name", name)], "Take over…"))
+                }
                 (call.action_button("keys", "end", &[("name", name)], "Revoke…"))
                 (call.action_button("keys", "end-issued", &[("name", name)], "Leaked…"))
             } }
@@ -165,8 +169,34 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "end" => revoke(call, name).await,
         "end-issued" => revoke_with_issued(call, name).await,
+        "take-over" => take_over(call, name).await,
         _ => Err(PageError::unknown_form()),
     }
+}
+
+async fn take_over(call: &Call, name: &str) -> Result<FormOutcome> {
+    if call.is_confirmed() {
+        call.service()
+            .api_keys
+            .take_over_key(&call.caller(), name)
+            .await?;
+        return Ok(FormOutcome::flash(
+            "keys",
+            format!("The API key {name} was taken over."),
+        ));
+    }
+
+    let question = Confirmation {
+        title: format!("Take over the API key {name}"),
+        consequences: html! {
+            p { "The key then works whatever happens to the account of its holder, who may still know its secret. To replace the secret, run " code { "hearth key rotate " (name) } "." }
+        },
+        form: ("keys", "take-over"),
+        fields: vec![("name", name)],
+        button: "Take over the key",
+        cancel_url: "keys".into(),
+    };
+    Ok(question.render(call))
 }
 
 async fn revoke_with_issued(call: &Call, name: &str) -> Result<FormOutcome> {

@@ -36,7 +36,7 @@ pub(super) async fn confirmation(
 ) -> Result<Option<FormOutcome>> {
     let service = call.service();
     let edited = service.read_for(dry_run).await?;
-    let [old, new] = [&call.state, &edited].map(|state| service.archive.retention_days_in(state));
+    let [old, new] = [&call.state, &edited].map(|state| service.archive.requested_days_in(state));
     let is_shorter = new != 0 && (old == 0 || new < old);
     if !is_shorter || call.is_confirmed() {
         return Ok(None);
@@ -45,6 +45,9 @@ pub(super) async fn confirmation(
         title: format!("Keep messages only {}", period(new)),
         consequences: html! {
             p { "Messages are now kept " (period(old)) ". Saving this deletes all archived messages of chats and rooms that are older than " b { (count(new as usize, "day", "days")) } ", on all nodes." }
+            @if edited.messages.retention_hold().is_some() {
+                p { "Messages are recorded, so this takes effect in seven days. To apply it earlier, run " code { "hearth cluster confirm-retention" } "." }
+            }
             p { "This cannot be undone. Make a backup first if you may need them." }
         },
         form: (page, call.form.get("do")),

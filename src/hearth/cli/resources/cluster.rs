@@ -110,7 +110,7 @@ static VERBS: &[Verb] = &[
     .care(ConfirmPolicy::Ask),
     verb(
         "confirm-retention",
-        "Apply shorter archive limits after a restore or a recovery, and delete the messages beyond them",
+        "Apply shorter archive limits that are delayed or were held after a restore, and delete the messages beyond them",
         &api::cluster::CONFIRM_RETENTION,
     )
     .care(ConfirmPolicy::Ask),

@@ -57,6 +57,7 @@ static VERBS: &[Verb] = &[
         "Become the owner of webhooks; a suspended one resumes where it stopped, and receives no more than before",
         &api::webhooks::TAKE_OVER,
     )
+    .aliases(&["takeover"])
     .for_each()
     .overrides(REACH)
     .run(take_over),

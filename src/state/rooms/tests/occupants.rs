@@ -144,7 +144,10 @@ fn new_affiliations_apply_to_current_occupants() {
         revoked,
         [change("bob", None, Err(LeaveReason::NoLongerMember))]
     );
-    let deleted = fixture.on_effect(Effect::GroupDeleted("Crew".into()));
+    let deleted = fixture.on_effect(Effect::GroupDeleted {
+        name: "Crew".into(),
+        entry: None,
+    });
     let cid = change("cid", None, Err(LeaveReason::NoLongerMember));
     assert_eq!(self::changes(deleted), [cid]);
 }

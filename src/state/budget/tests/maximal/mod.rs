@@ -49,7 +49,8 @@ const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Aud
     Sessions::CloseReplaced Sessions::Move Sessions::CloseUnreachable \
     Users::UpgradeHash Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \
     Audit::EraseDetails Cleanups::ContinueRevocation Components::ConfirmCancellations Keys::DeleteWithIssued \
-    Rooms::Decline Webhooks::TakeOver Webhooks::TakeOverWithin Components::AllowUpload Components::Update";
+    Rooms::Decline Webhooks::TakeOver Webhooks::TakeOverWithin Components::AllowUpload Components::Update \
+    Files::Delete Keys::TakeOver Messages::ReleaseRetention Nodes::RecordSync Users::ForgetCredentials";
 
 /// What a command is built from: lists of `count` items, and `text` bytes of text in all.
 #[derive(Clone, Copy, Debug)]

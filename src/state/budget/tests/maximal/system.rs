@@ -259,11 +259,8 @@ pub(super) fn builders() -> Vec<Builder> {
     ]
 }
 
-fn presumed(input: Input) -> (communication_rules::PresumedGroup, Vec<BareJid>) {
-    (
-        communication_rules::PresumedGroup::Any,
-        input.others().collect(),
-    )
+fn presumed(input: Input) -> (crate::groups::PresumedGroup, Vec<BareJid>) {
+    (crate::groups::PresumedGroup::Any, input.others().collect())
 }
 
 fn rule(description: String) -> std::sync::Arc<communication_rules::Rule> {
