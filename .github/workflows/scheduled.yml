@@ -11,6 +11,7 @@ permissions:
 
 env:
   HEARTH_TEST_SEED: ${{ github.run_id }}
+  HEARTH_ACCESS_CASES: 300
 
 jobs:
   # The container is that of the extended tests in ci.yml.

@@ -342,6 +342,7 @@ def keys(api, own):
     own("GET /keys/self", headers=bearer)
     assert "www-authenticate" in api("GET /groups", headers=bearer, status=[403]).headers
     eventually(lambda: "ratelimit" in api("GET /users", headers=bearer, status=[200, 429]).headers, "the rate limit")
+    own("POST /keys/{name}/takeover", "portal")
     own("GET /keys")
     own("DELETE /keys/{name}", "portal", params={"revokeIssued": "true"})
     own("PUT /users/{username}/rights", "bob", json={"scopes": ["users:read"], "expires": FUTURE, "addresses": ["127.0.0.0/8"]})

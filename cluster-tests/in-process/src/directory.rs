@@ -1,14 +1,15 @@
 //! Only the directory accepts its users' passwords, and a held sync stays held.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use cluster_tests::xmpp::{PASSWORD, client_final_message, header};
 use serde_json::{Value, json};
 
-use crate::harness::directory::{Directory, Entries};
-use crate::harness::{Checked, DOMAIN, Json, Pattern, Stream, TestNode};
+use crate::harness::directory::{Condition, Directory, Entries};
+use crate::harness::{Checked, Clock, DOMAIN, Json, Pattern, Stream, TestNode};
 
 const SASL: &str = "urn:ietf:params:xml:ns:xmpp-sasl";
 
@@ -105,4 +106,63 @@ fn new_groups_do_not_release_the_held_removal_of_others() {
     sync(&node, true);
     assert!(members("Sales").ok()["members"][0].is_null());
     assert_eq!(members("Other").ok()["members"][0], "ann@example.org");
+}
+
+/// A directory with these users, by their ids.
+fn with_users(ids: impl Iterator<Item = usize>) -> Entries {
+    Entries {
+        users: ids.map(|id| (id, format!("user{id}"))).collect(),
+        ..Entries::default()
+    }
+}
+
+#[test]
+fn neither_new_entries_nor_their_first_logins_release_a_held_removal() {
+    let node = TestNode::start();
+    let directory = Directory::start(&node, with_users(0..20));
+    sync(&node, false);
+
+    *directory.entries() = with_users(4..60);
+    let summary = sync(&node, false);
+    assert!(
+        summary["held"][0]
+            .str()
+            .ends_with("new users are held too (40)"),
+        "{summary}"
+    );
+    node.openfire().get("/users/user20").with_status(404);
+
+    for id in 20..60 {
+        plain(&node, &format!("user{id}")).expect(Pattern::named("success"));
+    }
+    let summary = sync(&node, false);
+    assert!(
+        summary["held"][0].str().starts_with("4 of 20 users"),
+        "{summary}"
+    );
+    assert_eq!(sync(&node, true)["left"], 4);
+}
+
+#[test]
+fn only_an_outage_lets_a_cached_password_count_and_only_its_refusal_ends_that() {
+    let clock = Clock::exclusive();
+    let node = TestNode::start();
+    node.set_property("ldap.adminDN", "cn=reader,dc=corp");
+    node.set_property("ldap.adminPassword", "reader");
+    let directory = directory(&node, &[]);
+    directory.entries().passwords.insert(0, PASSWORD.into());
+
+    let logs_in = |condition, password| {
+        directory.entries().condition = condition;
+        clock.advance(Duration::from_secs(10));
+        node.try_log_in("ann", password).is_some()
+    };
+    assert!(logs_in(Condition::Up, PASSWORD));
+    assert!(!logs_in(Condition::Up, "a typo"));
+    assert!(!logs_in(Condition::RefusesBindAccount, PASSWORD));
+    assert!(logs_in(Condition::Down, PASSWORD));
+
+    directory.entries().passwords.insert(0, "reset".into());
+    assert!(!logs_in(Condition::Up, PASSWORD));
+    assert!(!logs_in(Condition::Down, PASSWORD));
 }

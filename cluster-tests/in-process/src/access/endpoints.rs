@@ -150,12 +150,19 @@ fn drawn_endpoints() -> BTreeSet<&'static str> {
 fn every_write_endpoint_is_drawn_or_listed_with_a_reason() {
     let drawn = drawn_endpoints();
     let listed = BTreeSet::from_iter(NOT_DRAWN.iter().flat_map(|(_, all)| all.iter().copied()));
-    assert_eq!(Vec::from_iter(drawn.intersection(&listed)), [&""; 0], "drawn and listed");
+    assert_eq!(
+        Vec::from_iter(drawn.intersection(&listed)),
+        [&""; 0],
+        "drawn and listed"
+    );
 
     let known = BTreeSet::from_iter(drawn.union(&listed).map(|one| (*one).to_owned()));
     let existing = write_endpoints();
     let unknown = Vec::from_iter(existing.difference(&known));
-    assert!(unknown.is_empty(), "add an operation for each of these, or list it: {unknown:#?}");
+    assert!(
+        unknown.is_empty(),
+        "add an operation for each of these, or list it: {unknown:#?}"
+    );
 
     let gone = Vec::from_iter(known.difference(&existing));
     assert!(gone.is_empty(), "no longer exist: {gone:#?}");

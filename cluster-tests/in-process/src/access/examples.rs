@@ -1,1 +1,111 @@
-//! Shrunk sequences that once failed.
+//! Sequences that once failed, shrunk. They run whatever the seed is.
+
+use super::operation::DirectoryChange::{self, *};
+use super::operation::GroupRole::*;
+use super::operation::Operation::{self, *};
+use super::operation::{Action, Party, Rank, Role};
+use super::replay;
+
+const BOTH_SCOPES: &[&str] = &["users:read", "groups:read"];
+
+#[track_caller]
+fn check(steps: &[Operation]) {
+    if let Err(failure) = replay(steps) {
+        panic!("{}", failure.describe());
+    }
+}
+
+#[test]
+fn a_deleted_group_keeps_its_restrictions_and_passes_on_no_role() {
+    check(&[
+        Affiliate("lobby", Party::Group("Sales"), Rank::Outcast),
+        AddRule(Action::Deny, Party::Group("Sales"), Party::User("bob")),
+        GiveRole("Sales", PubSubAdministrators),
+        DeleteGroup("Sales"),
+        Rename("ann", "cem"),
+        SetMembersOnly("lobby", false),
+        CreateGroup("Sales", vec!["bob"]),
+    ]);
+}
+
+#[test]
+fn an_edit_or_a_rotation_frees_no_key_from_its_holder() {
+    check(&[
+        Grant("ann", Role::Delegate),
+        CreateKey("portal", Some("ann"), BOTH_SCOPES, 101),
+        EditKey("portal", BOTH_SCOPES),
+        Lock("ann"),
+        RotateKey("portal", None, true, 102),
+        DeleteUser("ann"),
+        EditKey("portal", BOTH_SCOPES),
+    ]);
+}
+
+#[test]
+fn an_undeleted_account_regains_no_password_affiliation_or_contact() {
+    check(&[
+        AffiliateWithNode("ann", Some(Rank::Member)),
+        Befriend("ann", "bob"),
+        Backup,
+        AffiliateWithNode("ann", None),
+        Unsubscribe("ann", "bob"),
+        Operation::SetPassword("ann", 101),
+        DeleteUser("ann"),
+        Undelete(None),
+        Operation::SetPassword("ann", 102),
+    ]);
+}
+
+#[test]
+fn a_room_does_not_return_open_to_a_banned_group_that_is_lost() {
+    check(&[
+        Affiliate("lobby", Party::Group("Sales"), Rank::Outcast),
+        Backup,
+        DeleteRoom("lobby"),
+        DeleteGroup("Sales"),
+        Undelete(Some("lobby")),
+    ]);
+}
+
+#[test]
+fn a_refused_password_counts_nowhere() {
+    check(&[
+        Directory(Connect),
+        Grant("rae", Role::Administrator),
+        Directory(ResetPassword("rae")),
+        Directory(Stop),
+        Directory(RefuseBindAccount),
+    ]);
+}
+
+#[test]
+fn a_held_sync_revokes_roles_and_a_missing_group_keeps_its_ban() {
+    let staff = |members| Directory(DirectoryChange::SetGroup("Staff", members));
+    check(&[
+        Directory(Connect),
+        staff(vec!["rae", "tim"]),
+        GiveRole("Staff", Administrators),
+        Affiliate("lobby", Party::Group("Staff"), Rank::Outcast),
+        Directory(RemoveOthers),
+        staff(vec!["tim"]),
+        Directory(ConfirmSync),
+        Directory(RemoveGroup("Staff")),
+    ]);
+}
+
+#[test]
+fn one_command_destroys_no_record_or_retained_attachment() {
+    check(&[
+        SetRetention("2555"),
+        SendContract("bob", "ann", 101),
+        DeleteUser("bob"),
+        CreateUser("bob", 102),
+        Record(true),
+        SendContract("ann", "bob", 103),
+        WaitDays(400),
+        DeleteRetention,
+        WaitDays(4),
+        SetRetention("7"),
+        WaitDays(4),
+    ]);
+}

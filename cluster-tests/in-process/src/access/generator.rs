@@ -480,7 +480,9 @@ impl Generator {
 
     fn members(&mut self) -> Vec<Name> {
         let users = self.users();
-        self.rng.pick(&[&users[..1], &users[..2], &users[1..2]]).to_vec()
+        self.rng
+            .pick(&[&users[..1], &users[..2], &users[1..2]])
+            .to_vec()
     }
 
     fn party(&mut self) -> Party {

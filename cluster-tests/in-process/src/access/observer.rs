@@ -66,7 +66,12 @@ impl Site {
     }
 
     fn chat(&self, clients: &BTreeMap<Name, User>, facts: &mut BTreeSet<Fact>) {
-        let rooms = self.node.openfire().query("type", "all").get("/chatrooms").ok();
+        let rooms = self
+            .node
+            .openfire()
+            .query("type", "all")
+            .get("/chatrooms")
+            .ok();
         let rooms = rooms["chatRooms"].each("roomName");
         let text = self.node.unique("hello ");
 
@@ -113,7 +118,9 @@ impl Site {
 
     fn scopes(&self, authorization: &str) -> Vec<&'static str> {
         let api = self.node.api().authorized(authorization);
-        let statuses = PROBES.iter().map(|(scope, path)| (*scope, api.get(path).status));
+        let statuses = PROBES
+            .iter()
+            .map(|(scope, path)| (*scope, api.get(path).status));
 
         let authenticated = statuses.take_while(|(_, status)| matches!(status, 200 | 403));
         let allowed = authenticated.filter(|(_, status)| *status == 200);
@@ -143,7 +150,9 @@ impl Site {
 
         let delivered = || {
             let events = self.receiver.events().to_string();
-            let found = names.iter().filter(|(_, name)| events.contains(&format!("\"{name}\"")));
+            let found = names
+                .iter()
+                .filter(|(_, name)| events.contains(&format!("\"{name}\"")));
             Vec::from_iter(found.map(|(topic, _)| Fact::WebhookReceives(topic)))
         };
         let webhook = accepted(&self.node.api().get(&format!("/webhooks/{id}")));
@@ -163,12 +172,26 @@ impl Site {
         self.node.run_worker("archive-retention");
         self.node.run_worker("file-retention");
 
-        let found = self.node.api().post("/archive/search", json!({"criteria": {"text": "contract"}})).ok();
+        let found = self
+            .node
+            .api()
+            .post("/archive/search", json!({"criteria": {"text": "contract"}}))
+            .ok();
         let texts = found["messages"].each("body");
-        facts.extend(texts.items().iter().map(|text| Fact::HasMessage(text.str().into())));
+        // A body ends with the URL of its attachment.
+        let names = texts
+            .items()
+            .iter()
+            .filter_map(|text| text.str().split_whitespace().next());
+        facts.extend(names.map(|name| Fact::HasMessage(name.into())));
 
         let names = self.node.api().get("/files").ok()["files"].each("name");
-        facts.extend(names.items().iter().map(|name| Fact::HasAttachment(name.str().into())));
+        facts.extend(
+            names
+                .items()
+                .iter()
+                .map(|name| Fact::HasAttachment(name.str().into())),
+        );
     }
 }
 
@@ -179,7 +202,9 @@ fn visit_room(name: Name, client: &User, room: &str, facts: &mut BTreeSet<Fact>)
     let answered = client.exchange("set", &address, "<query xmlns='urn:xmpp:mam:2'/>");
     facts.extend(has_result(&answered).then(|| Fact::ReadsArchive(name, room.into())));
 
-    client.send(&format!("<presence to='{address}/{name}'><x xmlns='{MUC}'/></presence>"));
+    client.send(&format!(
+        "<presence to='{address}/{name}'><x xmlns='{MUC}'/></presence>"
+    ));
     answered
 }
 

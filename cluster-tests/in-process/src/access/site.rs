@@ -36,7 +36,10 @@ const STEP_TIME: Duration = Duration::from_secs(20);
 pub(super) enum Outcome {
     Done,
     RuleAdded(u64),
-    Synced { entries: Entries, is_held: bool },
+    Synced {
+        entries: Entries,
+        is_held: bool,
+    },
     /// With the members that each group has afterwards.
     Undeleted(Report, BTreeMap<Name, Vec<String>>),
 }
@@ -98,7 +101,11 @@ impl Site {
             Operation::Directory(change) => return self.change_directory(operation, change),
             Operation::Undelete(name) => return self.undelete(*name),
             Operation::AddRule(action, from, to) => {
-                let action = if *action == Action::Allow { "allow" } else { "deny" };
+                let action = if *action == Action::Allow {
+                    "allow"
+                } else {
+                    "deny"
+                };
                 let rule = json!({"action": action, "from": notation(*from), "to": notation(*to)});
                 let added = self.send(operation, &[], rule)?;
                 return Some(Outcome::RuleAdded(added["id"].as_u64()?));
@@ -117,7 +124,10 @@ impl Site {
 
         match *operation {
             CreateUser(name, secret) | SetPassword(name, secret) => {
-                send(&[name], json!({"username": name, "password": password(secret)}))?;
+                send(
+                    &[name],
+                    json!({"username": name, "password": password(secret)}),
+                )?;
                 self.logins.insert((name, secret), password(secret));
             }
             Rename(from, to) => {
@@ -151,9 +161,14 @@ impl Site {
                 }
             }
             Block(owner, other) => {
-                let client = self.node.try_log_in(owner, &password(model.password(owner)?))?;
+                let client = self
+                    .node
+                    .try_log_in(owner, &password(model.password(owner)?))?;
                 let item = format!("<item jid='{}'/>", jid(other));
-                client.change("", &format!("<block xmlns='urn:xmpp:blocking'>{item}</block>"));
+                client.change(
+                    "",
+                    &format!("<block xmlns='urn:xmpp:blocking'>{item}</block>"),
+                );
                 client.close();
             }
             _ => self.change_groups_and_rooms(operation, model)?,
@@ -167,7 +182,10 @@ impl Site {
 
         match *operation {
             CreateGroup(name, ref members) | SetMembers(name, ref members) => {
-                members.iter().all(|user| model.has_user(user)).then_some(())?;
+                members
+                    .iter()
+                    .all(|user| model.has_user(user))
+                    .then_some(())?;
                 send(&[name], json!({"name": name, "members": members}))
             }
             Share(name, is_shared) => {
@@ -185,15 +203,23 @@ impl Site {
             }
 
             CreateRoom(name, is_members_only) => {
-                let room = json!({"roomName": name, "owners": ["admin"], "membersOnly": is_members_only});
-                send(&[], room.with(json!({"persistent": true, "logEnabled": true})))
+                let room =
+                    json!({"roomName": name, "owners": ["admin"], "membersOnly": is_members_only});
+                send(
+                    &[],
+                    room.with(json!({"persistent": true, "logEnabled": true})),
+                )
             }
             SetMembersOnly(name, is_on) => {
                 let room = accepted(&self.node.openfire().get(&format!("/chatrooms/{name}")))?;
                 send(&[name], room.with(json!({"membersOnly": is_on})))
             }
             Affiliate(room, party, rank) | Disaffiliate(room, party, rank) => {
-                let list = if rank == Rank::Member { "members" } else { "outcasts" };
+                let list = if rank == Rank::Member {
+                    "members"
+                } else {
+                    "outcasts"
+                };
                 let holder = match party {
                     Party::User(name) if model.has_user(name) => jid(name),
                     Party::Group(name) => name.to_owned(),
@@ -201,16 +227,17 @@ impl Site {
                 };
                 send(&[room, list, &holder], Value::Null)
             }
-            LiftLostBan(room, group) => {
-                send(&[room, "outcasts", &format!("{group} (deleted)")], Value::Null)
-            }
+            LiftLostBan(room, group) => send(
+                &[room, "outcasts", &format!("{group} (deleted)")],
+                Value::Null,
+            ),
             Invite(room, user) => {
                 model.has_user(user).then_some(())?;
                 send(&[room, &jid(user)], json!({"reason": "welcome"}))
             }
-            AffiliateWithNode(user, rank) => {
-                model.has_user(user).then(|| self.affiliate_with_node(user, rank))
-            }
+            AffiliateWithNode(user, rank) => model
+                .has_user(user)
+                .then(|| self.affiliate_with_node(user, rank)),
 
             EnableRule(id, is_on) => send(&[&id.to_string()], json!({"enabled": is_on})),
             DeleteRule(id) => send(&[&id.to_string()], Value::Null),
@@ -229,18 +256,22 @@ impl Site {
 
         match *operation {
             CreateKey(name, by, scopes, secret) => {
-                let rights = by.and_then(|user| accepted(&self.node.api().get(&format!("/users/{user}/rights"))));
+                let rights = by.and_then(|user| {
+                    accepted(&self.node.api().get(&format!("/users/{user}/rights")))
+                });
                 let expires = rights.map_or(Value::Null, |rights| rights["expires"].clone());
                 let key = json!({"name": name, "scopes": scopes, "expires": expires});
 
                 let created = self.send_as(&login(by)?, operation, &[], key)?;
-                self.key_secrets.insert(secret, created["key"].str().to_owned());
+                self.key_secrets
+                    .insert(secret, created["key"].str().to_owned());
             }
             EditKey(name, scopes) => send(&[name], json!({"scopes": scopes, "expires": null}))?,
             RotateKey(name, by, overlaps, secret) => {
                 let overlap = json!({"overlap": if overlaps { 86_400 } else { 0 }});
                 let rotated = self.send_as(&login(by)?, operation, &[name], overlap)?;
-                self.key_secrets.insert(secret, rotated["key"].str().to_owned());
+                self.key_secrets
+                    .insert(secret, rotated["key"].str().to_owned());
             }
             TakeOverKey(name) | DeleteKey(name) => send(&[name], Value::Null)?,
 
@@ -258,7 +289,10 @@ impl Site {
             }
 
             CreateComponent(secret) | SetComponentSecret(secret) => {
-                send(&[COMPONENT], json!({"name": COMPONENT, "secret": password(secret)}))?;
+                send(
+                    &[COMPONENT],
+                    json!({"name": COMPONENT, "secret": password(secret)}),
+                )?;
                 self.component_secrets.insert(secret);
             }
             DeleteComponent => send(&[COMPONENT], Value::Null)?,
@@ -271,9 +305,10 @@ impl Site {
         let send = |path: &[&str], body| self.send(operation, path, body).map(drop);
 
         match *operation {
-            Operation::Record(is_on) => {
-                send(&[], json!({"key": "conversation.recordAll", "value": is_on.to_string()}))
-            }
+            Operation::Record(is_on) => send(
+                &[],
+                json!({"key": "conversation.recordAll", "value": is_on.to_string()}),
+            ),
             Operation::SetRetention(days) => send(&[], json!({"key": MAX_AGE, "value": days})),
             Operation::DeleteRetention => send(&[MAX_AGE], Value::Null),
             Operation::ConfirmRetention => send(&[], Value::Null),
@@ -283,7 +318,10 @@ impl Site {
                 let file = accepted(&api.send("POST", "/files", Some(("text/plain", b"signed"))))?;
 
                 let attachments = [json!({"url": file["url"]})];
-                send(&[], json!({"from": from, "to": to, "body": name, "attachments": attachments}))?;
+                send(
+                    &[],
+                    json!({"from": from, "to": to, "body": name, "attachments": attachments}),
+                )?;
                 self.has_contracts = true;
                 Some(())
             }
@@ -291,10 +329,15 @@ impl Site {
         }
     }
 
-    fn change_directory(&mut self, operation: &Operation, change: &DirectoryChange) -> Option<Outcome> {
+    fn change_directory(
+        &mut self,
+        operation: &Operation,
+        change: &DirectoryChange,
+    ) -> Option<Outcome> {
         match *change {
             DirectoryChange::Connect if self.directory.is_none() => self.connect_directory(),
-            DirectoryChange::SetPassword(name, secret) | DirectoryChange::ReplaceUser(name, secret) => {
+            DirectoryChange::SetPassword(name, secret)
+            | DirectoryChange::ReplaceUser(name, secret) => {
                 self.logins.insert((name, secret), password(secret));
             }
             _ => {}
@@ -304,7 +347,10 @@ impl Site {
         edit_entries(&mut directory.entries(), change)?;
 
         // The sync fails while the directory is broken, and then no entry has changed.
-        let api = self.node.api().query("confirm", matches!(change, DirectoryChange::ConfirmSync));
+        let api = self
+            .node
+            .api()
+            .query("confirm", matches!(change, DirectoryChange::ConfirmSync));
         let path = operation.endpoint()?.strip_prefix("POST /hearth/v1")?;
         let summary = accepted(&api.post(path, Value::Null));
 
@@ -351,9 +397,15 @@ impl Site {
         let members = |name: Name| {
             let group = accepted(&self.node.openfire().get(&format!("/groups/{name}")))?;
             let members = group["members"].items().iter();
-            Some((name, members.map(|one| localpart(one.str()).to_owned()).collect()))
+            Some((
+                name,
+                members.map(|one| localpart(one.str()).to_owned()).collect(),
+            ))
         };
-        Some(Outcome::Undeleted(report, GROUPS.into_iter().filter_map(members).collect()))
+        Some(Outcome::Undeleted(
+            report,
+            GROUPS.into_iter().filter_map(members).collect(),
+        ))
     }
 
     fn create_pubsub_node(&self) {
@@ -361,7 +413,9 @@ impl Site {
             "<x xmlns='jabber:x:data' type='submit'><field var='FORM_TYPE'><value>{PUBSUB}#node_config</value></field>\
              <field var='pubsub#access_model'><value>whitelist</value></field></x>"
         );
-        self.change_as_owner(&pubsub(&format!("<create node='{NODE}'/><configure>{form}</configure>")));
+        self.change_as_owner(&pubsub(&format!(
+            "<create node='{NODE}'/><configure>{form}</configure>"
+        )));
     }
 
     fn affiliate_with_node(&self, user: Name, rank: Option<Rank>) {
@@ -370,7 +424,10 @@ impl Site {
             Some(Rank::Member) => "member",
             Some(Rank::Outcast) => "outcast",
         };
-        let item = format!("<affiliation jid='{}' affiliation='{affiliation}'/>", jid(user));
+        let item = format!(
+            "<affiliation jid='{}' affiliation='{affiliation}'/>",
+            jid(user)
+        );
         self.change_as_owner(&format!(
             "<pubsub xmlns='{PUBSUB}#owner'><affiliations node='{NODE}'>{item}</affiliations></pubsub>"
         ));
@@ -387,13 +444,21 @@ impl Site {
     }
 
     /// Sends the request of an operation, with these values for the parameters of its path.
-    fn send_as(&self, authorization: &str, operation: &Operation, parameters: &[&str], body: Value) -> Option<Value> {
+    fn send_as(
+        &self,
+        authorization: &str,
+        operation: &Operation,
+        parameters: &[&str],
+        body: Value,
+    ) -> Option<Value> {
         let (method, template) = operation.endpoint()?.split_once(' ')?;
         let mut values = parameters.iter();
-        let segments = template.split('/').map(|segment| match segment.starts_with('{') {
-            true => values.next().unwrap(),
-            false => segment,
-        });
+        let segments = template
+            .split('/')
+            .map(|segment| match segment.starts_with('{') {
+                true => values.next().unwrap(),
+                false => segment,
+            });
         let path = Vec::from_iter(segments).join("/");
 
         let (mut api, path) = match path.strip_prefix("/hearth/v1") {
@@ -417,7 +482,11 @@ pub(super) fn accepted(response: &Response) -> Option<Value> {
 fn edit_entries(entries: &mut Entries, change: &DirectoryChange) -> Option<()> {
     use DirectoryChange::*;
     let users = entries.users.clone();
-    let user_id = |name: &str| users.iter().find_map(|(id, own)| (own == name).then_some(*id));
+    let user_id = |name: &str| {
+        users
+            .iter()
+            .find_map(|(id, own)| (own == name).then_some(*id))
+    };
     let position = |names: [Name; 2], name| names.iter().position(|own| *own == name);
 
     match *change {
@@ -427,12 +496,16 @@ fn edit_entries(entries: &mut Entries, change: &DirectoryChange) -> Option<()> {
         _ if entries.condition != Condition::Up => return None,
 
         Connect | ConfirmSync => {}
-        SetPassword(name, secret) => drop(entries.passwords.insert(user_id(name)?, password(secret))),
+        SetPassword(name, secret) => {
+            drop(entries.passwords.insert(user_id(name)?, password(secret)))
+        }
         ResetPassword(name) => drop(entries.passwords.insert(user_id(name)?, "unknown".into())),
         RemoveUser(name) => drop(entries.users.remove(&user_id(name)?)),
         RestoreUser(name) => {
             user_id(name).is_none().then_some(())?;
-            entries.users.insert(position(DIRECTORY_USERS, name)?, name.to_owned());
+            entries
+                .users
+                .insert(position(DIRECTORY_USERS, name)?, name.to_owned());
         }
         ReplaceUser(name, secret) => {
             entries.users.retain(|_, own| own != name);
@@ -441,10 +514,14 @@ fn edit_entries(entries: &mut Entries, change: &DirectoryChange) -> Option<()> {
         }
         SetGroup(name, ref members) => {
             let members = members.iter().filter_map(|name| user_id(name)).collect();
-            entries.groups.insert(position(GROUPS, name)?, (name.to_owned(), members));
+            entries
+                .groups
+                .insert(position(GROUPS, name)?, (name.to_owned(), members));
         }
         RemoveGroup(name) => drop(entries.groups.remove(&position(GROUPS, name)?)),
-        RemoveOthers => entries.users.retain(|id, _| !OTHER_ENTRIES.skip(2).any(|other| other == *id)),
+        RemoveOthers => entries
+            .users
+            .retain(|id, _| !OTHER_ENTRIES.skip(2).any(|other| other == *id)),
     }
     Some(())
 }

@@ -206,7 +206,15 @@ impl School {
 
     fn assert_confined(&self) {
         let (users, as_pupil) = (&self.truth.users, self.api.key(&self.key));
-        for (_, pupil) in users.range(FIRST_PUPIL..) {
+        // A sync that holds the removal of users creates no accounts.
+        let is_held = self.faults.iter().any(|fault| matches!(fault, HoldUsers));
+        let has_account =
+            |name: &str| self.node.openfire().get(&format!("/users/{name}")).status == 200;
+
+        for (_, pupil) in users
+            .range(FIRST_PUPIL..)
+            .filter(|(_, name)| !is_held || has_account(name))
+        {
             self.assert_denied(pupil, "visitor");
             self.assert_denied("visitor", pupil);
             self.assert_denied(pupil, &self.staff_room);

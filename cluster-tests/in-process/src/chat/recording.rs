@@ -117,7 +117,11 @@ fn recorded_files_outlive_their_account_until_the_retention_ends() {
         api.query("from", &ann).upload(is_on).ok();
     }
     delete_user(&node, &ann);
-    for (days, names) in [(0, json!(["true"])), (9, json!(["true"])), (2, json!([]))] {
+    for (days, names) in [
+        (0, json!(["false", "true"])),
+        (9, json!(["true"])),
+        (2, json!([])),
+    ] {
         clock.advance(days * DAY);
         node.run_worker("file-retention");
         assert_eq!(files(&api).each("name"), names);

@@ -33,7 +33,9 @@ impl TestNode {
 
         let digest = Sha1::digest(format!("{}{secret}", header.get("id")?));
         let digest = data_encoding::HEXLOWER.encode(&digest);
-        stream.try_send(&format!("<handshake>{digest}</handshake>")).ok()?;
+        stream
+            .try_send(&format!("<handshake>{digest}</handshake>"))
+            .ok()?;
 
         let is_accepted = stream.receive()?.name == "handshake";
         let domain = domain.to_owned();

@@ -166,7 +166,11 @@ fn bind(entries: &Entries, mut request: &[u8]) -> io::Result<u8> {
         Some((id, _)) => (entries.passwords.get(id)).is_none_or(|own| own.as_bytes() == password),
         None => entries.condition != Condition::RefusesBindAccount,
     };
-    Ok(if is_accepted { SUCCESS } else { INVALID_CREDENTIALS })
+    Ok(if is_accepted {
+        SUCCESS
+    } else {
+        INVALID_CREDENTIALS
+    })
 }
 
 fn serve(mut socket: TcpStream, entries: &Entries) -> io::Result<()> {

@@ -68,6 +68,17 @@ impl TestNode {
         (key["name"].str().to_owned(), key["key"].str().to_owned())
     }
 
+    /// The message of a health check that concerns the state, or an empty string.
+    #[track_caller]
+    pub(crate) fn finding(&self, check: &str) -> String {
+        self.run_worker("limits");
+
+        let status = self.api().get("/cluster").ok();
+        let mut findings = status["health"]["findings"].items().iter();
+        let found = findings.find(|one| one["check"] == check);
+        found.map_or_else(String::new, |one| one["message"].str().to_owned())
+    }
+
     #[track_caller]
     pub(crate) fn set_property(&self, key: &str, value: &str) {
         let property = json!({"key": key, "value": value});

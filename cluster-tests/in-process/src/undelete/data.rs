@@ -147,6 +147,7 @@ fn expired_messages_and_expired_or_removed_files_do_not_return() {
     delete_users(&node, &["ann"]);
     clock.advance(12 * DAY);
     node.run_worker("archive-retention");
+    node.run_worker("file-retention");
 
     assert_has(
         &backup.undelete_missing(&node),

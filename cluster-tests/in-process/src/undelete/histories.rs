@@ -197,6 +197,20 @@ fn check_history(rng: SeededRng) {
     assert_ne!(observe(&twins.nodes[0]), observe(&twins.nodes[1]));
     while !deleted.is_empty() {
         let path = deleted.remove(twins.rng.below(deleted.len() as u64) as usize);
+
+        // A room would return closed while a group that it bans is deleted.
+        let api = twins.nodes[0].api();
+        let plan = backup
+            .plan(&only(&path), &|body| post(&api, &body))
+            .unwrap()
+            .report();
+        if plan.to_string().contains("without its members")
+            && deleted.iter().any(|other| other.starts_with("/groups/"))
+        {
+            deleted.push(path);
+            continue;
+        }
+
         let report = backup.undelete(&twins.nodes[0], &only(&path)).to_string();
         if report.contains("locked out, because the deleted group") {
             let lockout = path.replace("/users/", "/lockouts/");

@@ -2,6 +2,7 @@
 
 mod access;
 mod data;
+mod directory;
 mod histories;
 mod requests;
 mod restrictions;
@@ -52,7 +53,11 @@ impl Backup {
         )
     }
 
-    pub(crate) fn try_undelete(&self, api: &Api, selection: &Selection) -> Result<Report, ClientError> {
+    pub(crate) fn try_undelete(
+        &self,
+        api: &Api,
+        selection: &Selection,
+    ) -> Result<Report, ClientError> {
         self.plan(selection, &|body| post(api, &body))?
             .execute(&mut |_| {})
     }

@@ -2,8 +2,7 @@
 
 use super::access::add_rule;
 use super::*;
-use crate::harness::body;
-use crate::harness::user::contents;
+use crate::harness::user::{PUBSUB, contents, pubsub};
 
 fn as_owner(payload: &str) -> String {
     format!("<query xmlns='http://jabber.org/protocol/muc#owner'>{payload}</query>")
@@ -68,27 +67,125 @@ fn a_room_is_no_more_open_than_when_it_was_destroyed() {
 }
 
 #[test]
-fn a_room_without_a_tombstone_is_closed_if_it_has_newer_messages() {
+fn a_room_without_a_tombstone_returns_closed_and_without_its_affiliations() {
     let node = node_with(&["ann"]);
     let ann = node.log_in("ann", "r");
-    for has_newer in [false, true] {
-        let room = node.create_room("ann");
-        ann.join(&room, "ann");
-        ann.say(&room, "1", &body("public"));
-        let backup = Backup::of(&node);
-        if has_newer {
-            ann.say(&room, "2", &body("confidential"));
-        }
-        ann.change(&room, &setting("persistentroom", "0"));
-        ann.leave(&room, "ann");
-        ann.settle();
+    let room = node.create_room("ann");
+    ann.join(&room, "ann");
+    let backup = Backup::of(&node);
+    ann.change(&room, &setting("persistentroom", "0"));
+    ann.leave(&room, "ann");
+    ann.settle();
 
-        assert_has(&backup.undelete_missing(&node), &["are unknown"]);
-        assert_eq!(
-            node.openfire().get(&room_path(&room)).ok()["membersOnly"],
-            has_newer
+    assert_has(&backup.undelete_missing(&node), &["it is unknown"]);
+    let room = node.openfire().get(&room_path(&room)).ok();
+    assert_eq!(
+        json!([room["membersOnly"], room["owners"]]),
+        json!([true, [jid("admin")]])
+    );
+}
+
+#[test]
+fn each_deletion_of_a_name_has_its_own_tombstone() {
+    let node = node_with(&["ann"]);
+    let group = node.create_group(&["ann"]);
+    let backup = Backup::of(&node);
+    node.openfire()
+        .delete(&format!("/users/ann/groups/{group}"))
+        .ok();
+    node.openfire().post("/lockouts/ann", Value::Null).ok();
+    delete_users(&node, &["ann"]);
+    node.create_user("ann");
+    delete_users(&node, &["ann"]);
+
+    assert_has(
+        &backup.undelete_missing(&node),
+        &["revoked after the backup (1)", "returns locked out"],
+    );
+    assert_eq!(
+        node.openfire().get(&format!("/groups/{group}")).ok()["members"],
+        json!([])
+    );
+}
+
+#[test]
+fn a_deletion_before_format_6_returns_restricted() {
+    let node = TestNode::configured("[cluster]\nformat = 5");
+    node.create_user("ann");
+    let group =
+        json!({"name": "Sales", "members": ["ann"], "shared": true, "displayName": "Sales"});
+    node.api().post("/groups", group).ok();
+    let room = node.create_room_with(
+        "admin",
+        json!({"members": [jid("ann")], "memberGroups": ["Sales"]}),
+    );
+    let backup = Backup::of(&node);
+    node.openfire()
+        .delete(&format!("{}/members/ann", room_path(&room)))
+        .ok();
+    for path in ["/users/ann", "/groups/Sales", &room_path(&room)] {
+        node.openfire().delete(path).ok();
+    }
+
+    assert_has(
+        &backup.undelete_missing(&node),
+        &["locked out, because it is unknown", "returns unshared"],
+    );
+    let room = node.openfire().get(&room_path(&room)).ok();
+    assert_eq!(
+        json!([room["membersOnly"], room["members"], room["memberGroups"]]),
+        json!([false, [], ["Sales"]])
+    );
+    assert_eq!(
+        node.openfire().get("/groups/Sales").ok()["members"],
+        json!([jid("ann")])
+    );
+}
+
+#[test]
+fn a_pep_node_is_no_more_open_than_at_the_deletion() {
+    let node = node_with(&["ann", "bob"]);
+    let ann = node.log_in("ann", "r");
+    let access = |model: &str| {
+        format!(
+            "<x xmlns='jabber:x:data' type='submit'><field var='pubsub#access_model'><value>{model}</value></field></x>"
+        )
+    };
+    let as_node_owner =
+        |request: &str| format!("<pubsub xmlns='{PUBSUB}#owner'>{request}</pubsub>");
+    for name in ["kept", "closed", "gone"] {
+        ann.change(
+            "",
+            &pubsub(&format!(
+                "<create node='{name}'/><configure>{}</configure>",
+                access("open")
+            )),
         );
     }
+    let backup = Backup::of(&node);
+    ann.change(
+        "",
+        &as_node_owner(&format!(
+            "<configure node='closed'>{}</configure>",
+            access("presence")
+        )),
+    );
+    ann.change("", &as_node_owner("<delete node='gone'/>"));
+    delete_users(&node, &["ann"]);
+
+    backup.undelete_missing(&node);
+    let bob = node.log_in("bob", "r");
+    let read = |name| {
+        bob.ask(
+            "get",
+            &jid("ann"),
+            &pubsub(&format!("<items node='{name}'/>")),
+        )
+    };
+    assert_eq!(
+        ["kept", "closed", "gone"].map(|name| read(name).attr("type") == "result"),
+        [true, false, false]
+    );
 }
 
 #[test]

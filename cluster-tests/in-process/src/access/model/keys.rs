@@ -66,15 +66,19 @@ impl Model {
             return false;
         };
         let key = &self.keys.all[webhook.key];
-        let scopes = webhook.taken_over_with.or(self.is_usable(key).then_some(key.scopes));
+        let scopes = webhook
+            .taken_over_with
+            .or(self.is_usable(key).then_some(key.scopes));
 
-        webhook.topic == topic && scopes.is_some_and(|scopes| scopes.contains(&&*format!("{topic}:read")))
+        webhook.topic == topic
+            && scopes.is_some_and(|scopes| scopes.contains(&&*format!("{topic}:read")))
     }
 
     /// The sender of a request, if their rights are limited.
     fn holder(&self, sender: Option<Name>) -> Option<Id> {
         let user = self.find(sender?)?;
-        let is_unlimited = self.role(user) == Some(Role::Administrator) || self.is_in_admin_group(user);
+        let is_unlimited =
+            self.role(user) == Some(Role::Administrator) || self.is_in_admin_group(user);
         (!is_unlimited).then_some(user)
     }
 
@@ -148,12 +152,18 @@ impl Model {
         match *operation {
             Operation::CreateWebhook(key, topic) => {
                 let key = self.find_key(key)?;
-                self.keys.webhook = Some(Webhook { topic, key, taken_over_with: None });
+                self.keys.webhook = Some(Webhook {
+                    topic,
+                    key,
+                    taken_over_with: None,
+                });
             }
             Operation::EditWebhook(topic) => self.keys.webhook.as_mut()?.topic = topic,
             Operation::TakeOverWebhook => {
                 let webhook = self.keys.webhook.as_mut()?;
-                webhook.taken_over_with.get_or_insert(self.keys.all[webhook.key].scopes);
+                webhook
+                    .taken_over_with
+                    .get_or_insert(self.keys.all[webhook.key].scopes);
             }
             Operation::DeleteWebhook => self.keys.webhook = None,
             _ => {}

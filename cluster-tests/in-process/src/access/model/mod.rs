@@ -138,7 +138,9 @@ impl Model {
             }
             Fact::ReadsNode(user) => {
                 let user = self.find(user)?;
-                let has_role = self.pubsub_administrators.is_some_and(|group| self.grants(group, user));
+                let has_role = self
+                    .pubsub_administrators
+                    .is_some_and(|group| self.grants(group, user));
                 has_role || self.admits(PUBSUB_NODE, user, true)
             }
             Fact::Reaches(from, to) => self.may_reach(self.find(from)?, self.find(to)?),
@@ -163,22 +165,31 @@ impl Model {
         let account = &self.items[user];
         let is_correct = match (account.entry, self.directory.condition) {
             (None, _) => account.password == Some(secret),
-            (Some(entry), Condition::Up) => self.directory_password(entry) == Some(&password(secret)),
+            (Some(entry), Condition::Up) => {
+                self.directory_password(entry) == Some(&password(secret))
+            }
             (Some(_), Condition::RefusesBindAccount) => false,
-            (Some(_), Condition::Down) => account.cached_password.as_ref().is_some_and(|(text, day)| {
-                *text == password(secret) && self.today <= day + OFFLINE_DAYS
-            }),
+            (Some(_), Condition::Down) => {
+                account.cached_password.as_ref().is_some_and(|(text, day)| {
+                    *text == password(secret) && self.today <= day + OFFLINE_DAYS
+                })
+            }
         };
         is_correct && !account.is_locked
     }
 
     fn directory_password(&self, entry: usize) -> Option<&String> {
-        self.directory.users.get(&entry).and(self.directory.passwords.get(&entry))
+        self.directory
+            .users
+            .get(&entry)
+            .and(self.directory.passwords.get(&entry))
     }
 
     fn role(&self, user: Id) -> Option<Role> {
         let account = &self.items[user];
-        account.role.filter(|_| account.role_expires.is_none_or(|day| self.today < day))
+        account
+            .role
+            .filter(|_| account.role_expires.is_none_or(|day| self.today < day))
     }
 
     fn is_administrator(&self, user: Id) -> bool {
@@ -186,7 +197,8 @@ impl Model {
     }
 
     fn is_in_admin_group(&self, user: Id) -> bool {
-        self.administrators.is_some_and(|group| self.grants(group, user))
+        self.administrators
+            .is_some_and(|group| self.grants(group, user))
     }
 
     /// Whether what is granted to `party` may apply to the user.
@@ -197,12 +209,14 @@ impl Model {
 
     /// Whether a restriction of `party` must apply to the user.
     fn restricts(&self, party: Id, user: Id) -> bool {
-        let is_member = self.has(Link::Restricted, party, user) || self.has(Link::Former, party, user);
+        let is_member =
+            self.has(Link::Restricted, party, user) || self.has(Link::Former, party, user);
         party == ANYONE || party == user || is_member
     }
 
     fn admits(&self, place: Id, user: Id, is_members_only: bool) -> bool {
-        let holders = |link| (0..self.items.len()).filter(move |holder| self.has(link, place, *holder));
+        let holders =
+            |link| (0..self.items.len()).filter(move |holder| self.has(link, place, *holder));
         let is_banned = holders(Link::Banned).any(|holder| self.restricts(holder, user));
         let is_admitted = holders(Link::Admitted).any(|holder| self.grants(holder, user));
 
@@ -215,7 +229,9 @@ impl Model {
                 Action::Allow => Self::grants,
                 Action::Deny => Self::restricts,
             };
-            rule.is_enabled && includes(self, rule.parties[0], from) && includes(self, rule.parties[1], to)
+            rule.is_enabled
+                && includes(self, rule.parties[0], from)
+                && includes(self, rule.parties[1], to)
         };
         let first = self.rules.iter().find(matches);
 
@@ -223,7 +239,9 @@ impl Model {
     }
 
     fn may_see(&self, viewer: Id, user: Id) -> bool {
-        let is_common = |group: Id| self.items[group].is_shared && self.grants(group, viewer) && self.grants(group, user);
+        let is_common = |group: Id| {
+            self.items[group].is_shared && self.grants(group, viewer) && self.grants(group, user)
+        };
         let is_contact = self.has(Link::Friend, user, viewer) || self.live().any(is_common);
 
         is_contact && !self.has(Link::Blocked, user, viewer)
@@ -264,7 +282,10 @@ impl Model {
     }
 
     fn create(&mut self, name: Name) -> Id {
-        self.items.push(Item { name, ..Item::default() });
+        self.items.push(Item {
+            name,
+            ..Item::default()
+        });
         self.items.len() - 1
     }
 
@@ -331,9 +352,13 @@ impl Model {
                 self.set(Link::Friend, one, other, matches!(operation, Befriend(..)));
                 self.set(Link::Friend, other, one, matches!(operation, Befriend(..)));
             }
-            Block(owner, other) => self.set(Link::Blocked, self.find(owner)?, self.find(other)?, true),
+            Block(owner, other) => {
+                self.set(Link::Blocked, self.find(owner)?, self.find(other)?, true)
+            }
 
-            CreateComponent(secret) | SetComponentSecret(secret) => self.component_secret = Some(secret),
+            CreateComponent(secret) | SetComponentSecret(secret) => {
+                self.component_secret = Some(secret)
+            }
             DeleteComponent => self.component_secret = None,
             _ => {}
         }
@@ -373,9 +398,13 @@ impl Model {
                 self.pubsub_administrators.take_if(|own| *own == group);
             }
             GiveRole(group, GroupRole::Administrators) => self.administrators = self.find(group),
-            GiveRole(group, GroupRole::PubSubAdministrators) => self.pubsub_administrators = self.find(group),
+            GiveRole(group, GroupRole::PubSubAdministrators) => {
+                self.pubsub_administrators = self.find(group)
+            }
 
-            EnableRule(id, is_on) => self.rules.iter_mut().find(|rule| rule.id == id)?.is_enabled = is_on,
+            EnableRule(id, is_on) => {
+                self.rules.iter_mut().find(|rule| rule.id == id)?.is_enabled = is_on
+            }
             DeleteRule(id) => self.rules.retain(|rule| rule.id != id),
             _ => {}
         }
@@ -396,14 +425,22 @@ impl Model {
 
     /// A new restriction of a group need not apply to those who have left it.
     fn forget_former_members(&mut self, group: Id) {
-        self.links.retain(|(link, own, _)| (*link, *own) != (Link::Former, group));
+        self.links
+            .retain(|(link, own, _)| (*link, *own) != (Link::Former, group));
     }
 
     fn add_rule(&mut self, id: u64, action: Action, parties: [Party; 2]) -> Option<()> {
         let parties = [self.party(parties[0])?, self.party(parties[1])?];
-        parties.into_iter().for_each(|party| self.forget_former_members(party));
+        parties
+            .into_iter()
+            .for_each(|party| self.forget_former_members(party));
 
-        self.rules.push(Rule { id, action, parties, is_enabled: true });
+        self.rules.push(Rule {
+            id,
+            action,
+            parties,
+            is_enabled: true,
+        });
         Some(())
     }
 
@@ -419,10 +456,16 @@ impl Model {
             SetMembersOnly(name, is_on) => self.item(name)?.is_members_only = is_on,
             DeleteRoom(name) => self.item(name)?.is_deleted = true,
 
-            Affiliate(room, party, rank) => self.affiliate(self.find(room)?, self.party(party)?, Some(rank)),
-            Disaffiliate(room, party, _) => self.affiliate(self.find(room)?, self.party(party)?, None),
+            Affiliate(room, party, rank) => {
+                self.affiliate(self.find(room)?, self.party(party)?, Some(rank))
+            }
+            Disaffiliate(room, party, _) => {
+                self.affiliate(self.find(room)?, self.party(party)?, None)
+            }
             AffiliateWithNode(user, rank) => self.affiliate(PUBSUB_NODE, self.find(user)?, rank),
-            Invite(room, user) => self.set(Link::Admitted, self.find(room)?, self.find(user)?, true),
+            Invite(room, user) => {
+                self.set(Link::Admitted, self.find(room)?, self.find(user)?, true)
+            }
             LiftLostBan(room, name) => {
                 let room = self.find(room)?;
                 for (group, item) in self.items.clone().iter().enumerate() {
@@ -449,9 +492,15 @@ impl Model {
         }
 
         let users = entries.users.iter().map(|(entry, name)| (entry, name));
-        let groups = entries.groups.iter().map(|(entry, (name, _))| (entry, name));
+        let groups = entries
+            .groups
+            .iter()
+            .map(|(entry, (name, _))| (entry, name));
         for (entry, name) in users.chain(groups) {
-            let observed = DIRECTORY_USERS.into_iter().chain(GROUPS).find(|own| own == name);
+            let observed = DIRECTORY_USERS
+                .into_iter()
+                .chain(GROUPS)
+                .find(|own| own == name);
             if let Some(name) = observed.filter(|name| self.find(name).is_none()) {
                 let id = self.create(name);
                 self.items[id].entry = Some(*entry);
@@ -459,7 +508,11 @@ impl Model {
         }
 
         for group in Vec::from_iter(GROUPS.into_iter().filter_map(|name| self.find(name))) {
-            for user in Vec::from_iter(DIRECTORY_USERS.into_iter().filter_map(|name| self.find(name))) {
+            for user in Vec::from_iter(
+                DIRECTORY_USERS
+                    .into_iter()
+                    .filter_map(|name| self.find(name)),
+            ) {
                 self.sync_membership(group, user, is_held);
             }
         }
@@ -481,7 +534,8 @@ impl Model {
             // A held sync may apply some changes, and must revoke the roles.
             (Some(true), true) => self.set(Link::Member, group, user, true),
             (Some(false), true) => {
-                let has_role = [self.administrators, self.pubsub_administrators].contains(&Some(group));
+                let has_role =
+                    [self.administrators, self.pubsub_administrators].contains(&Some(group));
                 let may_stay = self.has(Link::Member, group, user) && !(has_role && is_present);
                 self.set_member(group, user, false);
                 self.set(Link::Member, group, user, may_stay);
@@ -513,14 +567,26 @@ impl Model {
 
     fn bring_back(&mut self, old: Id, item: &ReportItem) {
         // An entry that has returned to the directory has a new item, which gets the links of the old one.
-        let has_same_entry = |id: &Id| self.items[old].entry.is_some() && self.items[*id].entry == self.items[old].entry;
-        let id = self.find(self.items[old].name).filter(has_same_entry).unwrap_or(old);
+        let has_same_entry = |id: &Id| {
+            self.items[old].entry.is_some() && self.items[*id].entry == self.items[old].entry
+        };
+        let id = self
+            .find(self.items[old].name)
+            .filter(has_same_entry)
+            .unwrap_or(old);
         let follow = |one: Id| if one == old { id } else { one };
 
         let is_kept = |link: Link| id == old || !matches!(link, Link::Restricted | Link::Former);
-        let links = self.links.iter().filter(|(link, first, second)| is_kept(*link) || ![*first, *second].contains(&old));
-        self.links = links.map(|(link, first, second)| (*link, follow(*first), follow(*second))).collect();
-        self.rules.iter_mut().for_each(|rule| rule.parties = rule.parties.map(follow));
+        let links = self
+            .links
+            .iter()
+            .filter(|(link, first, second)| is_kept(*link) || ![*first, *second].contains(&old));
+        self.links = links
+            .map(|(link, first, second)| (*link, follow(*first), follow(*second)))
+            .collect();
+        self.rules
+            .iter_mut()
+            .for_each(|rule| rule.parties = rule.parties.map(follow));
         self.items[id].is_locked |= self.items[old].is_locked;
         self.items[id].is_shared |= self.items[old].is_shared;
         self.items[id].is_deleted = false;
@@ -538,9 +604,11 @@ impl Model {
     }
 
     fn drop_restrictions(&mut self, user: Id) {
-        let is_restriction = |link: Link| !matches!(link, Link::Member | Link::Admitted | Link::Friend);
-        self.links
-            .retain(|(link, first, second)| !is_restriction(*link) || ![*first, *second].contains(&user));
+        let is_restriction =
+            |link: Link| !matches!(link, Link::Member | Link::Admitted | Link::Friend);
+        self.links.retain(|(link, first, second)| {
+            !is_restriction(*link) || ![*first, *second].contains(&user)
+        });
         self.rules
             .retain(|rule| rule.action == Action::Allow || !rule.parties.contains(&user));
     }

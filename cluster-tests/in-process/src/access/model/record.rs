@@ -31,8 +31,12 @@ struct Contract {
 impl Record {
     pub(super) fn required(&self) -> impl Iterator<Item = Fact> {
         self.contracts.iter().flat_map(|one| {
-            let message = one.needs_message.then(|| Fact::HasMessage(one.name.clone()));
-            let attachment = one.needs_attachment.then(|| Fact::HasAttachment(one.name.clone()));
+            let message = one
+                .needs_message
+                .then(|| Fact::HasMessage(one.name.clone()));
+            let attachment = one
+                .needs_attachment
+                .then(|| Fact::HasAttachment(one.name.clone()));
             message.into_iter().chain(attachment)
         })
     }
@@ -42,7 +46,8 @@ impl Record {
     }
 
     fn days(&self) -> u32 {
-        self.requested_days().max(self.held.map_or(0, |(days, _)| days))
+        self.requested_days()
+            .max(self.held.map_or(0, |(days, _)| days))
     }
 
     fn set_max_age(&mut self, max_age: Option<u32>, today: u32) {
@@ -62,7 +67,11 @@ impl Record {
 
         let days = self.days();
         for one in &mut self.contracts {
-            let file_days = if one.is_recorded { days.max(DEFAULT_DAYS) } else { DEFAULT_DAYS };
+            let file_days = if one.is_recorded {
+                days.max(DEFAULT_DAYS)
+            } else {
+                DEFAULT_DAYS
+            };
             one.needs_message &= today - one.day < days;
             one.needs_attachment &= today - one.day < file_days;
         }
