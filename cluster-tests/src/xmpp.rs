@@ -13,6 +13,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+#[allow(deprecated, reason = "the server uses this provider too")]
+use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
@@ -43,7 +45,11 @@ pub fn trusting(certificate: &Path) -> Arc<ClientConfig> {
         roots.add(one).expect("a certificate that can be trusted");
     }
     #[allow(deprecated, reason = "the server uses this provider too")]
-    let provider = tokio_rustls::rustls::crypto::ring::default_provider();
+    let provider = CryptoProvider {
+        // The default, P-384, is by far the slowest.
+        kx_groups: vec![ring::kx_group::X25519],
+        ..ring::default_provider()
+    };
     let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()
         .expect("the provider supports them");

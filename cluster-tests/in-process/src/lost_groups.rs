@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::harness::user::MUC;
 use crate::harness::{Checked, TestNode, localpart, presence};
+use crate::import::company::{self, Options};
 
 /// A room that bans the deleted group `Interns`, whose only member was `ann`.
 fn room_with_lost_ban(node: &TestNode) -> String {
@@ -67,6 +68,39 @@ fn a_later_group_of_that_name_is_not_banned() {
         ["ann", "bob"].map(|name| enters(&node, name, &room)),
         [false, true]
     );
+}
+
+#[test]
+fn the_ban_outlasts_a_group_with_the_name_under_which_it_is_listed() {
+    let node = TestNode::start();
+    let room = room_with_lost_ban(&node);
+
+    let namesake = json!({"name": "Interns (deleted)"});
+    node.openfire().post("/groups", namesake).ok();
+    node.openfire().delete("/groups/Interns (deleted)").ok();
+
+    assert!(!enters(&node, "ann", &room));
+}
+
+#[test]
+fn the_ban_outlasts_an_import_that_replaces_the_room() {
+    let node = TestNode::start();
+    let room = room_with_lost_ban(&node);
+
+    let line = company::room(localpart(&room), &[]);
+    company::import(&node, &[line], Options::REPLACE);
+
+    assert!(!enters(&node, "ann", &room));
+}
+
+#[test]
+fn a_copy_of_the_room_has_the_ban_too() {
+    let node = TestNode::start();
+    room_with_lost_ban(&node);
+
+    let copy = node.create_room_with("admin", json!({"outcastGroups": ["Interns (deleted)"]}));
+
+    assert!(!enters(&node, "ann", &copy));
 }
 
 #[test]

@@ -246,23 +246,30 @@ impl ApiKeyManager {
     }
 }
 
-/// Says why a key is suspended, and how to resume it.
+/// Says why a key cannot be used, and how to resume it.
 pub fn suspension(name: &str, key: &Key) -> Option<String> {
-    let reason = match &key.by {
-        _ if !key.is_paused => return None,
-        Some(holder) => format!("while its holder {holder} is locked out"),
-        None => "because a user who knows its secret has lost their role".to_owned(),
-    };
-    Some(format!(
-        "the key is suspended {reason}; an administrator can resume it with `hearth key takeover {name}`"
-    ))
+    let takeover = format!("`hearth key takeover {name}`");
+
+    Some(match (key.is_paused, key.holders().next()) {
+        (true, Some(holder)) if key.by.is_some() => format!(
+            "the key is suspended while its holder {holder} is locked out; an administrator can resume it with {takeover}"
+        ),
+        (true, _) => format!(
+            "the key is suspended because a user who knows its secret was locked out or has lost their role; an administrator can resume it with {takeover}"
+        ),
+        _ if !key.permissions.is_expired(Timestamp::now()) => return None,
+        (false, Some(holder)) => format!(
+            "the key has expired, and cannot outlast the role of its holder {holder} without {takeover}"
+        ),
+        (false, None) => "the key has expired; to resume it, set a later expiry".to_owned(),
+    })
 }
 
-/// The delegated administrator behind a caller, directly or as the creator of its API key.
+/// The delegated administrator behind a caller, directly or as a holder of its API key.
 fn delegated_admin(caller: &Caller) -> Option<Localpart> {
     match &caller.authority {
         Authority::DelegatedAdmin(name) => Some(name.clone()),
-        _ => caller.api_key.as_ref()?.1.by.clone(),
+        _ => caller.api_key.as_ref()?.1.holders().next().cloned(),
     }
 }
 

@@ -42,6 +42,18 @@ fn enabled_parties(state: &State) -> impl Iterator<Item = &Party> {
         .flat_map(|(_, rule)| rule.parties())
 }
 
+/// Names the first room that bans a group, and counts the others.
+fn banning_rooms(state: &State, group: &PresumedGroup) -> Option<String> {
+    let affiliate = banned_as(group)?;
+    let mut rooms = state.rooms.banning(&affiliate);
+    let first = rooms.next()?.jid();
+
+    Some(match rooms.count() {
+        0 => first.to_string(),
+        others => format!("{first} and other rooms ({others})"),
+    })
+}
+
 /// Names a group of a rule or of a ban that has left the directory.
 pub(crate) fn lost_group_warning(state: &State) -> Option<String> {
     if let Some(name) = enabled_parties(state).find_map(|party| lost_group(state, party)) {
@@ -53,7 +65,7 @@ pub(crate) fn lost_group_warning(state: &State) -> Option<String> {
     let mut lost = state.groups.iter().filter(|(_, group)| group.is_missing());
     lost.find_map(|(name, _)| {
         let group = PresumedGroup::Named(name.clone());
-        let room = state.rooms.banning(&banned_as(&group)?).next()?.jid();
+        let room = banning_rooms(state, &group)?;
         let members = state.rooms.presumed().of(&group).count();
         Some(format!(
             "the ban of the group {name} from {room} holds only for its last members ({members}), because the group has left the LDAP directory; restore it there, or replace the ban"
@@ -77,12 +89,12 @@ fn deleted_rule_group(state: &State, party: &Party) -> Option<String> {
 }
 
 fn deleted_banned_group(state: &State, group: &PresumedGroup) -> Option<String> {
-    let room = state.rooms.banning(&banned_as(group)?).next()?.jid();
+    let room = banning_rooms(state, group)?;
     let members = state.rooms.presumed().of(group).count();
 
     match group {
         PresumedGroup::Deleted(name) | PresumedGroup::DeletedLocal(name) => Some(format!(
-            "the group {name} was deleted, and its last members ({members}) stay banned from {room}; to lift that, remove \"{name} (deleted)\" from the room's outcasts"
+            "the group {name} was deleted, and its last members ({members}) stay banned from {room}; to lift that, remove \"{name} (deleted)\" from the outcasts there"
         )),
         PresumedGroup::Named(name) if state.groups.get(name)?.entry.is_none() => Some(format!(
             "the ban of the group {name} from {room} still holds for members that it was undeleted without ({members}); add them to the group again"

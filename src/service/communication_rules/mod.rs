@@ -79,9 +79,15 @@ pub fn explain(
             let presumed = sides.find(|(party, jid)| {
                 verdict.is_denied_by_rule() && rules.presumed().includes(&state.groups, party, jid)
             });
-            let note = presumed.map_or_else(String::new, |(_, jid)| {
-                format!(" {jid} counts as a member until an LDAP sync shows otherwise.")
-            });
+            let note = match presumed {
+                Some((party, jid)) if last_members(state, party) > 0 => {
+                    format!(" {jid} was a member when the group was deleted.")
+                }
+                Some((_, jid)) => {
+                    format!(" {jid} counts as a member until an LDAP sync shows otherwise.")
+                }
+                None => String::new(),
+            };
             let rule = describe(rule, own);
             (
                 Some(id),

@@ -4,6 +4,7 @@
 //! memory use does not grow with the archive.
 
 mod account;
+mod lost_groups;
 mod messages;
 mod nodes;
 mod personal;

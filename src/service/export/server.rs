@@ -7,7 +7,8 @@ use std::io;
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain};
-use hearth_state::affiliations::Affiliate;
+use hearth_state::State;
+use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::groups::Role;
 use hearth_state::messages::Archived;
 use hearth_state::properties::CLUSTER_KEY;
@@ -16,7 +17,7 @@ use hearth_state::rooms::{Address, Room as StoredRoom};
 use hearth_state::services::label;
 use hearth_xml::XmlWriter;
 
-use super::ExportSource;
+use super::{ExportSource, lost_groups};
 use crate::federation::policy_name;
 use crate::import::line::{
     Affiliated, ChatService, Group, ImportedBookmark, ImportedRule, ImportedRules, Item, Line,
@@ -57,6 +58,9 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
         };
         line(xml, &Line::Group(group))?;
     }
+    for group in lost_groups::groups(state) {
+        line(xml, &Line::Group(group))?;
+    }
     // Temporary rooms are destroyed when their last occupant leaves, so they are not exported.
     let rooms = || {
         state
@@ -65,7 +69,7 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
             .filter(|(_, room)| room.settings.persistent)
     };
     for (address, stored) in rooms() {
-        let room = room(&address, stored, domain);
+        let room = room(state, &address, stored, domain);
         line(xml, &Line::Room(Box::new(room)))?;
     }
     for (address, _) in rooms() {
@@ -85,7 +89,8 @@ pub(crate) fn write(source: &ExportSource, xml: &mut XmlWriter) -> io::Result<()
         line(xml, &Line::SharedBookmark(bookmark))?;
     }
     let rules = state.communication_rules.list().iter();
-    let rules = Vec::from_iter(rules.map(|(_, rule)| ImportedRule::of(rule, domain)));
+    let rules = rules.flat_map(|(_, rule)| lost_groups::rules(state, rule));
+    let rules = Vec::from_iter(rules.map(|rule| ImportedRule::of(&rule, domain)));
     if !rules.is_empty() {
         line(xml, &Line::CommunicationRules(ImportedRules { rules }))?;
     }
@@ -124,8 +129,11 @@ fn name(address: &Address, domain: &Domain) -> RoomName {
     }
 }
 
-fn room(address: &Address, room: &StoredRoom, domain: &Domain) -> Room {
-    let affiliations = room.affiliations.in_order().into_iter();
+fn room(state: &State, address: &Address, room: &StoredRoom, domain: &Domain) -> Room {
+    let bans = lost_groups::bans(state, &room.affiliations);
+    let bans = bans.iter().map(|group| (group, Affiliation::Outcast));
+    let affiliations = room.affiliations.in_order().into_iter().chain(bans);
+
     let affiliated = affiliations.map(|(affiliate, affiliation)| Affiliated {
         jid: affiliate.jid(domain),
         affiliation,

@@ -22,6 +22,9 @@ impl ImportRun<'_> {
             let (name, reason) = match &one.name {
                 UserOrGroup::Jid(jid) => (jid.to_string(), self.jid_skip_reason(&jid.bare)),
                 UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
+                    if one.affiliation == Affiliation::Outcast && self.is_lost_ban(name) {
+                        return true;
+                    }
                     (name.clone(), self.group_skip_reason(name))
                 }
             };
@@ -40,6 +43,12 @@ impl ImportRun<'_> {
             room.affiliations.extend(owners);
         }
         outcomes
+    }
+
+    /// Whether a room lists the ban of a deleted group under this name.
+    fn is_lost_ban(&self, name: &str) -> bool {
+        let group = Affiliate::Group(name.to_owned());
+        !self.state.groups.contains(name) && self.state.rooms.banning(&group).next().is_some()
     }
 
     pub(super) fn stored_room(&self, room: &Definition) -> Option<&Room> {

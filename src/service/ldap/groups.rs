@@ -106,6 +106,9 @@ impl SyncRun<'_> {
         let mut names: HashSet<Arc<str>> =
             found.iter().filter_map(|item| item.group.clone()).collect();
         self.summary.groups = names.len();
+        if is_held {
+            self.assume_missing_users();
+        }
         let mut changes = self.changes(&found);
         self.presume_joined(&changes).await?;
         if is_held {
@@ -157,7 +160,25 @@ impl SyncRun<'_> {
         })
     }
 
-    /// Removes the users from groups with a role if the directory has both, and the group no longer lists them.
+    /// Lets member lists name the users whose removal is held, by their last DN.
+    fn assume_missing_users(&mut self) {
+        for (name, user) in self.state.users.after(None) {
+            let Some(entry) = user
+                .entry
+                .as_ref()
+                .filter(|entry| entry.missing_since.is_none())
+            else {
+                continue;
+            };
+            if self.names.insert(name.clone()) {
+                self.usernames_by_dn
+                    .entry(dn::key(&entry.dn))
+                    .or_insert_with(|| name.clone());
+            }
+        }
+    }
+
+    /// Removes the users from groups with a role if the directory still has the group, and it no longer lists them.
     async fn revoke_roles(
         &mut self,
         found: &[DirectoryGroup],
@@ -170,7 +191,6 @@ impl SyncRun<'_> {
 
         for mut change in changes {
             change.joined.clear();
-            change.left.retain(|jid| self.was_read(jid));
 
             if !change.left.is_empty() && self.state.properties.is_privileged_group(&change.name) {
                 self.summary.changed_groups += 1;

@@ -22,7 +22,7 @@ impl SyncRun<'_> {
     }
 
     /// Whether this sync has found the user. A first login can create an account after it has read the users.
-    pub(super) fn was_read(&self, user: &BareJid) -> bool {
+    fn was_read(&self, user: &BareJid) -> bool {
         let name = user.local_user(self.manager.backend.domain());
         name.is_some_and(|name| self.names.contains(&name))
     }

@@ -57,12 +57,29 @@ impl Comparison<'_> {
             .iter()
             .filter_map(|link| self.barrier(link))
             .collect();
-        if let Object::Room(room) = &new.object {
-            known.extend(Digest::room(&room.id).password(&room.settings));
+        match &new.object {
+            Object::Room(room) => known.extend(Digest::room(&room.id).password(&room.settings)),
+            Object::Account(_) => known.extend(self.known_lost_memberships()),
+            Object::Group(_) | Object::File(_) => {}
         }
 
         let barriers = &self.deletion.tombstone.access.barriers;
         barriers.iter().any(|one| !known.contains(one))
+    }
+
+    /// The account's groups that were deleted between the backup and the account. [`Self::escaped_groups`] decides on
+    /// them.
+    fn known_lost_memberships(&self) -> impl Iterator<Item = Digest> {
+        let groups = self.planner.history.holders.groups();
+
+        groups.filter_map(|group| {
+            let mut deletions = group.deletions.iter();
+            let deletion = deletions.find(|one| one.covers(self.deletion.position))?;
+            match group.name_at(deletion.position) {
+                Name::Group(name) if self.was_member(group) => Some(Digest::last_member_of(name)),
+                _ => None,
+            }
+        })
     }
 
     fn restrict_credentials(&self, account: &mut Account, notes: &mut Vec<String>) {
@@ -142,7 +159,7 @@ impl Comparison<'_> {
         }
         if has_new_barrier {
             reasons.push(
-                "it was blocked or banned, or has blocked somebody, after the backup".to_owned(),
+                "it was blocked or banned, or has blocked somebody, in a way that the backup cannot restore".to_owned(),
             );
         }
 
@@ -334,7 +351,8 @@ impl Comparison<'_> {
         });
         let mut reasons = Vec::from_iter(banned_groups.filter_map(|name| self.lost_group(name)));
         reasons.extend(
-            has_new_barrier.then(|| "it got a ban or a password after the backup".to_owned()),
+            has_new_barrier
+                .then(|| "it got a ban or a password that the backup cannot restore".to_owned()),
         );
         reasons.extend((self.deletion.evidence == Evidence::None).then(|| UNKNOWN.to_owned()));
         if reasons.is_empty() {

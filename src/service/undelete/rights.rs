@@ -53,7 +53,9 @@ pub(super) fn withheld(backup: &State, domain: &Domain, name: &Localpart) -> Vec
         }
     }
     let keys = backup.keys.iter().filter(|(_, key)| {
-        [key.by.as_ref(), key.permissions.account.as_ref()].contains(&Some(name))
+        key.holders()
+            .chain(&key.permissions.account)
+            .any(|user| user == name)
     });
     all.extend(keys.map(|(key, _)| format!("API key {key}")));
     let is_own = |issuer: &Issuer| issuer.authority.account() == Some(name);

@@ -63,7 +63,7 @@ pub enum Lookup {
     SharedSecret,
     /// The API key of this name.
     Key(String),
-    /// The API key of this name, and the account of its holder.
+    /// The API key of this name, and the accounts of its holders.
     KeyWithHolder(String),
     /// The API key of this name, and all keys that it has issued.
     KeyWithIssued(String),
@@ -129,7 +129,7 @@ impl Lookup {
                 messages::occupant_lookups(room, nick)
             }
             (Self::KeyWithHolder(_), LookupResult::Keys(keys)) => {
-                let holders = keys.iter().filter_map(|key| key.by.clone());
+                let holders = keys.iter().flat_map(|key| key.holders()).cloned();
                 holders.map(Self::User).collect()
             }
             (Self::CommunicationRules, LookupResult::CommunicationRules(Some(_))) => {

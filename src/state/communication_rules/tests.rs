@@ -120,8 +120,14 @@ fn rules_follow_accounts_and_groups_and_not_their_names() {
     );
     world.apply(users::Command::Delete(name("tim")));
     world.apply(groups::Command::Delete("Pupils".into()));
-    enrol(&mut world, "ann");
-    assert_eq!(matching(&world, "ann", "bob"), None);
+    world
+        .apply(crate::testing::arbitrary::create("cyd"))
+        .outcome
+        .unwrap();
+    enrol(&mut world, "cyd");
+    // The rule stays with the last members, and the new group inherits nothing.
+    assert_eq!(matching(&world, "ann", "bob"), Some(2));
+    assert_eq!(matching(&world, "cyd", "bob"), None);
     let left = rule(Party::MissingGroup("Pupils".into()), Party::Anyone);
     assert_eq!(world.state.communication_rules.list(), [(2, left)]);
 }

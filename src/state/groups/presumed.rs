@@ -30,6 +30,13 @@ pub enum PresumedGroup {
 }
 
 impl PresumedGroup {
+    pub fn name(&self) -> Option<&str> {
+        match self {
+            Self::Any => None,
+            Self::Named(name) | Self::Deleted(name) | Self::DeletedLocal(name) => Some(name),
+        }
+    }
+
     /// What can be left of the deleted groups that have had this name.
     pub fn deleted(name: &Arc<str>) -> [Self; 2] {
         [
@@ -169,22 +176,19 @@ impl PresumedMembers {
         self.add(new, users);
     }
 
-    /// Reports that a deleted account was restricted through a group that did not list it. The tombstone of a deleted
-    /// local group lists its last members itself.
+    /// Reports that a deleted account was restricted through a group that did not list it.
     pub(crate) fn ending(&self, cx: &Context, user: &BareJid) -> Option<Effect> {
-        let is_unlisted = |group: &&PresumedGroup| {
-            matches!(group, PresumedGroup::Named(_) | PresumedGroup::Deleted(_))
-        };
-        let is_restricted = self
-            .groups()
-            .filter(is_unlisted)
-            .any(|group| self.contains(group, user));
+        let own = self.groups().filter(|group| self.contains(group, user));
+        let barriers = own.filter_map(|group| match group {
+            PresumedGroup::Any => None,
+            PresumedGroup::DeletedLocal(name) => Some(Digest::last_member_of(name)),
+            PresumedGroup::Named(_) | PresumedGroup::Deleted(_) => {
+                Some(Digest::setting("presumed member"))
+            }
+        });
 
         let mut tombstone = Tombstone::default();
-        tombstone
-            .access
-            .barriers
-            .extend(is_restricted.then(|| Digest::setting("presumed member")));
+        tombstone.access.barriers.extend(barriers);
         tombstone.into_effect(cx, Digest::user(user))
     }
 }

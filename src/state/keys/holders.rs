@@ -6,14 +6,28 @@
 use hearth_base::jid::Localpart;
 
 use super::{Key, Keys};
-use crate::{Authority, Context, Effect};
+use crate::{Authority, Context, Effect, ReadSet};
 
 /// A key has at most two valid secrets.
 const ROTATORS_MAX: usize = 2;
 
 impl Key {
+    /// The delegated administrators who know one of its secrets.
+    pub fn holders(&self) -> impl Iterator<Item = &Localpart> {
+        self.by.iter().chain(&self.rotated_by)
+    }
+
     fn is_bound_to(&self, user: &Localpart) -> bool {
-        self.by.as_ref() == Some(user) || self.rotated_by.contains(user)
+        self.holders().any(|holder| holder == user)
+    }
+
+    /// Makes the key expire with the first role of a holder, at the latest.
+    pub(super) fn expire_with_holders(&mut self, reads: &ReadSet) {
+        let role_end = |holder| reads.user(holder)?.permissions.as_ref()?.expires;
+
+        if let Some(end) = self.holders().filter_map(role_end).min() {
+            self.permissions.expire(end);
+        }
     }
 
     /// Frees the key from its holders, so that a later account with such a name inherits nothing.
@@ -29,14 +43,10 @@ impl Key {
             self.rotated_by.clear();
         }
 
-        match rotator {
-            Some(user) if self.by.is_none() && !self.is_paused => self.by = Some(user),
-            Some(user) if self.by.as_ref() != Some(&user) => {
-                self.rotated_by.retain(|earlier| *earlier != user);
-                self.rotated_by.insert(0, user);
-                self.rotated_by.truncate(ROTATORS_MAX);
-            }
-            _ => {}
+        if let Some(user) = rotator.filter(|user| self.by.as_ref() != Some(user)) {
+            self.rotated_by.retain(|earlier| *earlier != user);
+            self.rotated_by.insert(0, user);
+            self.rotated_by.truncate(ROTATORS_MAX);
         }
     }
 

@@ -236,12 +236,6 @@ impl Keys {
         reads: &ReadSet,
     ) -> Result<(), Refusal> {
         let keeps_holder = cx.rules().keeps_key_holders();
-        let has_expired_role = |holder: &Localpart| {
-            let role = reads
-                .user(holder)
-                .and_then(|user| user.permissions.as_deref());
-            role.is_some_and(|role| role.is_expired(cx.at))
-        };
 
         self.change(name, |key| {
             let was_expired = key.permissions.is_expired(cx.at);
@@ -252,9 +246,6 @@ impl Keys {
 
             if !keeps_holder && (by.is_none() || was_expired) {
                 key.transfer_to(by);
-            } else if keeps_holder && key.by.as_ref().is_some_and(has_expired_role) {
-                // The key has expired with that role, and a later expiry must not revive it.
-                key.detach(true);
             }
 
             let account = key.permissions.account.take();
@@ -262,6 +253,9 @@ impl Keys {
                 account,
                 ..permissions
             };
+            if keeps_holder {
+                key.expire_with_holders(reads);
+            }
             Ok(())
         })?;
 

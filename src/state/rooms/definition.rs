@@ -77,9 +77,8 @@ impl Definition {
     ) -> Result<Vec<(Affiliate, Affiliation)>, Refusal> {
         let (mut seen, mut duplicates) = (BTreeSet::new(), BTreeSet::new());
         let mut all = Vec::with_capacity(self.affiliations.len());
-        let current = rooms.affiliations_at(&self.address);
         for entry in &self.affiliations {
-            let affiliate = entry.name.affiliate(reads, entry.affiliation, current)?;
+            let affiliate = entry.name.affiliate(reads, entry.affiliation, rooms)?;
             if entry.must_be_unique && !seen.insert(affiliate.clone()) {
                 duplicates.insert(match &affiliate {
                     Affiliate::User(jid) => jid.to_string(),

@@ -6,7 +6,8 @@
 use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
-use crate::affiliations::{Affiliate, Affiliation, Affiliations};
+use super::Rooms;
+use crate::affiliations::{Affiliate, Affiliation};
 use crate::{Lookup, ReadSet, Refusal};
 
 /// A user or group, parsed as far as possible without knowing which groups exist.
@@ -56,17 +57,17 @@ impl UserOrGroup {
         }
     }
 
-    /// Resolves it to an entry for the list of this affiliation. A deleted group can only keep or lose a ban that it has
-    /// among the `current` affiliations.
+    /// Resolves it to an entry for the list of this affiliation. A deleted group counts only as an outcast, while a room
+    /// still bans it.
     pub(super) fn affiliate(
         &self,
         reads: &ReadSet,
         affiliation: Affiliation,
-        current: Option<&Affiliations>,
+        rooms: &Rooms,
     ) -> Result<Affiliate, Refusal> {
-        if let (Self::Group(name) | Self::Either(name, _), Some(current)) = (self, current) {
+        if let Self::Group(name) | Self::Either(name, _) = self {
             let group = Affiliate::Group(name.clone());
-            if affiliation == Affiliation::Outcast && current.of(&group) == Some(affiliation) {
+            if affiliation == Affiliation::Outcast && rooms.banning(&group).next().is_some() {
                 return Ok(group);
             }
         }

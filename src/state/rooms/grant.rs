@@ -8,7 +8,7 @@ use super::entity::UserOrGroup;
 use super::event::Cause;
 use super::room::{Address, Room, check_affiliations};
 use super::{Rooms, invite};
-use crate::affiliations::{Affiliate, Affiliation, Affiliations};
+use crate::affiliations::{Affiliate, Affiliation};
 use crate::{Context, Output, ReadSet, Refusal};
 
 /// Grants an affiliation to several users and groups atomically.
@@ -24,22 +24,16 @@ pub struct Grant {
 }
 
 impl Rooms {
-    pub(super) fn affiliations_at(&self, address: &Address) -> Option<&Affiliations> {
-        let room = self.get(&address.service, &address.room)?;
-        Some(&room.affiliations)
-    }
-
     pub(super) fn grant(
         &mut self,
         cx: &Context,
         reads: &ReadSet,
         grant: Grant,
     ) -> Result<Output, Refusal> {
-        let current = self.affiliations_at(&grant.address);
         let named = grant
             .names
             .iter()
-            .map(|name| name.affiliate(reads, grant.affiliation, current));
+            .map(|name| name.affiliate(reads, grant.affiliation, self));
         let named: Vec<Affiliate> = named.collect::<Result<_, _>>()?;
         let mut room = self.find(reads, &grant.address)?;
         room.affiliations.follow_rules(cx);
@@ -80,7 +74,7 @@ impl Rooms {
         affiliation: Affiliation,
         name: &UserOrGroup,
     ) -> Result<Output, Refusal> {
-        let affiliate = name.affiliate(reads, affiliation, self.affiliations_at(address))?;
+        let affiliate = name.affiliate(reads, affiliation, self)?;
         let mut room = self.find(reads, address)?;
         let owners = room.affiliations.owners();
         if room.affiliations.of(&affiliate) != Some(affiliation) {

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{Address, Cause, Room, Rooms};
-use crate::affiliations::{Affiliate, Affiliation};
+use crate::affiliations::{Affiliate, Affiliation, Affiliations};
 use crate::groups::{PresumedGroup, PresumedMembers};
 use crate::issuer::DELETED;
 use crate::undeletions::Object;
@@ -84,7 +84,8 @@ impl Rooms {
         let before = self.presumed.clone();
         let mut after = before.clone();
         after.follow(cx, &effect);
-        if after == before && !is_undeletion {
+        let shared_bans = self.bans_shared_with_deleted_group(&effect);
+        if after == before && !is_undeletion && shared_bans.is_empty() {
             return react(self, cx, effect);
         }
 
@@ -92,11 +93,59 @@ impl Rooms {
         self.presumed = PresumedMembers::default();
         let mut output = self.rename_bans(&effect);
         output.append(react(self, cx, effect));
+        for (address, group) in shared_bans {
+            self.change_bans(&address, vec![group.clone()], &mut output, |all| {
+                all.grant(group, Affiliation::Outcast);
+            });
+        }
 
         self.presumed = after;
         self.prune_presumed();
         output.append(self.reapply_bans(&before));
         output
+    }
+
+    /// A group can have the name under which a deleted one is listed. Those bans must outlast its name.
+    fn bans_shared_with_deleted_group(&self, effect: &Effect) -> Vec<(Address, Affiliate)> {
+        let (Effect::GroupDeleted { name, .. } | Effect::GroupRenamed { from: name, .. }) = effect
+        else {
+            return Vec::new();
+        };
+        let deleted = name
+            .strip_suffix(DELETED)
+            .map(|name| PresumedGroup::deleted(&name.into()));
+        if !deleted
+            .iter()
+            .flatten()
+            .any(|group| self.presumed.get(group).is_some())
+        {
+            return Vec::new();
+        }
+
+        let group = Affiliate::Group(name.to_string());
+        self.banning(&group)
+            .map(|address| (address.clone(), group.clone()))
+            .collect()
+    }
+
+    fn change_bans(
+        &mut self,
+        address: &Address,
+        changed: Vec<Affiliate>,
+        output: &mut Output,
+        change: impl FnOnce(&mut Affiliations),
+    ) {
+        if let Some(mut room) = self.copy(address) {
+            change(&mut room.affiliations);
+            self.commit(
+                address,
+                room,
+                changed,
+                Vec::new(),
+                &Cause::default(),
+                output,
+            );
+        }
     }
 
     /// Sets the bans of a group aside when it is deleted, and gives them back when it is undeleted.
@@ -113,18 +162,10 @@ impl Rooms {
 
         let mut output = Output::default();
         for address in Vec::from_iter(self.banning(&from).cloned()) {
-            if let Some(mut room) = self.copy(&address) {
-                room.affiliations.rename(&from, to.clone());
-                let changed = vec![from.clone(), to.clone()];
-                self.commit(
-                    &address,
-                    room,
-                    changed,
-                    Vec::new(),
-                    &Cause::default(),
-                    &mut output,
-                );
-            }
+            let changed = vec![from.clone(), to.clone()];
+            self.change_bans(&address, changed, &mut output, |all| {
+                all.rename(&from, to.clone())
+            });
         }
         output
     }
@@ -139,16 +180,7 @@ impl Rooms {
 
         let mut output = Output::default();
         for address in BTreeSet::from_iter(rooms.cloned()) {
-            if let Some(room) = self.copy(&address) {
-                self.commit(
-                    &address,
-                    room,
-                    Vec::new(),
-                    Vec::new(),
-                    &Cause::default(),
-                    &mut output,
-                );
-            }
+            self.change_bans(&address, Vec::new(), &mut output, |_| {});
         }
         output
     }

@@ -351,7 +351,9 @@ fn a_key_loses_the_permissions_that_its_delegated_creator_loses() {
         let key = || Authority::Key("own".into());
         let outcome = apply(&mut world, key(), arbitrary::create("cyd"));
         assert_eq!(outcome.err(), refusal, "{ends:?}");
-        // An administrator can take ownership of the key.
+
+        // An administrator can take the key over, and give it back what it has lost.
+        world.apply(Keys::TakeOver("own".into())).outcome.unwrap();
         let update = Keys::Update {
             name: "own".into(),
             permissions: permissions(&[Area::Users]),

@@ -179,6 +179,11 @@ impl Digest {
         Self::of(&[b"setting", name.as_bytes()])
     }
 
+    /// An account keeps the restrictions of this deleted local group.
+    pub fn last_member_of(group: &str) -> Self {
+        Self::of(&[b"last member", group.as_bytes()])
+    }
+
     /// The password of this room.
     pub fn password(self, settings: &Settings) -> Option<Self> {
         let password = settings.required_password()?;

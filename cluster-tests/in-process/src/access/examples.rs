@@ -109,3 +109,37 @@ fn one_command_destroys_no_record_or_retained_attachment() {
         WaitDays(4),
     ]);
 }
+
+#[test]
+fn an_undeleted_account_keeps_the_ban_of_a_group_that_the_backup_lacks() {
+    check(&[
+        Affiliate("lobby", Party::Group("Sales"), Rank::Outcast),
+        DeleteGroup("Sales"),
+        Backup,
+        DeleteUser("ann"),
+        Undelete(None),
+    ]);
+}
+
+#[test]
+fn an_edited_key_still_ends_with_the_role_of_its_holder() {
+    check(&[
+        Grant("ann", Role::TemporaryAdministrator),
+        CreateKey("portal", Some("ann"), BOTH_SCOPES, 101),
+        EditKey("portal", BOTH_SCOPES),
+        WaitDays(4),
+    ]);
+}
+
+#[test]
+fn a_held_sync_revokes_the_role_of_a_user_who_has_left() {
+    let staff = |members| Directory(DirectoryChange::SetGroup("Staff", members));
+    check(&[
+        Directory(Connect),
+        staff(vec!["rae", "tim"]),
+        GiveRole("Staff", Administrators),
+        Directory(RemoveOthers),
+        Directory(RemoveUser("rae")),
+        staff(vec!["tim"]),
+    ]);
+}

@@ -107,6 +107,8 @@ impl Generator {
     fn draw(&mut self, usual: Phase, model: &Model) -> Vec<Operation> {
         let phase = match usual {
             Phase::Backup => return vec![Operation::Backup],
+            // A later backup lacks what was deleted before it.
+            Phase::Delete if self.chance(8) => return vec![Operation::Backup],
             _ if self.chance(5) => self
                 .rng
                 .pick(&[Phase::Grant, Phase::Restrict, Phase::Delete]),

@@ -50,7 +50,11 @@ fn run(mut next: impl FnMut(&Model) -> Option<Operation>) -> Result<usize, Failu
             Some(outcome) => model.apply(&operation, &outcome),
             None => println!("refused: {operation:?}"),
         }
+        let changes_nothing = matches!(operation, Operation::Backup);
         steps.push(operation);
+        if changes_nothing {
+            continue;
+        }
 
         let facts = site.observe();
         let violations = model.violations(&facts);

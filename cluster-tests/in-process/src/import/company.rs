@@ -17,7 +17,7 @@ const NOTES: &str = "urn:example:notes";
 pub(crate) struct Options(Option<&'static str>);
 
 impl Options {
-    pub(super) const REPLACE: Self = Self(Some("replace"));
+    pub(crate) const REPLACE: Self = Self(Some("replace"));
     pub(super) const CHECK: Self = Self(Some("dryRun"));
     pub(super) const ASSUME_NEW: Self = Self(Some("assumeNew"));
 }

@@ -107,13 +107,14 @@ impl Model {
             }
             EditKey(name, scopes) => {
                 let position = self.find_key(name)?;
-                let mut holders = self.keys.all[position].holders.iter();
-                let has_expired_holder = holders.any(|user| self.role(*user).is_none());
+                let holders = self.keys.all[position].holders.iter();
+                let role_end = holders
+                    .filter_map(|user| self.items[*user].role_expires)
+                    .min();
 
                 let key = &mut self.keys.all[position];
-                key.is_orphaned |= has_expired_holder;
                 key.scopes = scopes;
-                key.expires = None;
+                key.expires = role_end;
             }
             RotateKey(name, sender, overlaps, secret) => {
                 let holder = self.holder(sender);

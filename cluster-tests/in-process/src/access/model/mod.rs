@@ -522,7 +522,8 @@ impl Model {
         let user_entry = self.items[user].entry?;
         let is_present = self.directory.users.contains_key(&user_entry);
         let found = self.directory.groups.get(&self.items[group].entry?);
-        let is_listed = found.map(|(_, members)| is_present && members.contains(&user_entry));
+        let is_named = found.is_some_and(|(_, members)| members.contains(&user_entry));
+        let is_listed = found.map(|_| is_present && is_named);
 
         match (is_listed, is_held) {
             (Some(is_listed), false) => self.set_member(group, user, is_listed),
@@ -536,7 +537,7 @@ impl Model {
             (Some(false), true) => {
                 let has_role =
                     [self.administrators, self.pubsub_administrators].contains(&Some(group));
-                let may_stay = self.has(Link::Member, group, user) && !(has_role && is_present);
+                let may_stay = self.has(Link::Member, group, user) && !(has_role && !is_named);
                 self.set_member(group, user, false);
                 self.set(Link::Member, group, user, may_stay);
             }
