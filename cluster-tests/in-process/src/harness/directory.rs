@@ -174,8 +174,12 @@ fn bind(entries: &Entries, mut request: &[u8]) -> io::Result<u8> {
 }
 
 fn serve(mut socket: TcpStream, entries: &Entries) -> io::Result<()> {
+    if entries.condition == Condition::Down {
+        return Ok(());
+    }
+
     socket.set_nodelay(true)?;
-    while entries.condition != Condition::Down {
+    loop {
         let (_, message) = read_element(&mut socket)?;
         let mut rest = message.as_slice();
         let (_, id) = read_element(&mut rest)?;
@@ -191,5 +195,4 @@ fn serve(mut socket: TcpStream, entries: &Entries) -> io::Result<()> {
             ))?;
         }
     }
-    Ok(())
 }

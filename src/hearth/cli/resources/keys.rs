@@ -134,7 +134,7 @@ fn run_and_warn(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Re
 
     // The change has succeeded, also if the key cannot be read afterwards, as when it has rotated itself.
     let read = request::to_item(&api::api_keys::GET, |id| request::text(matches, id));
-    let key = read.and_then(|read| Ok(shell.client.execute(&read)?.json::<Value>()?));
+    let key = read.and_then(|read| shell.client.execute(&read)?.json::<Value>());
     if let Some(warning) = key.ok().as_ref().and_then(|key| key["warning"].as_str()) {
         eprintln!("hearth: {warning}");
     }

@@ -491,7 +491,7 @@ impl Model {
             return;
         }
 
-        let users = entries.users.iter().map(|(entry, name)| (entry, name));
+        let users = entries.users.iter();
         let groups = entries
             .groups
             .iter()
@@ -537,7 +537,7 @@ impl Model {
             (Some(false), true) => {
                 let has_role =
                     [self.administrators, self.pubsub_administrators].contains(&Some(group));
-                let may_stay = self.has(Link::Member, group, user) && !(has_role && !is_named);
+                let may_stay = self.has(Link::Member, group, user) && (is_named || !has_role);
                 self.set_member(group, user, false);
                 self.set(Link::Member, group, user, may_stay);
             }
