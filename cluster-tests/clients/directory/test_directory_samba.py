@@ -177,6 +177,8 @@ def test_a_deny_rule_outlasts_a_first_login_a_held_sync_and_the_loss_of_its_grou
 
     use(node, {"ldap.searchFilter": "(sAMAccountName=fresh)"})
     enrol("fresh")
+    assert renew(node)["held"]
+    assert gets_in(node, "fresh", PASSWORD) and is_denied("fresh")
     assert renew(node)["held"] and is_denied("fresh")
     use(node, {"ldap.searchFilter": "(&(objectCategory=person)(objectClass=user))"})
 
