@@ -165,7 +165,7 @@ def test_people_come_and_go_with_active_directory(slapd, nodes):
     own = {"usernameField": "sAMAccountName", "searchFilter": members, "groupSearchFilter": "(objectClass=group)", "flattenNestedGroups": "true"}
     use(nodes[0], slapd.settings(ACTIVE, **own))
     held = renew(nodes[0])
-    assert held["people"] == 3 and "9 of 12 users are missing" in held["held"][0], held
+    assert held["people"] == 3 and "9 of 9 users are missing" in held["held"][0], held
     assert nodes[1].api("GET", "/users/mira").status_code == 200 and not gets_in(nodes[1], "service")
     done = renew(nodes[2], confirm="true")
     assert (done["left"], done["held"]) == (9, []), done

@@ -13,7 +13,7 @@ QUICK = {"server", "unit-tests", "in-process", "architecture", "clients-quick"}
 STANDARD = {"server", "smoke", "crate-tests", "black-box", "rust-timing", "smoke-timing"}
 EXTENDED = {"server", "clients", "black-box-extended", "crate-tests-extended", "release-binary", "upgrade-test", "stress-short"}
 # The tests of the smoke steps are part of clients and clients-timing.
-EXTENDED |= {"rust-timing-extended", "clients-timing"} | STANDARD - {"smoke", "smoke-timing"}
+EXTENDED |= {"test-programs", "rust-timing-extended", "clients-timing"} | STANDARD - {"smoke", "smoke-timing"}
 LINT = {"format", "clippy", "rustdoc", "deny", "ruff", "types", "shellcheck", "book"}
 # A stand-in for make that records its target, reports as pytest and cargo do, and fails for the targets in FAILING.
 # Background steps take a while, and also record their end.

@@ -295,6 +295,7 @@ pub(crate) struct ArchiveRetention {
 
 /// The limits that protect the record from shorter ones. In each, 0 is no limit.
 #[derive(Serialize, JsonSchema)]
+#[schemars(inline)] // OpenAPI 3.0 has no nullable reference
 pub(crate) struct HeldRetention {
     /// For how many days messages are kept.
     pub days: u32,
