@@ -35,6 +35,12 @@ def delete(node):
     assert node.api("POST", "/users/cid/erasure", own=True).ok
 
 
+def confirm_login(node):
+    """An account that was deleted before format 6 returns locked out."""
+    assert node.api("GET", "/users/ann", own=True).json()["locked"]
+    assert node.api("DELETE", "/lockouts/ann").ok
+
+
 def assert_returned(node):
     Raw(node).start_tls().login("ann").socket.close()
     for path in ("/users/bob/roster", "/groups/Crew", "/chatrooms/tea"):
@@ -107,6 +113,7 @@ def test_what_the_last_release_backed_up_and_deleted_returns_after_the_upgrade(c
     node.resume(os.environ["HEARTH_BIN"])
 
     assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
+    confirm_login(node)
     assert_returned(node)
 
 
@@ -121,4 +128,10 @@ def test_what_was_backed_up_and_deleted_in_format_4_returns_after_the_upgrade(cl
     eventually(lambda: node.api("POST", "/undelete", own=True, data=bytes(4)).ok, "the new store format")
 
     assert "Undeleted 1 user, 1 group, 1 room." in cli_output(node, "backup", "undelete", tmp_path / "backup", "--missing", "--yes")
+
+    # Format 4 has no tombstones, so an administrator has to confirm the account's login and its place in the room.
+    room = node.api("GET", "/chatrooms/tea").json()
+    assert (room["membersOnly"], room["owners"]) == (True, [jid("admin")])
+    confirm_login(node)
+    assert node.api("POST", "/chatrooms/tea/owners/ann").ok
     assert_returned(node)
