@@ -151,3 +151,21 @@ def test_a_drain_without_a_name_goes_to_the_first_url_without_a_probe(node):
         for verb in ("drain", "undrain"):
             run_cli(None, "cluster", verb, "--url", f"{one},{other}")
     assert (first, second) == (["POST", "DELETE"], [])
+
+
+def test_an_edit_of_a_suspended_key_names_the_takeover_that_resumes_it(node):
+    create_user(node, "holder")
+    assert node.api("PUT", "/users/holder/rights", own=True, json={"scopes": ["users:read", "keys:write"]}).ok
+    new = {"name": "held", "scopes": ["users:read"], "expires": None}
+    secret = node.api("POST", "/keys", own=True, json=new, auth=("holder", "secret")).json()["key"]
+    assert node.api("POST", "/lockouts/holder").ok
+
+    def works():
+        return node.api("GET", "/users", headers={"Authorization": secret}).ok
+
+    edited = run_cli(node, "key", "edit", "held", "--scope", "users:read")
+    assert edited.returncode == 0 and "hearth key takeover held" in edited.stderr, edited.stderr
+    assert not works()
+
+    cli_output(node, "key", "takeover", "held")
+    assert works()
