@@ -3,6 +3,10 @@
 //! Every start of a process writes an entry. Its log index is the node's incarnation, so no clock
 //! decides who is senior.
 
+mod retention;
+#[cfg(test)]
+mod tests;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -12,6 +16,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use self::retention::{ArchiveLimits, Retention, RetentionChange, longest};
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::maintenance::{self, Maintenance, MaintenanceByNode};
@@ -42,58 +47,6 @@ pub struct Member {
 pub struct NodeZone {
     pub node: Uuid,
     pub zone: Option<String>,
-}
-
-/// The cluster's values of `xmpp.archive_days` and `xmpp.archive_messages`. In both, 0 is no limit.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ArchiveLimits {
-    pub days: u32,
-    pub messages: u64,
-}
-
-impl ArchiveLimits {
-    /// The property `conversation.maxAge` takes precedence over the configured days.
-    #[must_use]
-    pub fn with_max_age(self, max_age: Option<u32>) -> Self {
-        Self {
-            days: max_age.unwrap_or(self.days),
-            ..self
-        }
-    }
-
-    /// The limits that keep whatever one of the two keeps.
-    #[must_use]
-    pub fn longest(self, other: Self) -> Self {
-        Self {
-            days: longest([self.days, other.days]),
-            messages: longest([self.messages, other.messages]),
-        }
-    }
-
-    pub(crate) fn covers(self, other: Self) -> bool {
-        self.longest(other) == self
-    }
-}
-
-/// The longest of these limits, where 0 is no limit.
-pub fn longest<T: Copy + Default + Ord>(values: impl IntoIterator<Item = T>) -> T {
-    let length = |value: &T| (*value == T::default(), *value);
-    values.into_iter().max_by_key(length).unwrap_or_default()
-}
-
-/// The limits that the members have agreed on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Retention {
-    pub limits: ArchiveLimits,
-    /// The cluster whose members may shorten them. A restored or recovered cluster has another id.
-    pub cluster: Uuid,
-}
-
-/// A compare-and-swap, so that a deposed leader cannot undo what its successor has set.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RetentionChange {
-    pub old: Option<Retention>,
-    pub new: Retention,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -555,154 +508,5 @@ pub mod arbitrary {
             (1..3u8).prop_map(Command::RaiseFormat),
         ]
         .boxed()
-    }
-}
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests {
-    use hearth_base::jid::Domain;
-
-    use super::*;
-
-    fn at(index: u64) -> Context {
-        let at = Timestamp(i64::try_from(index).unwrap() * 1000);
-        Context {
-            index,
-            at,
-            domain: Domain::parse("example.org").unwrap(),
-            format: formats::NEWEST,
-        }
-    }
-
-    fn up(nodes: &mut Nodes, index: u64, node: u128) -> Output {
-        nodes
-            .execute(
-                &at(index),
-                Command::Up {
-                    node: Uuid::from_u128(node),
-                    host: format!("h{node}"),
-                    address: None,
-                },
-                &ReadSet::default(),
-            )
-            .unwrap()
-    }
-
-    fn order(nodes: &Nodes) -> Vec<u128> {
-        nodes.iter().map(|member| member.node.as_u128()).collect()
-    }
-
-    #[test]
-    fn a_restarted_node_is_the_least_senior() {
-        let mut nodes = Nodes::default();
-        for (index, node) in [(5, 1), (6, 2), (9, 3)] {
-            assert_eq!(
-                up(&mut nodes, index, node).reply,
-                Some(Reply::Number(index))
-            );
-        }
-        assert_eq!(order(&nodes), [1, 2, 3]);
-        let back = up(&mut nodes, 12, 1);
-        assert_eq!(
-            back.effects,
-            [Effect::NodeGone {
-                node: Uuid::from_u128(1),
-                incarnation: 5
-            }]
-        );
-        assert_eq!(order(&nodes), [2, 3, 1]);
-        assert_eq!(nodes.senior().unwrap().node.as_u128(), 2);
-        assert_eq!(
-            nodes.get(Uuid::from_u128(1)).unwrap().joined,
-            Timestamp(12_000)
-        );
-    }
-
-    #[test]
-    fn the_end_of_an_earlier_incarnation_leaves_the_node_up() {
-        let mut nodes = Nodes::default();
-        up(&mut nodes, 5, 1);
-        up(&mut nodes, 8, 1);
-        let down = |incarnation| Command::Down {
-            node: Uuid::from_u128(1),
-            incarnation,
-        };
-        let late = nodes.execute(&at(9), down(5), &ReadSet::default()).unwrap();
-        assert_eq!(late.events, []);
-        assert!(nodes.is_up(Uuid::from_u128(1), 8));
-        let now = nodes
-            .execute(&at(10), down(8), &ReadSet::default())
-            .unwrap();
-        assert_eq!(
-            now.effects,
-            [Effect::NodeGone {
-                node: Uuid::from_u128(1),
-                incarnation: 8
-            }]
-        );
-        assert_eq!(nodes.len(), 0);
-    }
-
-    #[test]
-    fn a_restarted_node_does_not_count_against_the_limit() {
-        let mut nodes = Nodes::default();
-        for node in 0..MAX_NODES as u64 {
-            up(&mut nodes, node + 1, u128::from(node));
-        }
-        let one_more = Command::Up {
-            node: Uuid::from_u128(9999),
-            host: String::new(),
-            address: None,
-        };
-        assert_eq!(
-            nodes
-                .execute(&at(1000), one_more, &ReadSet::default())
-                .unwrap_err(),
-            Refusal::TooManyNodes
-        );
-        up(&mut nodes, 1001, 0);
-        assert_eq!(nodes.len(), MAX_NODES);
-    }
-
-    #[test]
-    fn a_retention_that_is_based_on_an_outdated_one_is_refused() {
-        let [long, short] = [0, 30].map(|days| Retention {
-            limits: ArchiveLimits { days, messages: 0 },
-            cluster: Uuid::nil(),
-        });
-        let mut nodes = Nodes::default();
-        for (old, new, kept) in [
-            (None, long, long),
-            (None, short, long),
-            (Some(long), short, short),
-        ] {
-            let set = Command::SetRetention(RetentionChange { old, new });
-            let result = nodes.execute(&at(1), set, &ReadSet::default());
-            assert_eq!(
-                (result.is_ok(), nodes.retention()),
-                (new == kept, Some(kept))
-            );
-        }
-    }
-
-    #[test]
-    fn records_round_trip() {
-        let mut nodes = Nodes::default();
-        up(&mut nodes, 5, 2);
-        up(&mut nodes, 6, 1);
-        nodes
-            .execute(&at(7), Command::RaiseFormat(2), &ReadSet::default())
-            .unwrap();
-        nodes
-            .execute(&at(8), Command::RaiseFormat(1), &ReadSet::default())
-            .unwrap();
-        let mut back = Nodes::default();
-        for record in nodes.records() {
-            back.restore(&record).unwrap();
-        }
-        assert!(back.records().eq(nodes.records()));
-        assert!(back.is_up(Uuid::from_u128(1), 6));
-        assert_eq!(back.format(), 2);
     }
 }
