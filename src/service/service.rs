@@ -243,6 +243,11 @@ impl Service {
         self.backend.local()
     }
 
+    /// This node's local state or, in a dry run, the scratch state.
+    pub fn local_for(&self, caller: &Caller) -> Arc<State> {
+        self.backend.local_for(caller)
+    }
+
     /// A linearizable read: the state includes every write previously acknowledged by any node.
     ///
     /// # Errors

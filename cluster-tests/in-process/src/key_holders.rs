@@ -62,6 +62,26 @@ fn a_takeover_resumes_a_key_whose_holder_is_locked_or_deleted() {
 }
 
 #[test]
+fn an_edit_of_a_suspended_key_names_the_takeover() {
+    let node = TestNode::start();
+    let secret = create_key(&delegate(&node, "mira"));
+    let edit = || {
+        let settings = json!({"scopes": ["users:read"], "expires": null});
+        let api = node.api().header("If-Match", "*");
+        let response = api.put("/keys/portal", settings);
+        response.ok();
+        response.header("warning").map(str::to_owned)
+    };
+
+    node.openfire().post("/lockouts/mira", Value::Null).ok();
+    assert!(edit().unwrap().contains("hearth key takeover portal"));
+    assert!(!works(&node, &secret));
+
+    node.api().post("/keys/portal/takeover", Value::Null).ok();
+    assert_eq!(edit(), None);
+}
+
+#[test]
 fn a_key_keeps_its_holder_and_also_depends_on_a_delegate_who_rotates_it() {
     let node = TestNode::start();
     create_key(&delegate(&node, "mira"));

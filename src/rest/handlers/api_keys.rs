@@ -127,7 +127,7 @@ async fn create(
 ///
 /// Takes the same body as `POST` and replaces all fields. The secret, `account` and `jwt` are unchanged. Requires
 /// `If-Match` with the key's `ETag`. The key keeps its holder, and a suspended key stays suspended until
-/// `POST /keys/{name}/takeover` (`hearth key takeover`).
+/// `POST /keys/{name}/takeover` (`hearth key takeover`), as the `Warning` header then says.
 ///
 /// ```json
 /// {"scopes": ["users:read"], "expires": "2099-03-01T00:00:00Z"}
@@ -162,6 +162,8 @@ async fn update(
     let keys = &call.service.api_keys;
     let updated = keys.update_key(&call.caller, &name, permissions).await;
     updated.reword(|error| key_error(error, &name))?;
+
+    warn_if_suspended(call, &name);
     Ok(Done)
 }
 
@@ -209,10 +211,8 @@ async fn rotate(
     let rotated = keys.rotate_key(&call.caller, &name, overlap).await;
     let secret = rotated.reword(|error| key_error(error, &name))?;
 
-    let state = call.service.local();
-    let warning = state.keys.get(&name).and_then(|key| suspension(&name, key));
     Ok(Json(ApiKeySecret {
-        warning,
+        warning: warn_if_suspended(call, &name),
         ..secret_entity(&name, &secret)
     }))
 }
@@ -233,7 +233,18 @@ async fn take_over(call: &Call, Path(name): Path<KeyName>) -> Result<Done> {
         .take_over_key(&call.caller, &name)
         .await;
     taken.reword(|error| key_error(error, &name))?;
+
+    warn_if_suspended(call, &name);
     Ok(Done)
+}
+
+/// Adds a warning if the key cannot be used after a change, and returns its text.
+fn warn_if_suspended(call: &Call, name: &str) -> Option<String> {
+    let state = call.service.local_for(&call.caller);
+    let warning = suspension(name, state.keys.get(name)?)?;
+
+    call.headers.warn(&warning);
+    Some(warning)
 }
 
 fn requested_permissions(call: &Call, body: &ApiKeyRequest, name: &str) -> Result<Permissions> {

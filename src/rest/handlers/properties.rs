@@ -143,14 +143,9 @@ async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
     Ok(Done)
 }
 
-/// In the form of RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
 fn add_warning(call: &Call, key: &str) {
     if let Some(warning) = properties::warning(key) {
-        let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !matches!(c, '"' | '\\');
-        call.headers.add(
-            "warning",
-            format!("299 - \"{}\"", warning.replace(|c| !is_plain(c), "?")),
-        );
+        call.headers.warn(&warning);
     }
 }
 

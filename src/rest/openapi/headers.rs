@@ -6,7 +6,7 @@ use crate::error::ErrorKind;
 use crate::routes::{Access, Base, CONSISTENCY_PARAMETER, Endpoint, ResponseKind};
 
 /// The response headers, each with its JSON type and description.
-const RESPONSE_HEADERS: [(&str, &str, &str); 11] = [
+const RESPONSE_HEADERS: [(&str, &str, &str); 12] = [
     (
         "Content-Disposition",
         "string",
@@ -49,6 +49,11 @@ const RESPONSE_HEADERS: [(&str, &str, &str); 11] = [
         "Retry-After",
         "integer",
         "How many seconds to wait before retrying",
+    ),
+    (
+        "Warning",
+        "string",
+        "`299 - \"…\"`, if the request succeeded, but probably not as intended",
     ),
     (
         "WWW-Authenticate",
@@ -151,6 +156,7 @@ pub(crate) fn of_response(endpoint: &Endpoint, status: u16) -> Map<String, Value
         ("RateLimit", status == 429),
         ("RateLimit-Policy", status == 429),
         ("Retry-After", matches!(status, 429 | 503)),
+        ("Warning", status < 300),
         ("WWW-Authenticate", status == 403),
         ("X-Hearth-Applied", is_handled),
     ];

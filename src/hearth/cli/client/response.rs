@@ -5,7 +5,7 @@ use std::io::Read;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use ureq::Body;
-use ureq::http::{HeaderName, Response};
+use ureq::http::{HeaderName, Response, header};
 
 use crate::cli::Failure;
 use crate::cli::failure::{Status, refusal};
@@ -30,13 +30,25 @@ impl ApiResponse {
         value.to_str().ok().map(str::to_owned)
     }
 
-    /// Returns the response if its status is 2xx.
+    /// The texts of the `Warning` headers, which have the form `299 - "text"`.
+    fn warnings(&self) -> impl Iterator<Item = String> {
+        let values = self.0.headers().get_all(header::WARNING).iter();
+        values.filter_map(|value| {
+            let value = String::from_utf8_lossy(value.as_bytes());
+            serde_json::from_str(value.strip_prefix("299 - ")?).ok()
+        })
+    }
+
+    /// Returns the response if its status is 2xx, and prints its warnings.
     ///
     /// # Errors
     /// A one-line error with the status and the node's message.
     pub(crate) fn success(self) -> Result<Self, Failure> {
         let status = self.status();
         if (200..=299).contains(&status) {
+            for warning in self.warnings() {
+                eprintln!("hearth: warning: {warning}");
+            }
             return Ok(self);
         }
         let error_detail = self

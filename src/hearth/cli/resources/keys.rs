@@ -63,8 +63,7 @@ static VERBS: &[Verb] = &[
     .without(&["/name", "/account", "/jwt"])
     .overrides(&[SCOPES, EXPIRES, ADDRESSES, REQUESTS, WINDOW])
     .prepare(default_window)
-    .form(BodySource::Changed(current))
-    .run(run_and_warn),
+    .form(BodySource::Changed(current)),
     verb(
         "rotate",
         "Rotate a key's secret, and print the new one once",
@@ -76,8 +75,7 @@ static VERBS: &[Verb] = &[
             .help("How long the old secret remains valid, such as 1h")
     })])
     .prints("key")
-    .quiet("key")
-    .run(run_and_warn),
+    .quiet("key"),
     verb(
         "takeover",
         "Free keys from the delegated administrators who hold them; a suspended key works again",
@@ -126,17 +124,4 @@ fn require_expiry(matches: &ArgMatches) -> Result<(), Failure> {
 
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
     request::current(shell, matches, &api::api_keys::GET)
-}
-
-/// Runs an edit or a rotation, and says if the key is still suspended.
-fn run_and_warn(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    request::run(shell, verb, matches)?;
-
-    // The change has succeeded, also if the key cannot be read afterwards, as when it has rotated itself.
-    let read = request::to_item(&api::api_keys::GET, |id| request::text(matches, id));
-    let key = read.and_then(|read| shell.client.execute(&read)?.json::<Value>());
-    if let Some(warning) = key.ok().as_ref().and_then(|key| key["warning"].as_str()) {
-        eprintln!("hearth: {warning}");
-    }
-    Ok(())
 }

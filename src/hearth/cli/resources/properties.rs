@@ -58,15 +58,9 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
         value => property_units::stored(&key, value)?,
     };
     let request = request::to(verb.endpoint);
-    let response = shell
+    shell
         .client
         .execute(&request.json(&json!({ "key": key, "value": value })))?;
-    if let Some(warning) = response.header(ureq::http::header::WARNING) {
-        eprintln!(
-            "hearth: warning: {}",
-            warning.split('"').nth(1).unwrap_or(&warning)
-        );
-    }
     shell.done(verb.name, &key);
     Ok(())
 }
