@@ -199,7 +199,12 @@ test-programs:
 # Also compiles the black-box tests, which run later.
 crate-tests: test-programs
 	$(CARGO_TEST) $(addprefix --package ,$(TOOLS)) --lib -- $(THREADS) --skip timing::
-	@$(WITHOUT_TOOLS) --lib -- $(THREADS) --skip timing:: $(LONG_TESTS)
+	@$(WITHOUT_TOOLS) --lib -- $(THREADS) --skip timing:: --skip $(ACCESS_TEST) $(LONG_TESTS)
+
+# A step of its own, so that the summary shows its time, which should stay under 30 seconds.
+ACCESS_TEST := access_widens_only_through_an_explicit_grant
+access-test:
+	$(CARGO_TEST) --package in-process --lib -- $(ACCESS_TEST)
 
 crate-tests-extended:
 	$(ALL_TESTS) --lib -- $(EXTENDED) --skip timing::

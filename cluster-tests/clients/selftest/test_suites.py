@@ -10,7 +10,7 @@ import pytest
 from harness.paths import ROOT
 
 QUICK = {"server", "unit-tests", "in-process", "architecture", "clients-quick"}
-STANDARD = {"server", "smoke", "crate-tests", "black-box", "rust-timing", "smoke-timing"}
+STANDARD = {"server", "smoke", "crate-tests", "access-test", "black-box", "rust-timing", "smoke-timing"}
 EXTENDED = {"server", "clients", "black-box-extended", "crate-tests-extended", "release-binary", "upgrade-test", "stress-short"}
 # The tests of the smoke steps are part of clients and clients-timing.
 EXTENDED |= {"test-programs", "rust-timing-extended", "clients-timing"} | STANDARD - {"smoke", "smoke-timing"}
