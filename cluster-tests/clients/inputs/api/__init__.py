@@ -1,0 +1,1 @@
+"""The inputs of `/hearth/v1`, from its OpenAPI document."""
