@@ -14,6 +14,7 @@
 //! entities      bodies that exist in XML and JSON, byte-compatible with Openfire
 //! bodies        bodies that exist only in JSON
 //! openapi       generates the OpenAPI documents from the routes
+//! yaml          writes those documents, and manifests, as YAML
 //! userservice   the legacy User Service
 //! ```
 
@@ -28,5 +29,6 @@ pub mod request;
 pub mod routes;
 pub mod server;
 mod userservice;
+pub mod yaml;
 
 pub use openapi::has_field;

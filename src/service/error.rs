@@ -149,9 +149,30 @@ pub enum Invalid {
     /// The string is the rule that the request violates.
     #[error("{0}")]
     Request(String),
+    /// A field of a document, and the rest of a sentence about it.
+    #[error("{} {problem}", if path.is_empty() { "the value".to_owned() } else { path.join(".") })]
+    Field { path: Vec<String>, problem: String },
 }
 
 impl Invalid {
+    pub fn field(
+        path: impl IntoIterator<Item = impl Into<String>>,
+        problem: impl Into<String>,
+    ) -> Self {
+        Self::Field {
+            path: path.into_iter().map(Into::into).collect(),
+            problem: problem.into(),
+        }
+    }
+
+    /// The same error, seen from the object that has the faulty one as its member `name`.
+    pub(crate) fn within(mut self, name: &str) -> Self {
+        if let Self::Field { path, .. } = &mut self {
+            path.insert(0, name.to_owned());
+        }
+        self
+    }
+
     /// Rejects a name that cannot be represented in XML.
     pub(super) fn check_xml_chars(name: &str, what: &'static str) -> Result<(), Self> {
         match name.chars().all(is_allowed) {

@@ -265,7 +265,7 @@ pub(super) fn check_name(name: &str) -> Result<(), Invalid> {
     Invalid::check_length(name, NAME_MAX, "group name", name)
 }
 
-fn details(definition: &Definition) -> Vec<String> {
+pub(crate) fn details(definition: &Definition) -> Vec<String> {
     let list = |jids: &Option<Vec<BareJid>>| match jids {
         Some(jids) => truncated_list(jids),
         None => "(unchanged)".into(),
@@ -290,7 +290,7 @@ fn details(definition: &Definition) -> Vec<String> {
 }
 
 /// Formats a list for the audit log, truncating a long one.
-fn truncated_list(items: &[impl AsRef<str>]) -> String {
+pub(crate) fn truncated_list(items: &[impl AsRef<str>]) -> String {
     let mut text = String::new();
     for (n, item) in items.iter().enumerate() {
         if text.len() > AUDIT_LIST_MAX {

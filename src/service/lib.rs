@@ -31,6 +31,8 @@
 //! oidc_settings                the oidc.* properties, which also restrict password logins
 //! feed, webhooks               the change feed and the message feed; webhooks and their delivery
 //! jobs                         bulk jobs
+//! patch, manifest              partial updates; the configuration as documents
+//! suggestion                   the nearest name, for an error about a misspelt one
 //! import, csv_import, export   import from other servers, CSV user import, XEP-0227 export
 //! properties                   the catalog of system properties
 //! property_manager             changes to system properties
@@ -76,10 +78,12 @@ pub mod jobs;
 pub mod ldap;
 mod login_throttle;
 pub mod login_tokens;
+pub mod manifest;
 pub mod messages;
 pub mod oidc;
 mod oidc_settings;
 pub mod pagination;
+pub mod patch;
 pub mod privacy;
 pub mod profiles;
 pub mod properties;
@@ -96,6 +100,7 @@ mod service;
 pub mod sessions;
 pub mod shared_bookmarks;
 pub mod stun_turn;
+pub mod suggestion;
 pub mod undelete;
 pub mod users;
 pub mod webhooks;

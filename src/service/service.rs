@@ -36,6 +36,7 @@ use crate::login_tokens::LoginTokenManager;
 use crate::messages::MessageManager;
 use crate::oidc::OidcManager;
 use crate::pagination::Paginator;
+use crate::patch::PatchManager;
 use crate::privacy::PrivacyManager;
 use crate::profiles::ProfileManager;
 use crate::property_manager::PropertyManager;
@@ -85,6 +86,7 @@ pub struct Service {
     pub messages: Arc<MessageManager>,
     pub oidc: Arc<OidcManager>,
     pub pagination: Arc<Paginator>,
+    pub patches: Arc<PatchManager>,
     pub privacy: Arc<PrivacyManager>,
     pub profiles: Arc<ProfileManager>,
     pub properties: Arc<PropertyManager>,
@@ -139,6 +141,7 @@ impl Service {
         let auth = AuthManager::new(&backend, &ldap)?;
         let oidc = OidcManager::new(&backend, &auth, &login_throttle);
         let webhooks = WebhookManager::new(&backend, &feed);
+        let patches = PatchManager::new(&backend, &api_keys, &shared_bookmarks, &users, &webhooks);
         let jobs = JobManager::new(&backend, &api_keys);
         let backup = BackupManager::new(&backend, &files);
         let undelete = Undeleter::new(&backend, &audit, &archive);
@@ -183,6 +186,7 @@ impl Service {
             messages,
             oidc,
             pagination,
+            patches,
             privacy,
             profiles,
             properties,

@@ -348,6 +348,8 @@ since! {
     journals_deletions,
     /// While there is a record, a shorter retention is delayed. Under a retention, a deleted account's files are kept.
     guards_retention,
+    /// An update that leaves an account or a room as it is keeps its modification time. The same credentials revoke nothing.
+    ignores_unchanged_updates,
 }
 
 #[cfg(test)]

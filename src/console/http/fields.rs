@@ -23,6 +23,11 @@ impl Fields {
         self.find(name).unwrap_or_default()
     }
 
+    /// The first value, unless it is blank.
+    pub(crate) fn optional(&self, name: &str) -> Option<&str> {
+        self.find(name).filter(|text| !text.trim().is_empty())
+    }
+
     pub(crate) fn find(&self, name: &str) -> Option<&str> {
         let mut found = self.0.iter().filter(|(key, _)| key == name);
         found.next().map(|(_, value)| value.as_str())

@@ -62,3 +62,12 @@ pub(crate) fn unless_changed(call: &Call, item: Item) -> Result<Caller> {
     }
     Ok(caller)
 }
+
+/// The caller, with the precondition that the item does not exist. A patch then creates it.
+pub(crate) fn unless_present(call: &Call, item: Item) -> Caller {
+    let precondition = Precondition::unchanged(call.service().tag_key(), item, None);
+    Caller {
+        condition: Some(Arc::new(Condition::new(precondition))),
+        ..call.caller()
+    }
+}

@@ -238,7 +238,7 @@ fn file(is_required: bool) -> Arg {
         .value_name("FILE")
         .value_parser(value_parser!(PathBuf))
         .required(is_required)
-        .help("Send this XML or JSON file as the request body; - for standard input")
+        .help("Take the fields from this XML or JSON file, unless an option sets them; - for standard input")
 }
 
 fn dry_run() -> Arg {

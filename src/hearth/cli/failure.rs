@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use hearth_rest::error::ErrorKind;
+
 /// A one-line error for the user. A [`Refusal`] determines the exit status; otherwise it is 1.
 pub(crate) type Failure = Box<dyn std::error::Error + Send + Sync>;
 
@@ -21,6 +23,8 @@ pub(crate) enum Status {
     Conflict = 6,
     /// The command ran, and found the cluster unhealthy.
     Unhealthy = 7,
+    /// The command ran, and found that the cluster differs from the manifest.
+    Different = 8,
 }
 
 impl Status {
@@ -41,17 +45,43 @@ impl Status {
 pub(crate) struct Refusal {
     pub status: Status,
     pub text: String,
+    /// The HTTP status and the `exception` of the response that caused it.
+    pub response: Option<(u16, String)>,
 }
 
 /// A failure with a specific exit status.
 pub(crate) fn refusal(status: Status, text: impl Into<String>) -> Failure {
     let text = text.into();
-    Refusal { status, text }.into()
+    Refusal {
+        status,
+        text,
+        response: None,
+    }
+    .into()
+}
+
+pub(crate) fn status_of(failure: &Failure) -> Status {
+    let refusal = failure.downcast_ref::<Refusal>();
+    refusal.map_or(Status::Failed, |refusal| refusal.status)
 }
 
 pub(crate) fn is_not_found(failure: &Failure) -> bool {
-    let refusal = failure.downcast_ref::<Refusal>();
-    refusal.is_some_and(|refusal| refusal.status == Status::NotFound)
+    status_of(failure) == Status::NotFound
+}
+
+/// Whether a node has responded with this error.
+pub(crate) fn is_error(failure: &Failure, kind: ErrorKind) -> bool {
+    let response = failure
+        .downcast_ref::<Refusal>()
+        .and_then(|refusal| refusal.response.as_ref());
+    response.is_some_and(|(status, exception)| {
+        kind.status() == *status && kind.exception() == exception
+    })
+}
+
+/// Whether the node's release lacks the endpoint.
+pub(crate) fn is_unknown_endpoint(failure: &Failure) -> bool {
+    is_error(failure, ErrorKind::NotFound) || is_error(failure, ErrorKind::MethodNotAllowed)
 }
 
 /// An argument as the user must type it in a shell, for the advice in an error.
@@ -65,6 +95,5 @@ pub(crate) fn quoted(argument: &str) -> String {
 
 /// The exit status of a failure.
 pub(crate) fn exit_code(failure: &Failure) -> ExitCode {
-    let refusal = failure.downcast_ref::<Refusal>();
-    ExitCode::from(refusal.map_or(1, |refusal| refusal.status as u8))
+    ExitCode::from(status_of(failure) as u8)
 }

@@ -14,7 +14,7 @@ const GROUPS: [(&str, &str); 7] = [
         "Integration",
         "key webhook watch job component federation directory oidc",
     ),
-    ("Cluster", "cluster property certificate audit"),
+    ("Cluster", "cluster property manifest certificate audit"),
     ("Backup and migration", "backup restore import export"),
     ("Node", "serve config health secret state log recover"),
     ("Other", "context whoami api completion man"),

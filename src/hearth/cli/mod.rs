@@ -1,11 +1,13 @@
 //! The command-line interface, with one module for each subcommand.
 
 mod arguments;
+mod body;
 mod client;
 mod commands;
 mod confirmation;
 mod connect_options;
 mod context;
+mod edit;
 mod failure;
 mod fields;
 mod help;
@@ -88,6 +90,8 @@ enum Command {
     /// With --skip-entry, one log entry is discarded and the membership is kept. Use this when the
     /// nodes crash at the same entry on every start.
     Recover(commands::recover::Recover),
+    /// Keep groups, rooms, rules and properties in files: export, compare and apply them.
+    Manifest(commands::manifest::Command),
     /// Follow the cluster's change feed.
     Watch(commands::watch::Watch),
     /// Check whether a running node is live or ready, and report it in the exit status.
@@ -230,6 +234,7 @@ fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {
         Command::Import(import) => import.run(),
         Command::Export(export) => export.run(),
         Command::Recover(recover) => recover.run(),
+        Command::Manifest(manifest) => manifest.run(),
         Command::Watch(watch) => watch.run(),
         Command::Health(health) => health.run(),
         Command::Secret(secret) => secret.run(),

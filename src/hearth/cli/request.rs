@@ -8,21 +8,21 @@ use serde::Serialize;
 
 use hearth_base::escape::escape_node;
 use hearth_base::jid::Localpart;
-use hearth_rest::routes::{Endpoint, RequestKind, ResponseKind};
+use hearth_rest::routes::{Endpoint, ResponseKind};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use ureq::http::{Method, header};
+use ureq::http::Method;
 
-use super::arguments::{FILE, alternative_id, parameters, query_id};
-use super::client::{ApiRequest, ApiResponse, Body};
+use super::arguments::{alternative_id, parameters, query_id};
+use super::client::{ApiRequest, ApiResponse};
 use super::confirmation::confirm;
-use super::failure::{Refusal, quoted};
+use super::failure::{Refusal, quoted, status_of};
 use super::pagination::Pages;
 use super::prompt;
 use super::shell::CommandContext;
-use super::verb::{BodySource, CurrentEntity, JsonObject, Verb};
-use super::{Failure, Status, refusal};
+use super::verb::{BodySource, Verb};
+use super::{Failure, Status, body, edit, refusal};
 
 /// The characters to percent-encode in a path segment or query value.
 const ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
@@ -31,9 +31,6 @@ const ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'_')
     .remove(b'~')
     .remove(b'@');
-
-/// How often an edit is applied again, after someone else has changed its object.
-const EDIT_RETRIES: usize = 20;
 
 pub(crate) fn run(
     shell: &CommandContext,
@@ -154,59 +151,22 @@ pub(crate) fn send(
     matches: &ArgMatches,
     names: ArgLookup,
 ) -> Result<ApiResponse, Failure> {
-    let mut request = to_item(verb.endpoint, names)?.with_extra_time(verb.extra_time);
-    request.path += &query(verb.endpoint, matches, &[])?;
-    let explain = |failure| suggest_escape(failure, names);
-    if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(FILE) {
-        request.body = Some(Body::of(prompt::read(file)?));
-        return shell.client.execute(&request).map_err(explain);
-    }
-    let mut refused_tags = Vec::new();
-    loop {
-        let CurrentEntity { value, tag } = body(shell, verb, matches).map_err(explain)?;
-        // A secret from a prompt or a pipe cannot be read again.
-        let is_file = |id: &clap::Id| matches.try_get_one::<PathBuf>(id.as_str()).is_ok();
-        let has_secret = value.contains_key("password")
-            || matches
-                .ids()
-                .any(|id| id.as_str().starts_with('/') && is_file(id));
-        // If the tag is unchanged, the conflict was not caused by another edit.
-        let may_repeat = tag.is_some()
-            && !has_secret
-            && refused_tags.last() != Some(&tag)
-            && refused_tags.len() < EDIT_RETRIES;
-        request = match verb.endpoint.takes {
-            RequestKind::Nothing => request,
-            // `{}` would lack the required fields of an optional body.
-            RequestKind::Json {
-                is_required: false,
-                body,
-            } if value.is_empty() && body.schema().get("required").is_some() => {
-                request.json(&Value::Null)
-            }
-            _ => request.json(&value.into()),
-        };
-        request.condition = tag.clone().map(|tag| (header::IF_MATCH, tag));
-        match shell.client.execute(&request) {
-            Err(failure) if may_repeat && status_of(&failure) == Status::Conflict => {
-                refused_tags.push(tag)
-            }
-            result => return result.map_err(explain),
+    let sent = match verb.form {
+        BodySource::Changed(edit) => edit::send(shell, verb, matches, edit),
+        BodySource::New | BodySource::Filled(_) => {
+            let mut request = to_item(verb.endpoint, names)?.with_extra_time(verb.extra_time);
+            request.path += &query(verb.endpoint, matches, &[])?;
+            shell.client.execute(&body::attach(request, verb, matches)?)
         }
-    }
-}
-
-fn status_of(failure: &Failure) -> Status {
-    failure
-        .downcast_ref::<Refusal>()
-        .map_or(Status::Failed, |one| one.status)
+    };
+    sent.map_err(|failure| suggest_escape(failure, names))
 }
 
 /// Adds the escaped spelling to an error about a username with `@`, which was taken for a JID.
 fn suggest_escape(mut failure: Failure, names: ArgLookup) -> Failure {
     let mut usernames = ["{username}", "/username"].into_iter().filter_map(names);
     if let Some(name) = usernames.find(|name| name.contains('@'))
-        && let Some(Refusal { status, text }) = failure.downcast_mut()
+        && let Some(Refusal { status, text, .. }) = failure.downcast_mut()
         && matches!(status, Status::NotFound | Status::Failed)
     {
         let escaped = quoted(&escape_node(&name));
@@ -369,7 +329,7 @@ pub(crate) fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
 }
 
 /// All values of an argument in JSON. A file stands for the secret in it.
-fn values(matches: &ArgMatches, id: &str) -> Result<Vec<Value>, Failure> {
+pub(crate) fn values(matches: &ArgMatches, id: &str) -> Result<Vec<Value>, Failure> {
     fn of<T: Clone + Into<Value> + Send + Sync + 'static>(
         matches: &ArgMatches,
         id: &str,
@@ -385,99 +345,10 @@ fn values(matches: &ArgMatches, id: &str) -> Result<Vec<Value>, Failure> {
     Ok(parsed.unwrap_or_else(|| texts(matches, id).into_iter().map(Value::from).collect()))
 }
 
-/// The request body. It gets only the fields that the user has set, because an older node refuses
-/// those that it does not know.
-pub(crate) fn body(
-    shell: &CommandContext,
-    verb: &Verb,
-    matches: &ArgMatches,
-) -> Result<CurrentEntity, Failure> {
-    let (fields, mut body) = (verb.fields(), CurrentEntity::default());
-    match verb.form {
-        BodySource::New => {}
-        BodySource::Filled(json) => body.value = serde_json::from_str(json)?,
-        BodySource::Changed(current) => {
-            body = current(shell, matches)?;
-            // Unlike an entity, a JSON response has fields that the request lacks.
-            let is_field = |name: &str| fields.iter().any(|one| one.is_within(&format!("/{name}")));
-            body.value
-                .retain(|name, _| verb.takes_entity() || is_field(name));
-        }
-    }
-    if let Some(prepare) = verb.prepare {
-        prepare(&mut body.value, matches)?;
-    }
-    for field in &fields {
-        let mut values = values(matches, &field.id)?;
-        let Some(last) = values.last().cloned() else {
-            continue;
-        };
-        let slot = slot(&mut body.value, &field.id);
-        *slot = match field.is_list() {
-            false => last,
-            true if field.id == "/properties" => properties(slot, &texts(matches, &field.id)),
-            true => {
-                values.retain(|item| item != "" || !verb.takes_entity());
-                values.into()
-            }
-        };
-    }
-    Ok(body)
-}
-
-/// The value at a JSON pointer, which is created if necessary.
-fn slot<'b>(body: &'b mut JsonObject, pointer: &str) -> &'b mut Value {
-    let mut names = pointer.split('/').skip(1);
-    let first = body.entry(names.next().unwrap_or_default());
-    names.fold(first.or_insert(Value::Null), |outer, name| {
-        if !outer.is_object() {
-            *outer = JsonObject::new().into();
-        }
-        &mut outer[name]
-    })
-}
-
-/// Applies `KEY=VALUE` changes to the current properties. A bare key removes its property.
-fn properties(existing: &Value, changes: &[String]) -> Value {
-    let mut all: Vec<Value> = existing.as_array().cloned().unwrap_or_default();
-    for change in changes {
-        let (key, value) = match change.split_once('=') {
-            Some((key, value)) => (key, Some(value)),
-            None => (change.as_str(), None),
-        };
-        all.retain(|property| property["key"] != key);
-        all.extend(value.map(|value| serde_json::json!({ "key": key, "value": value })));
-    }
-    Value::Array(all)
-}
-
-/// Fetches the current state of the object that the path names.
-///
-/// # Errors
-/// The object does not exist, or no node is available.
-pub(crate) fn current(
-    shell: &CommandContext,
-    matches: &ArgMatches,
-    read: &Endpoint,
-) -> Result<CurrentEntity, Failure> {
-    let mut request = from_args(read, matches, &[])?;
-    // An empty tag matches nothing, and makes the node send the current one.
-    request.condition = Some((header::IF_NONE_MATCH, r#""""#.to_owned()));
-    let response = shell.client.execute(&request)?;
-    // Without a version before a dot, the cluster does not support `If-Match` for this object yet.
-    let tag = response
-        .header(header::ETAG)
-        .filter(|tag| tag.contains('.'));
-    let mut value: JsonObject = response.json()?;
-    value.remove("modificationDate"); // the server sets it
-    Ok(CurrentEntity { value, tag })
-}
-
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
     use hearth_rest::handlers::users;
-    use serde_json::json;
 
     use super::*;
 
@@ -508,16 +379,5 @@ mod tests {
         ] {
             assert_eq!(stored_username(typed.to_owned()), stored);
         }
-    }
-
-    #[test]
-    fn properties_are_changed_one_by_one() {
-        let existing = json!([{"key": "a", "value": "1"}, {"key": "b", "value": "2"}]);
-        let changes = ["a=x=y".to_owned(), "b".to_owned(), "c=".to_owned()];
-        let changed = properties(&existing, &changes);
-        assert_eq!(
-            changed,
-            json!([{"key": "a", "value": "x=y"}, {"key": "c", "value": ""}])
-        );
     }
 }

@@ -11,6 +11,7 @@ use hearth_rest::routes::Endpoint;
 use serde_json::{Map, Value};
 
 use super::Failure;
+use super::edit::Edit;
 use super::output::Column;
 use super::shell::CommandContext;
 
@@ -48,16 +49,8 @@ pub(crate) enum BodySource {
     New,
     /// The user's fields on top of this JSON, where the API's defaults are unsuitable.
     Filled(&'static str),
-    /// The current object with the user's changes, since the API replaces the whole object.
-    Changed(fn(&CommandContext, &ArgMatches) -> Result<CurrentEntity, Failure>),
-}
-
-/// An object's state before a change.
-#[derive(Debug, Default)]
-pub(crate) struct CurrentEntity {
-    pub value: JsonObject,
-    /// Its entity tag, if the cluster can check it.
-    pub tag: Option<String>,
+    /// The user's changes to the current object.
+    Changed(&'static Edit),
 }
 
 type Prepare = fn(&mut JsonObject, &ArgMatches) -> Result<(), Failure>;
@@ -82,7 +75,7 @@ pub(crate) struct Verb {
     pub overrides: &'static [Override],
     /// The argument that names a node, which can be given both as `NODE` and as `--node`.
     pub node: Option<&'static str>,
-    /// Changes the body before the options are applied to it.
+    /// Sets fields before the options do.
     pub prepare: Option<Prepare>,
     /// Time for the response beyond the usual timeout.
     pub extra_time: Duration,

@@ -30,6 +30,7 @@ pub(crate) mod login_tokens;
 pub mod oidc;
 pub(crate) mod permissions;
 pub(crate) mod privacy;
+pub(crate) mod properties;
 pub(crate) mod push;
 pub mod shared_bookmarks;
 pub mod silences;

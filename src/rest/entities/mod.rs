@@ -18,6 +18,7 @@ pub(crate) use codec::encoding::json as json_text;
 pub use codec::entity::{Entity, Readable, encode};
 pub use codec::format::Format;
 pub use codec::list::Item;
+pub use codec::partial::PartialEntity;
 pub use codec::read::{BadBody, Limits};
 pub(crate) use codec::row::{Layout, Row, RowEncoder};
 pub use codec::schema::reference;
@@ -45,6 +46,24 @@ pub use definitions::services::{ChatService, ChatServices};
 pub use definitions::sessions::{Session, Sessions, SessionsCount};
 pub use definitions::users::{NewUsers, People, Person, User, UserGroups, Users};
 pub use definitions::vcard;
+
+/// Reads a request body of the entity with this name, in XML or JSON. `None` for an entity that is a list of others.
+pub fn read_partial(name: &str, body: &[u8]) -> Option<Result<PartialEntity, BadBody>> {
+    use codec::partial::read;
+
+    let read = match name {
+        ChatRoom::NAME => read::<ChatRoom>,
+        ChatService::NAME => read::<ChatService>,
+        Invitations::NAME => read::<Invitations>,
+        Message::NAME => read::<Message>,
+        RosterItem::NAME => read::<RosterItem>,
+        SharedGroup::NAME => read::<SharedGroup>,
+        User::NAME => read::<User>,
+        UserGroups::NAME => read::<UserGroups>,
+        _ => return None,
+    };
+    Some(read(body, format_of(body)))
+}
 
 /// Schemas by name.
 type Schemas = Vec<(&'static str, Value)>;

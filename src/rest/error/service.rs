@@ -29,6 +29,9 @@ impl From<ServiceError> for ApiError {
             ServiceError::Invalid(Invalid::Certificate(reason)) => {
                 IllegalArgument.with(reason, "certificate")
             }
+            ServiceError::Invalid(ref invalid @ Invalid::Field { ref path, .. }) => {
+                IllegalArgument.with(invalid.to_string(), path.join("."))
+            }
             ServiceError::Invalid(invalid) => IllegalArgument.with(invalid.to_string(), ""),
             ServiceError::OverBudget(over) => PayloadTooLarge.with(over.to_string(), ""),
             ServiceError::TooLarge => PayloadTooLarge.about(""),

@@ -6,6 +6,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::secrets::Secret;
 use hearth_service::Invalid;
 use hearth_service::api_keys::suspension;
+use hearth_service::patch::{KeyDocument, Patch};
 use hearth_state::Exceeded;
 use hearth_state::keys::{JwtBinding, Key};
 use hearth_state::permissions::{Permissions, Rate};
@@ -162,6 +163,25 @@ async fn update(
     let keys = &call.service.api_keys;
     let updated = keys.update_key(&call.caller, &name, permissions).await;
     updated.reword(|error| key_error(error, &name))?;
+
+    warn_if_suspended(call, &name);
+    Ok(Done)
+}
+
+/// Change some permissions of an API key.
+///
+/// Takes a JSON Merge Patch. As after a `PUT`, the key keeps its holder, and a suspended key stays suspended.
+///
+/// ```json
+/// {"expires": "2099-09-01T00:00:00Z", "rate": null}
+/// ```
+///
+/// # Errors
+/// - `KeyNotFound`
+#[endpoint(PATCH "/hearth/v1/keys/{name}", KEYS, version(item), merge_patch)]
+async fn patch(call: &Call, Path(name): Path<KeyName>, body: Patch<KeyDocument>) -> Result<Done> {
+    let patched = call.service.patches.patch_key(&call.caller, &name, &body);
+    patched.await.reword(|error| key_error(error, &name))?;
 
     warn_if_suspended(call, &name);
     Ok(Done)

@@ -1,9 +1,10 @@
 //! Groups and the groups of a user.
 
 use hearth_base::jid::BareJid;
-use hearth_base::userref::PathUser;
+use hearth_base::userref::{PathUser, path_user};
 use hearth_service::Invalid;
 use hearth_service::groups::GroupInput;
+use hearth_service::suggestion::did_you_mean;
 use hearth_state::groups::{Group, Role, Sharing};
 
 use super::prelude::*;
@@ -219,6 +220,23 @@ async fn join_one(
 }
 
 async fn join(call: &Call, user: &str, names: Vec<String>) -> Result<Created> {
+    // COMPAT(openfire): neither the user nor the groups have to exist.
+    let account = path_user(user, call.service.domain());
+    call.warn_of(|state| {
+        let new_group = names
+            .iter()
+            .find(|name| !state.groups.contains(name))
+            .map(|name| {
+                let advice = did_you_mean(name, state.groups.iter().map(|(name, _)| name));
+                format!("this creates the group {name}{advice}")
+            });
+        new_group
+            .into_iter()
+            .chain(call.unknown_users(state, account.local().cloned()))
+            .collect()
+    })
+    .await;
+
     let joined = call.service.groups.join_groups(&call.caller, user, names);
     joined.await.reword(|error| match error {
         ServiceError::Invalid(Invalid::Username(_)) => Some(IllegalArgument.with(ADD_FAILED, user)),

@@ -6,6 +6,7 @@ use hearth_service::{Invalid, properties};
 use hearth_state::State;
 
 use super::prelude::*;
+use crate::bodies::properties::PropertiesPatch;
 use crate::entities::{Properties, Property};
 
 text_segment! {
@@ -140,6 +141,35 @@ async fn delete(call: &Call, Path(Key(key)): Path<Key>) -> Result<Done> {
     let manager = &call.service.properties;
     let deleted = manager.delete_property(&call.caller, &key, false).await;
     deleted.reword(|error| key_error(error, &key))?;
+    Ok(Done)
+}
+
+/// Set or delete several system properties at once.
+///
+/// Takes a JSON Merge Patch with up to 64 keys, and applies all of them or none. `null` deletes a property, but not
+/// those below it.
+///
+/// ```json
+/// {"lamp.color": "amber", "lamp": null}
+/// ```
+///
+/// # Errors
+/// - `NotAllowed`, `Too many properties are stored`: the limit is 10,000.
+/// - `PreconditionFailed`: somebody changed one of the same properties at the same time.
+#[endpoint(PATCH "/hearth/v1/properties", SYSTEM, no_version, merge_patch)]
+async fn patch(call: &Call, Json(PropertiesPatch(values)): Json<PropertiesPatch>) -> Result<Done> {
+    // One warning is enough to make the caller look, and proxies limit the size of headers.
+    let set = values.iter().filter(|(_, value)| value.is_some());
+    if let Some(warning) = set.filter_map(|(key, _)| properties::warning(key)).next() {
+        call.headers.warn(&warning);
+    }
+
+    let patched = call
+        .service
+        .properties
+        .patch_properties(&call.caller, values)
+        .await;
+    patched.reword(|error| key_error(error, ""))?;
     Ok(Done)
 }
 

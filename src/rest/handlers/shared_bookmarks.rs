@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
+use hearth_service::patch::{BookmarkDocument, Patch};
 use hearth_service::shared_bookmarks::{access_warning, parse_room};
 use hearth_state::State;
 use hearth_state::rooms::Address;
 use hearth_state::shared_bookmarks::Bookmark;
 
+use super::patches::suggest_name;
 use super::prelude::*;
 use crate::bodies::shared_bookmarks::{SharedBookmark, SharedBookmarkRequest, SharedBookmarks};
 
@@ -86,6 +88,36 @@ async fn set(
     };
     let bookmarks = &call.service.shared_bookmarks;
     bookmarks.set(&call.caller, room, bookmark).await?;
+    Ok(Done)
+}
+
+/// Change some settings of the shared bookmark of a room.
+///
+/// Takes a JSON Merge Patch. With `If-None-Match: *` it creates the bookmark.
+///
+/// ```json
+/// {"autojoin": false, "groups": {"Night Shift": true}, "users": {"mira": null}}
+/// ```
+///
+/// # Errors
+/// - `IllegalArgument`: a field is invalid, or the bookmark would be for nobody.
+/// - `SharedBookmarkNotFound`
+/// - `RoomNotFound`
+/// - `GroupNotFound`
+/// - `UserNotFound`
+/// - `RoomNotPersistent`
+/// - `TooMany`
+#[endpoint(PATCH "/hearth/v1/bookmarks/{room}", BOOKMARKS, version(item), merge_patch)]
+async fn patch(
+    call: &Call,
+    Path(room): Path<Address>,
+    body: Patch<BookmarkDocument>,
+) -> Result<Done> {
+    let patched = call
+        .service
+        .patches
+        .patch_bookmark(&call.caller, &room, &body);
+    patched.await.reword(|error| suggest_name(call, error))?;
     Ok(Done)
 }
 

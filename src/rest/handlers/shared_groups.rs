@@ -3,9 +3,11 @@
 
 use std::sync::Arc;
 
+use hearth_service::patch::{GroupDocument, Patch};
 use hearth_state::groups::{Group, Sharing};
 
 use super::groups::{GroupName, create_one, full_entity, item, summary, update_one};
+use super::patches::{suggest_name, warn_of_unknown_users};
 use super::prelude::*;
 use crate::entities::{Group as Entity, SharedGroup, SharedGroups};
 
@@ -65,6 +67,30 @@ async fn update(
 ) -> Result<Done> {
     let (group, sharing) = body.map(split_sharing).unzip();
     update_one(call, &name, group, sharing).await
+}
+
+/// Change some settings or members of a group.
+///
+/// Takes a JSON Merge Patch. With `If-None-Match: *` it creates the group.
+///
+/// ```json
+/// {"shared": true, "members": {"mira": "admin", "tobias": null}}
+/// ```
+///
+/// # Errors
+/// - `GroupNotFound`: there is no such group, or `sharedWithGroups` names one that does not exist.
+/// - `NotAllowed`: the group is full, or the LDAP directory manages its description and its members.
+#[endpoint(PATCH "/hearth/v1/groups/{groupName}", GROUPS, version(item), merge_patch)]
+async fn patch(
+    call: &Call,
+    Path(name): Path<GroupName>,
+    body: Patch<GroupDocument>,
+) -> Result<Done> {
+    let patched = call.service.patches.patch_group(&call.caller, &name, &body);
+    patched.await.reword(|error| suggest_name(call, error))?;
+
+    warn_of_unknown_users(call, &body);
+    Ok(Done)
 }
 
 fn entity(name: &Arc<str>, group: &Group, plain: Entity) -> SharedGroup {

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
+use hearth_service::patch::{Patch, UserDocument};
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::State;
 use hearth_state::users::User;
@@ -35,8 +36,13 @@ async fn list(
     Query(property): Query<PropertyFilter>,
     Query(credentials): Query<CredentialFilter>,
 ) -> Result<Listing<People>> {
-    let (state, search) = (call.state().await?, SearchTerms::new(&query.search));
+    property.check_complete()?;
     let shows_presence = may_see_presence(call);
+    if !shows_presence {
+        call.refuse_comparisons(&["online", "lastSeen"], Area::Sessions.read())?;
+    }
+
+    let (state, search) = (call.state().await?, SearchTerms::new(&query.search));
     Ok(listing::records(call.accept, move |after, chunk| {
         chunk.fill(state.users.after(after), |name, user| {
             let is_wanted = property.matches(user)
@@ -56,6 +62,31 @@ async fn get(call: &Call, Path(user): Path<LocalUser>) -> Result<Encoded<Person<
     let state = call.state().await?;
     let found = user.find(&state)?;
     Ok(call.encode(&entity(&state, &user.name, found, may_see_presence(call))))
+}
+
+/// Change some fields or properties of a user.
+///
+/// Takes a JSON Merge Patch. The current password changes nothing, and signs nobody out.
+///
+/// ```json
+/// {"name": "Mira Vogt", "properties": {"shift": "night", "desk": null}}
+/// ```
+///
+/// # Errors
+/// - `UserNotFound`
+/// - `NotAllowed`: the LDAP directory manages the name, the email address and the password.
+#[endpoint(PATCH "/hearth/v1/users/{username}", USERS, version(users::item), merge_patch)]
+async fn patch(
+    call: &Call,
+    Path(user): Path<LocalUser>,
+    body: Patch<UserDocument>,
+) -> Result<Done> {
+    let patched = call
+        .service
+        .patches
+        .patch_user(&call.caller, &user.name, &body);
+    patched.await.reword(user.missing())?;
+    Ok(Done)
 }
 
 fn may_see_presence(call: &Call) -> bool {

@@ -55,6 +55,16 @@ pub(super) struct PropertyFilter {
 }
 
 impl PropertyFilter {
+    /// Openfire ignores a value without a key, and so selects every user.
+    pub(super) fn check_complete(&self) -> Result<()> {
+        match (&self.property_key, &self.property_value) {
+            (None, Some(_)) => {
+                Err(IllegalArgument.with("propertyValue needs propertyKey", "propertyValue"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     pub(super) fn matches(&self, user: &Stored) -> bool {
         let Some(wanted) = &self.property_key else {
             return true;

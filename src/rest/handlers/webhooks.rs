@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
-use hearth_base::scopes::Area;
 use hearth_service::Service;
+use hearth_service::patch::{Patch, WebhookDocument};
 use hearth_service::webhooks::{StatedReach, WebhookStatus};
 use hearth_state::State;
 use hearth_state::webhooks::{Authorization, Settings, Webhook};
@@ -118,6 +118,33 @@ async fn update(
     Ok(Done)
 }
 
+/// Change some settings of a webhook and re-enable it.
+///
+/// Takes a JSON Merge Patch. If the webhook has an `Authorization` header and `url` changes, you must set or remove
+/// that too.
+///
+/// ```json
+/// {"types": ["users", "rooms"]}
+/// ```
+///
+/// # Errors
+/// - `Forbidden`: the caller cannot read one of the `types`.
+/// - `UserNotFound`: `messages` names an unknown user.
+/// - `RoomNotFound`: `messages` names an unknown room.
+/// - `WebhookNotFound`
+#[endpoint(PATCH "/hearth/v1/webhooks/{webhook}", WEBHOOKS, version(item), merge_patch)]
+async fn patch(
+    call: &Call,
+    Path(WebhookId(id)): Path<WebhookId>,
+    body: Patch<WebhookDocument>,
+) -> Result<Done> {
+    call.service
+        .patches
+        .patch_webhook(&call.caller, id, &body)
+        .await?;
+    Ok(Done)
+}
+
 /// Delete a webhook.
 ///
 /// # Errors
@@ -196,12 +223,12 @@ async fn settings(call: &Call, body: &WebhookRequest) -> Result<Settings> {
     let authorization = body.authorization.clone().map(Authorization);
     let messages = match &body.messages {
         Some(requested) => {
-            // The errors of a filter reveal which users and rooms exist.
-            if !call.caller.has_scope(Area::Archive.read()) {
-                return Err(Refusal::LacksScope(Area::Archive.read()).into());
-            }
-            let (state, feed) = (call.state().await?, &call.service.feed);
-            Some(feed.message_filter(&state, &call.caller, requested, false)?)
+            let state = call.state().await?;
+            Some(
+                call.service
+                    .webhooks
+                    .message_filter(&state, &call.caller, requested)?,
+            )
         }
         None => None,
     };

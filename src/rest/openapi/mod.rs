@@ -15,9 +15,7 @@ mod security;
 #[cfg(test)]
 mod tests;
 mod userservice;
-pub(crate) mod yaml;
-
-use std::sync::OnceLock;
+pub(crate) use std::sync::OnceLock;
 
 use document::DocumentBuilder;
 pub(crate) use page::{DOCS, file};
@@ -74,6 +72,6 @@ fn render(base: Base, kinds: Kinds) -> RenderedDocument {
     let document = DocumentBuilder::new(base, kinds).document();
     RenderedDocument {
         json: document.to_string(),
-        yaml: yaml::write(&document),
+        yaml: crate::yaml::write(&document),
     }
 }

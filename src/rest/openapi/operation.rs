@@ -10,6 +10,7 @@ use super::context::Context;
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
 use super::{callback, content, headers, security};
+use crate::request::negotiation::MERGE_PATCH;
 use crate::routes::{Access, Endpoint, RequestKind, ResponseKind, Strictness};
 
 pub(crate) fn operation(context: &Context, endpoint: &Endpoint) -> Value {
@@ -40,7 +41,10 @@ pub(crate) fn operation(context: &Context, endpoint: &Endpoint) -> Value {
         "responses": responses(context, endpoint),
         "security": security::requirements(endpoint.access, context.kinds),
     });
-    if let Some(content) = content::request(&context.schemas, endpoint.takes, text.example) {
+    if let Some(mut content) = content::request(&context.schemas, endpoint.takes, text.example) {
+        if endpoint.is_merge_patch {
+            content[MERGE_PATCH] = content["application/json"].clone();
+        }
         let is_optional = matches!(
             endpoint.takes,
             RequestKind::Json {

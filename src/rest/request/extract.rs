@@ -10,7 +10,9 @@ use crate::bodies::JsonType;
 use crate::entities::{self, Entity, Readable};
 use crate::error::ErrorKind::IllegalArgument;
 use crate::error::{ApiError, Result};
-use crate::routes::{Input, Parameter, RequestKind};
+use crate::routes::{Base, Input, Parameter, RequestKind};
+
+const BAD_BODY: &str = "Could not parse the request body";
 
 /// An argument of a handler. Arguments are extracted in their order, and the first error is returned.
 pub(crate) trait Extract: Sized {
@@ -133,10 +135,17 @@ impl<E: Entity + Readable> Extract for Body<E> {
     const INPUTS: &[Input] = &[Input::Body(RequestKind::Entity(E::NAME))];
 
     fn extract(call: &Call) -> Result<Self> {
-        if call.is_strict {
-            call.decode(|body, format, limits| {
+        if call.endpoint.base == Base::Hearth {
+            let checked = call.decode(|body, format, limits| {
                 entities::check_fields(E::FIELD_SPECS, body, format, limits)
-            })?;
+            });
+            match checked {
+                Err(error) if call.is_strict => return Err(error),
+                Err(error) => call
+                    .headers
+                    .warn(&error.message.replace(BAD_BODY, "ignored")),
+                Ok(_) => {}
+            }
         }
         call.decode(E::decode).map(Self)
     }
@@ -150,9 +159,6 @@ impl Call {
     }
 
     pub(crate) fn bad_body(&self, error: &dyn Display) -> ApiError {
-        IllegalArgument.with(
-            format!("Could not parse the request body: {error}"),
-            &self.path,
-        )
+        IllegalArgument.with(format!("{BAD_BODY}: {error}"), &self.path)
     }
 }

@@ -18,7 +18,7 @@ use crate::error::Result;
 use crate::routes::ResponseKind;
 
 /// A chunk is sent once it has this many bytes.
-const CHUNK_BYTES: usize = 32 * 1024;
+pub(super) const CHUNK_BYTES: usize = 32 * 1024;
 /// A chunk ends after this many records were scanned, whether or not they matched.
 const MAX_RECORDS_PER_CHUNK: usize = 1024;
 

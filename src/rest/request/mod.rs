@@ -10,6 +10,7 @@ pub mod path;
 mod query;
 mod reply;
 pub(crate) mod rows;
+mod warnings;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -28,7 +29,7 @@ pub(crate) use json_rows::JsonListing;
 pub(crate) use listing::Listing;
 pub(crate) use path::QueryString;
 pub(crate) use query::{Flag, Number, Parameters, QueryValue};
-pub(crate) use reply::{Accepted, Created, Done, Encoded, EncodedJson, Reply};
+pub(crate) use reply::{Accepted, Created, Done, Encoded, EncodedJson, Reply, StreamedJson};
 use rows::{PageRange, Rows};
 use serde::Serialize;
 use serde_json::json;
@@ -37,9 +38,6 @@ use crate::entities::{BadBody, Format, Limits};
 use crate::error::Result;
 use crate::routes::Endpoint;
 
-/// A warning can quote the request, and proxies limit the size of headers.
-const WARNING_MAX_CHARS: usize = 400;
-
 /// Headers that a handler adds to its response.
 #[derive(Clone, Debug, Default)]
 pub struct Headers(Rc<RefCell<Vec<(&'static str, String)>>>);
@@ -47,16 +45,6 @@ pub struct Headers(Rc<RefCell<Vec<(&'static str, String)>>>);
 impl Headers {
     pub(crate) fn add(&self, name: &'static str, value: String) {
         self.0.borrow_mut().push((name, value));
-    }
-
-    /// Tells the client about a request that succeeds, but probably not as intended. The header has the form of
-    /// RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
-    pub(crate) fn warn(&self, text: &str) {
-        let printable = text.chars().filter(|c| !c.is_control());
-        let text = String::from_iter(printable.take(WARNING_MAX_CHARS));
-
-        let quoted = text.replace('\\', r"\\").replace('"', r#"\""#);
-        self.add("warning", format!("299 - \"{quoted}\""));
     }
 
     pub fn take(&self) -> Vec<(&'static str, String)> {

@@ -154,6 +154,14 @@ fn format(essence: &str) -> Option<Format> {
     (is("application/xml") || is("text/xml")).then_some(Format::Xml)
 }
 
+/// The media type of a JSON Merge Patch (RFC 7396).
+pub(crate) const MERGE_PATCH: &str = "application/merge-patch+json";
+
+pub(crate) fn is_merge_patch(content_type: &str) -> bool {
+    let essence = content_type.split(';').next().unwrap_or_default();
+    essence.trim().eq_ignore_ascii_case(MERGE_PATCH)
+}
+
 /// Why a Content-Type cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadContentType {

@@ -3,10 +3,12 @@
 use std::marker::PhantomData;
 
 use actix_web::http::StatusCode;
+use futures_util::{StreamExt, stream};
 use hearth_service::backup::Download;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::listing::CHUNK_BYTES;
 use super::{Call, Json, Response};
 use crate::bodies::JsonType;
 use crate::entities::{self, Entity};
@@ -100,6 +102,38 @@ impl<T: JsonSchema> Reply for EncodedJson<T> {
 
     fn into_response(self) -> Result<Response> {
         Ok(Response::ok("application/json", self.0.into()))
+    }
+}
+
+/// JSON of any length, from parts that are produced while it is sent.
+pub(crate) struct StreamedJson<T>(Box<dyn Iterator<Item = String>>, PhantomData<fn(T)>);
+
+impl<T> StreamedJson<T> {
+    pub(crate) fn new(parts: impl Iterator<Item = String> + 'static) -> Self {
+        Self(Box::new(parts), PhantomData)
+    }
+}
+
+impl<T: JsonSchema> Reply for StreamedJson<T> {
+    const BODY: ResponseKind = ResponseKind::Json(JsonType::of::<T>());
+
+    fn into_response(self) -> Result<Response> {
+        let chunks = stream::unfold(self.0, |mut parts| async move {
+            tokio::task::yield_now().await;
+
+            let mut chunk = parts.next()?;
+            while chunk.len() < CHUNK_BYTES
+                && let Some(part) = parts.next()
+            {
+                chunk.push_str(&part);
+            }
+            Some((chunk.into(), parts))
+        });
+
+        Ok(Response::Stream {
+            content_type: "application/json",
+            chunks: chunks.boxed_local(),
+        })
     }
 }
 

@@ -1,9 +1,11 @@
 //! What the handler of a list returns: typed rows that are not encoded yet.
 
+use hearth_base::scopes::Scope;
 use hearth_service::pagination::FieldType;
 
-use super::Response;
+use super::{Call, Response};
 use crate::entities::{Layout, Row};
+use crate::error::{ErrorKind, Result};
 
 /// Receives rows, and returns whether it wants another one.
 pub(crate) type Visitor<'v> = dyn FnMut(&dyn Row) -> bool + 'v;
@@ -39,4 +41,19 @@ pub struct PageRange {
     pub after: Option<String>,
     /// `None` if a filter makes the number unknown.
     pub max_rows: Option<usize>,
+    /// The fields of `filter` and `sort`.
+    pub compared_fields: Vec<String>,
+}
+
+impl Call {
+    /// Refuses a filter or a sort order on `hidden` fields, which need `scope`. They would count as absent in every row.
+    pub(crate) fn refuse_comparisons(&self, hidden: &[&str], scope: Scope) -> Result<()> {
+        let mut compared = self.page.iter().flat_map(|page| &page.compared_fields);
+        let Some(field) = compared.find(|field| hidden.contains(&field.as_str())) else {
+            return Ok(());
+        };
+
+        let message = format!("A filter or a sort order on {field} needs the scope {scope}");
+        Err(ErrorKind::Forbidden.with(message, field))
+    }
 }

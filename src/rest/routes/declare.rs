@@ -41,6 +41,7 @@ impl Endpoint {
             access: Access::Admin,
             strictness: Strictness::Lenient,
             key: None,
+            is_merge_patch: false,
             has_duplicate_keys: false,
             version: None,
         }
@@ -74,6 +75,12 @@ impl Endpoint {
     pub(crate) const fn strict(mut self) -> Self {
         self.strictness = Strictness::Strict;
         self
+    }
+
+    /// For a `PATCH` whose body is a JSON Merge Patch. It is strict.
+    pub(crate) const fn merge_patch(mut self) -> Self {
+        self.is_merge_patch = true;
+        self.strict()
     }
 
     /// For released endpoints that refuse unknown parameters, but are otherwise lenient.

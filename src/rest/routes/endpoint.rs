@@ -113,6 +113,8 @@ pub struct Endpoint {
     /// The field that identifies an item, if the response is a list.
     pub key: Option<&'static str>,
     pub supports_dry_run: bool,
+    /// Whether the body is a JSON Merge Patch (RFC 7396).
+    pub is_merge_patch: bool,
     pub(crate) has_duplicate_keys: bool,
     pub(crate) section: Section,
     pub(crate) strictness: Strictness,

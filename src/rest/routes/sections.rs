@@ -49,6 +49,8 @@ pub(crate) const IMPORT: Section = scoped("Import", Area::Users);
 pub(crate) const JOBS: Section = unscoped("Jobs");
 pub(crate) const KEYS: Section = scoped("API Keys", Area::Keys);
 pub(crate) const LOGINS: Section = scoped("Login Tokens", Area::Logins);
+/// The scope depends on the kind of items.
+pub(crate) const MANIFEST: Section = unscoped("Manifests");
 pub(crate) const MEMBERSHIPS: Section = scoped("Users", Area::Groups);
 pub(crate) const OIDC_BINDINGS: Section = scoped("Single Sign-On", Area::Users);
 /// The scope is not enough: the service layer admits only administrators.

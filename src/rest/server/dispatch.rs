@@ -194,6 +194,9 @@ pub(super) async fn dispatch<R: Request>(
     let query = QueryString::parse(request.query());
     let is_dry_run = dry_run::applies(endpoint, &query)?;
     strict::check_query(endpoint, strictness, &query)?;
+    if !is_strict {
+        strict::warn_of_ignored(endpoint, &query, &headers);
+    }
     let query = query.with_default("encoding", request.csv_charset());
     if is_dry_run {
         caller = Box::pin(dry_run::start(service, caller)).await?;

@@ -94,6 +94,11 @@ impl Request for &JobLine {
             let message = "A job can contain only writes that return no response body";
             return Err(ErrorKind::IllegalArgument.with(message, &self.path));
         }
+        if endpoint.is_merge_patch {
+            let message = "A job cannot contain a merge patch, because its lines are resolved when it is submitted";
+            return Err(ErrorKind::IllegalArgument.with(message, &self.path));
+        }
+
         let content = match (endpoint.takes, &self.body) {
             (RequestKind::Nothing, _) | (_, Value::Null) => None,
             (RequestKind::Vcard, Value::String(_)) => Some(Format::Xml),

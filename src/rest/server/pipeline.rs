@@ -401,6 +401,15 @@ fn request_format(
     ) {
         return Ok(None);
     }
+    if endpoint.is_merge_patch
+        && heads
+            .content_type
+            .as_deref()
+            .is_some_and(negotiation::is_merge_patch)
+    {
+        return Ok(Some(Format::Json));
+    }
+
     let vcard = matches!(endpoint.takes, RequestKind::Vcard);
     let json = matches!(endpoint.takes, RequestKind::Json { .. });
     match heads.content_type.as_deref().map(negotiation::body) {

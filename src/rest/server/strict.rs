@@ -1,11 +1,11 @@
-//! Refuses the parts of a request that its endpoint would ignore.
+//! Refuses the parts of a request that its endpoint would ignore, or warns of them.
 
 use actix_web::HttpRequest;
 use hearth_state::properties::boolean;
 
 use crate::error::ErrorKind::IllegalArgument;
 use crate::error::Result;
-use crate::request::QueryString;
+use crate::request::{Headers, QueryString};
 use crate::routes::{
     Base, CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, Endpoint, Parameter, Strictness, ValueType,
 };
@@ -31,6 +31,16 @@ pub(super) fn is_preferred(request: &HttpRequest) -> bool {
 /// Openfire's API stays as lenient as Openfire, whatever the client prefers.
 pub(super) fn can_be_preferred(endpoint: &Endpoint) -> bool {
     endpoint.base == Base::Hearth
+}
+
+/// Warns of the first parameter that a strict request would be refused for.
+pub(super) fn warn_of_ignored(endpoint: &Endpoint, query: &QueryString, headers: &Headers) {
+    if can_be_preferred(endpoint)
+        && let Err(error) = check_query(endpoint, Strictness::Strict, query)
+    {
+        let input = error.resource.unwrap_or_default();
+        headers.warn(&format!("ignored {input:?}: {}", error.message));
+    }
 }
 
 pub(super) fn check_query(

@@ -12,7 +12,7 @@ use hearth_base::jid::{Domain, Localpart};
 use hearth_base::scopes::Scope;
 use hearth_state::keys::Key;
 use hearth_state::permissions::Permissions;
-use hearth_state::{Authority, Precondition, Refusal, State};
+use hearth_state::{Authority, Precondition, Refusal, State, Tags};
 use uuid::Uuid;
 
 pub(crate) use self::intercept::CommandRecorder;
@@ -66,6 +66,11 @@ impl Condition {
     pub(super) fn propose(&self) -> Box<Precondition> {
         self.is_proposed.store(true, Ordering::Relaxed);
         Box::new(self.precondition.clone())
+    }
+
+    /// Whether it is `If-None-Match: *`.
+    pub(crate) fn requires_absence(&self) -> bool {
+        self.precondition.if_none_match == Some(Tags::Any)
     }
 
     /// Whether the precondition went into a proposal, or holds in this state. The latter covers

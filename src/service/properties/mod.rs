@@ -20,7 +20,9 @@ use hearth_state::properties::CLUSTER_KEY;
 pub use property::Property;
 pub use validation::{invalid_values, warn_about_invalid_values, warning};
 pub(crate) use values::{MASK, awaiting_restart, list_contains_user};
-pub use values::{displayed_stored_value, displayed_value, exists, is_listed, is_masked, keys};
+pub use values::{
+    displayed_stored_value, displayed_value, exists, is_listed, is_masked, is_secret_key, keys,
+};
 
 /// New values of properties, by key. `None` removes the stored value.
 pub type Values = Vec<(&'static str, Option<String>)>;

@@ -50,17 +50,22 @@ pub fn is_listed(key: &str) -> bool {
 
 /// Whether the value is a secret that must be masked.
 pub fn is_masked(state: &State, key: &str) -> bool {
+    let is_encrypted = state
+        .properties
+        .get(key)
+        .is_some_and(|stored| stored.encrypted);
+    is_secret_key(key) || is_encrypted && !is_flag_or_number(key)
+}
+
+/// Whether any value of this key is a secret.
+pub fn is_secret_key(key: &str) -> bool {
+    is_secret(key) && !is_flag_or_number(key)
+}
+
+/// These are never secret, even if the key looks like it, as `register.password` does.
+fn is_flag_or_number(key: &str) -> bool {
     let kind = registry::find(key).map(|registered| registered.kind);
-    // Flags and numbers are never secret, even if the key looks like it, as `register.password`
-    // does.
-    if matches!(kind, Some(Kind::Bool | Kind::Number)) {
-        return false;
-    }
-    is_secret(key)
-        || state
-            .properties
-            .get(key)
-            .is_some_and(|stored| stored.encrypted)
+    matches!(kind, Some(Kind::Bool | Kind::Number))
 }
 
 /// The keys of all properties, in the order of their UTF-16 code units.

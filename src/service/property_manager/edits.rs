@@ -1,12 +1,14 @@
 //! Saves several properties at once: all of them or none, and only if nobody else has changed them.
 
-use hearth_state::properties::{Command as Change, Edit};
+use std::collections::BTreeMap;
+
+use hearth_state::properties::{Command as Change, Edit, MAX_EDITS, canonical_key};
 use hearth_state::{Command, State};
 
 use super::PropertyManager;
 use crate::backend::Request;
-use crate::properties::Values;
-use crate::{AuditText, Caller, ServiceError};
+use crate::properties::{API_SECRET, DOMAIN, Values};
+use crate::{AuditText, Caller, Invalid, ServiceError};
 
 impl PropertyManager {
     /// Stores values that were chosen on the basis of `seen`. Returns how many have changed.
@@ -22,6 +24,55 @@ impl PropertyManager {
     ) -> Result<usize, ServiceError> {
         let edits = self.validated_edits(seen, values)?;
         self.save_edits(caller, edits).await
+    }
+
+    /// Sets or deletes several properties at once. Unlike [`Self::delete_property`], it leaves those below a deleted one.
+    ///
+    /// # Errors
+    /// As [`Self::set_property`], and `PreconditionFailed` if one of them is changed at the same time.
+    pub async fn patch_properties(
+        &self,
+        caller: &Caller,
+        patch: BTreeMap<String, Option<String>>,
+    ) -> Result<(), ServiceError> {
+        if patch.len() > MAX_EDITS {
+            return Err(Invalid::Request(format!(
+                "a patch can name at most {MAX_EDITS} properties"
+            ))
+            .into());
+        }
+
+        let state = self.backend.read_for(caller).await?;
+        let mut edits = Vec::new();
+        for (key, value) in patch {
+            Invalid::check_xml_chars(&key, "The property key")?;
+            if key != canonical_key(&key) {
+                return Err(Invalid::field([key], "begins or ends with a space or a dot").into());
+            }
+            if value.is_none() && [DOMAIN.key, API_SECRET.key].contains(&key.as_str()) {
+                return Err(Invalid::field([key], "cannot be deleted").into());
+            }
+
+            let new = value
+                .map(|value| self.validated_property(&key, value))
+                .transpose()?;
+            edits.push(Edit {
+                old: state.properties.value(&key).map(str::to_owned),
+                new: new.map(|value| self.with_first_admin(&key, value)),
+                key,
+            });
+        }
+
+        // Also without a change, because only the log checks the caller's authority, and success would confirm a secret.
+        let keys = Vec::from_iter(edits.iter().map(|edit| edit.key.as_str()));
+        let text = audit_text(&keys);
+        self.backend
+            .execute(Request::audited(
+                caller,
+                text,
+                Command::Properties(Change::Edit(edits)),
+            ))
+            .await
     }
 
     /// Validates the values that differ from those of `seen`.
@@ -54,16 +105,24 @@ impl PropertyManager {
         let changed = edits.iter().filter(|edit| edit.is_change());
         let keys: Vec<&str> = changed.map(|edit| edit.key.as_str()).collect();
         let count = keys.len();
-        let noun = match count {
-            0 => return Ok(0),
-            1 => "property",
-            _ => "properties",
-        };
-        let text = AuditText::new(format!("Updated server {noun} {}", keys.join(", ")));
+        if count == 0 {
+            return Ok(0);
+        }
+
+        let text = audit_text(&keys);
         let command = Command::Properties(Change::Edit(edits));
         self.backend
             .execute(Request::audited(caller, text, command))
             .await?;
         Ok(count)
     }
+}
+
+fn audit_text(keys: &[&str]) -> AuditText {
+    let noun = if keys.len() == 1 {
+        "property"
+    } else {
+        "properties"
+    };
+    AuditText::new(format!("Updated server {noun} {}", keys.join(", ")))
 }

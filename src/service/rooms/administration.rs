@@ -2,7 +2,7 @@
 
 use hearth_base::jid::Resource;
 use hearth_state::Command;
-use hearth_state::rooms::{Command as Chat, Role, Settings};
+use hearth_state::rooms::{Command as Chat, Role};
 
 use super::RoomManager;
 use super::names::NamedRoom;
@@ -47,28 +47,6 @@ impl RoomManager {
             nicks,
             role,
             reason,
-        });
-        self.backend
-            .execute(Request::audited(caller, text, command))
-            .await
-    }
-
-    /// Changes only the settings of a room.
-    ///
-    /// # Errors
-    /// The room does not exist, or the cluster is unavailable.
-    pub async fn set_room_settings(
-        &self,
-        caller: &Caller,
-        room: &NamedRoom<'_>,
-        settings: Settings,
-    ) -> Result<(), ServiceError> {
-        let address = self.address(caller, room).await?;
-        let text = AuditText::new(format!("updated MUC room {}", address.room));
-        let command = Command::Rooms(Chat::Configure {
-            address,
-            by: None,
-            settings: Box::new(settings),
         });
         self.backend
             .execute(Request::audited(caller, text, command))

@@ -166,7 +166,7 @@ fn users(list: &[String], server: &Domain) -> Result<Vec<UserOrGroup>, Invalid> 
 }
 
 /// The owner of a room that lists none. The account need not exist.
-fn default_owner(server: &Domain) -> Result<UserOrGroup, Invalid> {
+pub(crate) fn default_owner(server: &Domain) -> Result<UserOrGroup, Invalid> {
     let admin = local_user("admin", server).map_err(|_| Invalid::Jid("admin".into()))?;
     Ok(UserOrGroup::Jid(admin.into()))
 }

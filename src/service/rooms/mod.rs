@@ -11,8 +11,8 @@ pub mod services;
 pub use affiliations::GrantOptions;
 use std::sync::Arc;
 
-use form::TEXT_MAX;
 pub use form::{Affiliates, RoomForm};
+pub(crate) use form::{NAME_MAX, TEXT_MAX, default_owner};
 use hearth_base::jid::BareJid;
 use hearth_state::messages::Posted;
 use hearth_state::rooms::{Address, Command as Chat, Definition};
@@ -21,6 +21,7 @@ use hearth_state::{Command, Exceeded, Refusal, Reply, State};
 pub use names::{AffiliateName, NamedRoom};
 pub(crate) use occupants::{HISTORY_LENGTH, start_expiry};
 pub use occupants::{affiliation, may_read, occupant_id, occupant_id_element, occupant_id_secret};
+pub(crate) use permissions::may_create;
 use services::creates_missing;
 
 use super::{AuditText, Caller, Invalid, ServiceError};
@@ -131,7 +132,7 @@ impl RoomManager {
             state.groups.contains(name)
         })?;
         let owner = definition.affiliations.first().map(|entry| &entry.name);
-        definition.permitted = permissions::may_create(state, self.backend.domain(), owner);
+        definition.permitted = may_create(state, self.backend.domain(), owner);
         let name = || label(service, self.backend.domain()).to_owned();
         let is_free = state.components.get(&definition.address.service).is_none();
         definition.service = (is_free && creates_missing(state)).then(name);
@@ -255,7 +256,7 @@ fn undelivered_invitations(tally: &Posted) -> ServiceError {
     .into()
 }
 
-fn details(definition: &Definition) -> [String; 4] {
+pub(crate) fn details(definition: &Definition) -> [String; 4] {
     let settings = &definition.settings;
     let line = |name: &str, text: &Option<Box<str>>| {
         let text = text.as_deref().unwrap_or_default();

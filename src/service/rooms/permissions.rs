@@ -18,7 +18,7 @@ pub(super) fn retires_names(state: &State) -> bool {
 }
 
 /// Whether a room can be created with this first owner.
-pub(super) fn may_create(state: &State, server: &Domain, owner: Option<&UserOrGroup>) -> bool {
+pub(crate) fn may_create(state: &State, server: &Domain, owner: Option<&UserOrGroup>) -> bool {
     if !MUC_CREATION_RESTRICTED.get(state) {
         return true;
     }

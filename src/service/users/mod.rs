@@ -249,6 +249,33 @@ impl UserManager {
             .await
     }
 
+    /// The stored verifier if it is of this password, so that the update signs nobody out. Otherwise a new one.
+    ///
+    /// The command always has a verifier, and the work is the same in both cases. So a caller who may not change this
+    /// password learns nothing about it, neither from the result nor from its time.
+    async fn updated_verifier(
+        &self,
+        caller: &Caller,
+        username: &Localpart,
+        password: Secret,
+    ) -> Result<Verifier, ServiceError> {
+        let new = self.verifier(caller, password.clone()).await?;
+
+        let state = self.backend.read_for(caller).await?;
+        let is_compared = state.rules().ignores_unchanged_updates() && !caller.is_dry_run();
+        let Some(user) = state
+            .users
+            .get(username)
+            .filter(|user| is_compared && user.entry.is_none())
+        else {
+            return Ok(new);
+        };
+
+        let stored = user.verifier.clone();
+        let is_same = self.backend.hasher.verify(stored.clone(), password).await?;
+        Ok(if is_same { stored } else { new })
+    }
+
     async fn changes(
         &self,
         caller: &Caller,
@@ -268,7 +295,7 @@ impl UserManager {
                     self.backend.min_password_length(),
                     username,
                 )?;
-                Some(self.verifier(caller, password).await?)
+                Some(self.updated_verifier(caller, username, password).await?)
             }
         };
         Ok(Changes {

@@ -21,7 +21,9 @@ use hearth_base::secrets::Secret;
 use hearth_state::changes::Kind;
 use hearth_state::issuer::Issuer;
 use hearth_state::reach::Reach;
-use hearth_state::webhooks::{Command as Change, Owner, Settings, SigningKey, Webhook, WebhookRef};
+use hearth_state::webhooks::{
+    Command as Change, MessageFilter, Owner, Settings, SigningKey, Webhook, WebhookRef,
+};
 use hearth_state::{Authority, Command, Refusal, Reply, State};
 pub use takeover::StatedReach;
 use ureq::http::Uri;
@@ -29,7 +31,7 @@ use ureq::http::Uri;
 use super::{AuditText, Caller, Invalid, Operator, ServiceError};
 use crate::Backend;
 use crate::backend::Request;
-use crate::feed::{Feed, Topic, describe};
+use crate::feed::{Feed, RequestedMessages, Topic, describe};
 
 /// The prefix of every secret, as specified by Standard Webhooks.
 const PREFIX: &str = "whsec_";
@@ -142,6 +144,23 @@ impl WebhookManager {
         self.backend
             .execute(Request::audited(caller, text, Command::Webhooks(update)))
             .await
+    }
+
+    /// The filter of a webhook that delivers messages.
+    ///
+    /// # Errors
+    /// As [`Feed::message_filter`], or the caller may not read messages.
+    pub fn message_filter(
+        &self,
+        state: &State,
+        caller: &Caller,
+        requested: &RequestedMessages,
+    ) -> Result<MessageFilter, ServiceError> {
+        // The errors of a filter reveal which users and rooms exist.
+        if !caller.has_scope(Area::Archive.read()) {
+            return Err(Refusal::LacksScope(Area::Archive.read()).into());
+        }
+        self.feed.message_filter(state, caller, requested, false)
     }
 
     /// Gives a webhook a new secret and returns it. Deliveries are also signed with the old one for

@@ -9,7 +9,7 @@ use super::{MAX_PROPERTIES, Properties, is_secret, quoted};
 use crate::{Event, Output, Refusal};
 
 /// The maximum number of edits in one command, which bounds its audit entry.
-const MAX_EDITS: usize = 64;
+pub const MAX_EDITS: usize = 64;
 
 /// The expected and the new value of one property. `None` means that it is not stored. With equal
 /// values, the edit is only a precondition.

@@ -23,7 +23,7 @@ use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
 use self::admins::AdminList;
-pub use self::edit::Edit;
+pub use self::edit::{Edit, MAX_EDITS};
 use self::key_filter::KeyFilter;
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};

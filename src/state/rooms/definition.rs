@@ -141,7 +141,6 @@ impl Rooms {
         }
         room.settings = Arc::new(definition.settings);
         room.created = definition.created.unwrap_or(room.created);
-        room.modified = definition.modified.unwrap_or(cx.at);
         let address = definition.address;
         if definition.invite {
             output.append(invitations(cx, &address, &room, reads, &before, exists)?);
@@ -154,12 +153,32 @@ impl Rooms {
                 room.affiliations.reserve(&user, Some(nick));
             }
         }
+        room.modified = definition
+            .modified
+            .unwrap_or_else(|| self.modification_time(cx, &address, &room));
+
         let events = created.into_iter().chain(subject).collect();
         room.is_locked = false;
         let affiliates = before.into_keys().collect();
         let cause = Cause::default();
         self.commit(&address, room, affiliates, events, &cause, &mut output);
         Ok(output)
+    }
+
+    /// The modification time of a stored room that is about to be replaced with `new`, a changed copy of it.
+    pub(super) fn modification_time(
+        &self,
+        cx: &Context,
+        address: &Address,
+        new: &Room,
+    ) -> Timestamp {
+        let old = self.get(&address.service, &address.room);
+        let is_unchanged = old.is_some_and(|old| old.visible_fields() == new.visible_fields());
+
+        match is_unchanged && cx.rules().ignores_unchanged_updates() {
+            true => new.modified,
+            false => cx.at,
+        }
     }
 
     fn new_room(&self, cx: &Context, definition: &Definition) -> Result<Room, Refusal> {

@@ -121,7 +121,7 @@ impl Rooms {
             &settings.audit_values(),
         );
         room.settings = Arc::new(settings);
-        room.modified = cx.at;
+        room.modified = self.modification_time(cx, address, &room);
         room.is_locked = false;
         let mut output = Output {
             changes,

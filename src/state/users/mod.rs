@@ -368,6 +368,41 @@ impl Users {
         Ok(user)
     }
 
+    fn update(
+        &mut self,
+        cx: &Context,
+        username: Localpart,
+        changes: Changes,
+    ) -> Result<Output, Refusal> {
+        let mut sets_password = changes.verifier.is_some();
+        let mut user = self.changed(cx, &username, changes)?;
+        let old = self.get(&username);
+
+        if let Some(old) = old.filter(|_| cx.rules().ignores_unchanged_updates()) {
+            sets_password &= user.verifier != old.verifier;
+
+            user.modified = old.modified;
+            if user == **old {
+                return Ok(Output::default());
+            }
+            user.modified = cx.at;
+        }
+
+        let changes = old.and_then(|old| difference(cx.rules(), &old.values(), &user.values()));
+        let personal = changes
+            .iter()
+            .map(|text| personal_changes(&username, 0..text.len()))
+            .collect();
+        self.by_name.insert(username.clone(), Arc::new(user));
+
+        Ok(Output {
+            effects: Vec::from_iter(sets_password.then_some(Effect::PasswordChanged(username))),
+            changes,
+            personal,
+            ..Output::default()
+        })
+    }
+
     fn rename(
         &mut self,
         cx: &Context,
@@ -518,24 +553,7 @@ impl Collection for Users {
     ) -> Result<Output, Refusal> {
         match command {
             Command::Create(new) => self.create(cx, new, reads),
-            Command::Update { username, changes } => {
-                let new_password = changes.verifier.is_some();
-                let user = self.changed(cx, &username, changes)?;
-                let old = self.get(&username).map(|old| old.values());
-                let changes = old.and_then(|old| difference(cx.rules(), &old, &user.values()));
-                self.by_name.insert(username.clone(), Arc::new(user));
-                let personal = changes
-                    .iter()
-                    .map(|text| personal_changes(&username, 0..text.len()))
-                    .collect();
-                let effect = new_password.then_some(Effect::PasswordChanged(username));
-                Ok(Output {
-                    effects: effect.into_iter().collect(),
-                    changes,
-                    personal,
-                    ..Output::default()
-                })
-            }
+            Command::Update { username, changes } => self.update(cx, username, changes),
             Command::Rename {
                 from,
                 to,

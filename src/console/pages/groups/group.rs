@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use hearth_base::jid::BareJid;
 use hearth_base::scopes::Area;
-use hearth_service::groups::GroupInput;
 use hearth_service::pagination::FieldType;
+use hearth_service::patch::{GroupDocument, Patch};
 use hearth_state::Item;
 use hearth_state::affiliations::Affiliate;
 use hearth_state::communication_rules::Party;
 use hearth_state::groups::{Group, Role};
 use maud::{Markup, html};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{rooms, shared_groups};
 use crate::context::call::Call;
@@ -175,6 +175,29 @@ fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
     PageContent::new(format!("Delete {name}"), main)
 }
 
+fn submitted(call: &Call, name: &str) -> Result<Patch<GroupDocument>> {
+    let sharing = shared_groups::read(call);
+    let mut fields = json!({
+        "shared": call.form.has("shared"),
+        "displayName": sharing.display_name,
+        "sharedWithEverybody": sharing.with_everybody,
+        "sharedWithGroups": Value::from_iter(sharing.with_groups.iter().map(|name| (&**name, true))),
+    });
+
+    // The field is read-only for a directory group, and a browser drops its line breaks.
+    if ldap_managed::group(call, name).is_none() {
+        fields["description"] = call.form.optional("about").into();
+    }
+
+    let own = call.service().domain();
+    let shown = call
+        .state
+        .groups
+        .get(name)
+        .map(|group| GroupDocument::of(group, own));
+    Ok(Patch::parse(fields, own)?.replacing_entries(&shown.unwrap_or_default()))
+}
+
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     let user = names::stored(call, call.form.get("user"));
     let (name, user) = (call.form.get("name"), user.as_str());
@@ -203,22 +226,10 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
         }
         "edit" => {
             let caller = edit_conflict::unless_changed(call, Item::Group(name.to_owned()))?;
-            // A browser drops line breaks from the read-only field, which would count as a change.
-            let description = match call.state.groups.get(name) {
-                Some(group) if ldap_managed::group(call, name).is_some() => {
-                    group.description.as_deref()
-                }
-                _ => Some(call.form.get("about")),
-            };
-            let group = GroupInput {
-                description: description.map(str::to_owned),
-                shared: call.form.has("shared"),
-                sharing: Some(shared_groups::read(call)),
-                ..GroupInput::default()
-            };
+            let patch = submitted(call, name)?;
             call.service()
-                .groups
-                .update_group(&caller, name.to_owned(), group)
+                .patches
+                .patch_group(&caller, name, &patch)
                 .await?;
             Ok(FormOutcome::flash(
                 page,

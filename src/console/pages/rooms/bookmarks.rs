@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use actix_web::http::StatusCode;
 use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::patch::{BookmarkDocument, Patch};
 use hearth_service::shared_bookmarks::{MAX_NAME_CHARS, access_warning, parse_room};
 use hearth_service::users::lookup::SearchTerms;
 use hearth_state::Item;
 use hearth_state::rooms::Address;
 use hearth_state::shared_bookmarks::Bookmark;
 use maud::{Markup, html};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
@@ -202,7 +203,7 @@ fn form(call: &Call) -> Result<PageContent> {
     ))
 }
 
-fn submitted(call: &Call) -> Result<Bookmark> {
+fn submitted(call: &Call, shown: &Bookmark) -> Result<Patch<BookmarkDocument>> {
     let lines = |field: &'static str| {
         call.form
             .get(field)
@@ -211,22 +212,25 @@ fn submitted(call: &Call) -> Result<Bookmark> {
     };
     let groups = lines("group")
         .chain(lines("groups"))
-        .map(|typed| by_name::existing(call, typed).map(Arc::<str>::from));
+        .map(|typed| by_name::existing(call, typed).map(|name| (name.to_string(), true)));
     let users = lines("users").map(|typed| {
         let name = names::stored_user(call, typed).and_then(|name| Localpart::parse(&name).ok());
-        name.ok_or_else(|| {
+        name.map(|name| (name.to_string(), true)).ok_or_else(|| {
             PageError::invalid(format!(
                 "Nothing was changed: no user has the username “{typed}”."
             ))
         })
     });
-    Ok(Bookmark {
-        name: Some(call.form.get("title").trim().to_owned()),
-        autojoin: call.form.has("autojoin"),
-        is_for_everyone: call.form.has("everyone"),
-        groups: groups.collect::<Result<_>>()?,
-        users: users.collect::<Result<_>>()?,
-    })
+
+    let fields = json!({
+        "name": call.form.get("title").trim(),
+        "autojoin": call.form.has("autojoin"),
+        "everyone": call.form.has("everyone"),
+        "groups": groups.collect::<Result<Value>>()?,
+        "users": users.collect::<Result<Value>>()?,
+    });
+    let patch = Patch::parse(fields, call.service().domain())?;
+    Ok(patch.replacing_entries(&BookmarkDocument::of(shown)))
 }
 
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
@@ -242,17 +246,27 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
             return Err(PageError::new(StatusCode::CONFLICT, text));
         }
         mode @ ("add" | "edit") => {
-            if mode == "edit" {
-                stored(call, &jid)?;
-            }
-            let caller = edit_conflict::unless_changed(call, Item::Bookmark(jid.clone()))?;
-            let bookmark = submitted(call)?;
-            let warning =
-                access_warning(&call.state, service.domain(), &jid, &bookmark).unwrap_or_default();
+            let item = Item::Bookmark(jid.clone());
+            let (shown, caller) = match mode {
+                "edit" => (
+                    stored(call, &jid)?.clone(),
+                    edit_conflict::unless_changed(call, item)?,
+                ),
+                _ => (
+                    Bookmark::default(),
+                    edit_conflict::unless_present(call, item),
+                ),
+            };
             service
-                .shared_bookmarks
-                .set(&caller, room, bookmark)
+                .patches
+                .patch_bookmark(&caller, &room, &submitted(call, &shown)?)
                 .await?;
+
+            let state = service.local();
+            let saved = state.shared_bookmarks.get(&jid);
+            let warning =
+                saved.and_then(|saved| access_warning(&state, service.domain(), &jid, saved));
+            let warning = warning.unwrap_or_default();
             format!("The shared bookmark for {jid} was saved. {warning}")
         }
         "delete" if call.is_confirmed() => {

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Resource};
 use hearth_base::scopes::Area;
+use hearth_service::patch::{Patch, RoomDocument};
 use hearth_service::profiles::room_avatar_hashes;
 use hearth_service::rooms::{AffiliateName, GrantOptions, NamedRoom};
 use hearth_state::Item;
 use hearth_state::affiliations::{Affiliate, Affiliation};
-use hearth_state::rooms::{Address, Occupant, Password, Role, Room, Settings};
+use hearth_state::rooms::{Address, Occupant, Role, Room, Settings};
 use maud::{Markup, html};
+use serde_json::{Value, json};
 
 use super::{bookmarks, list};
 use crate::context::call::Call;
@@ -31,39 +33,46 @@ const TABS: &[Tab] = &[
     ("history", "Audit log", Area::Audit),
 ];
 
-/// A boolean setting: its form field, its label, and an accessor.
-type BooleanField = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
-
-/// The boolean settings.
-const BOOLEAN_FIELDS: [BooleanField; 10] = [
+/// The boolean settings, each with its form field, its field in a patch, and its label.
+const BOOLEAN_FIELDS: [(&str, &str, &str); 10] = [
     (
         "persistent",
+        "persistent",
         "Persistent: kept when the last occupant leaves",
-        |s| &mut s.persistent,
     ),
-    ("public", "Listed in the room directory", |s| &mut s.public),
-    ("members_only", "Members-only", |s| &mut s.members_only),
+    ("public", "publicRoom", "Listed in the room directory"),
+    ("members_only", "membersOnly", "Members-only"),
     (
         "moderated",
+        "moderated",
         "Moderated: only occupants with voice may send messages",
-        |s| &mut s.moderated,
     ),
-    ("log", "Archive messages", |s| &mut s.log_enabled),
-    ("invite", "Occupants may invite others", |s| {
-        &mut s.can_occupants_invite
-    }),
-    ("subject", "Occupants may change the subject", |s| {
-        &mut s.can_occupants_change_subject
-    }),
-    ("nick", "Occupants may change their nicknames", |s| {
-        &mut s.can_change_nickname
-    }),
-    ("jid", "Real JIDs are visible to all occupants", |s| {
-        &mut s.can_anyone_discover_jid
-    }),
-    ("register", "Users may register with the room", |s| {
-        &mut s.registration_enabled
-    }),
+    ("log", "logEnabled", "Archive messages"),
+    (
+        "invite",
+        "canOccupantsInvite",
+        "Occupants may invite others",
+    ),
+    (
+        "subject",
+        "canOccupantsChangeSubject",
+        "Occupants may change the subject",
+    ),
+    (
+        "nick",
+        "canChangeNickname",
+        "Occupants may change their nicknames",
+    ),
+    (
+        "jid",
+        "canAnyoneDiscoverJID",
+        "Real JIDs are visible to all occupants",
+    ),
+    (
+        "register",
+        "registrationEnabled",
+        "Users may register with the room",
+    ),
 ];
 
 /// The room that the page is about.
@@ -176,6 +185,7 @@ fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
         return html! { pre { (describe(current)) } };
     }
     let was_sent = call.form.has("title");
+    let stored = json!(RoomDocument::with_settings(current));
     html! {
         form.form method="post" action="room" {
             (call.hidden_fields("settings"))
@@ -193,8 +203,8 @@ fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
             input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
             p.hint id="password-hint" { "Leave it empty to keep the current password." }
             @if current.required_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
-            @for (key, label, of) in BOOLEAN_FIELDS {
-                @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(current)) };
+            @for (key, field, label) in BOOLEAN_FIELDS {
+                @let is_on = if was_sent { call.form.has(key) } else { stored[field] == true };
                 label.tick { input type="checkbox" name=(key) checked[is_on]; (label) }
             }
             (call.button("main", "Save"))
@@ -423,38 +433,34 @@ fn describe(settings: &Settings) -> String {
 }
 
 async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
-    let (address, stored) = room.find(&call.state)?;
-    let caller = edit_conflict::unless_changed(call, Item::Room(address))?;
-    let settings = parse_settings(&call.form, &stored.settings)?;
+    let (address, _) = room.find(&call.state)?;
+    let caller = edit_conflict::unless_changed(call, Item::Room(address.clone()))?;
+
+    let patch = Patch::parse(submitted_settings(&call.form)?, call.service().domain())?;
     call.service()
-        .rooms
-        .set_room_settings(&caller, room, settings)
+        .patches
+        .patch_room(&caller, &address, &patch, false)
         .await?;
     Ok(FormOutcome::flash(page, "The settings were saved."))
 }
 
-fn parse_settings(form: &Fields, old: &Settings) -> Result<Settings> {
-    let mut settings = old.clone();
-    for (key, _, of) in BOOLEAN_FIELDS {
-        *of(&mut settings) = form.has(key);
+fn submitted_settings(form: &Fields) -> Result<Value> {
+    let typed = form.get("most");
+    let invalid = |_| PageError::invalid(format!("“{typed}” is not a valid number of occupants."));
+    let mut patch = json!({
+        "naturalName": form.optional("title"),
+        "description": form.optional("description"),
+        "maxUsers": typed.parse::<u32>().map_err(invalid)?,
+    });
+
+    for (key, field, _) in BOOLEAN_FIELDS {
+        patch[field] = form.has(key).into();
     }
-    let text = |name: &str| {
-        Some(form.get(name))
-            .filter(|text| !text.trim().is_empty())
-            .map(Into::into)
-    };
-    settings.natural_name = text("title");
-    settings.description = text("description");
-    let raw_max_users = form.get("most");
-    settings.max_users = raw_max_users.parse().map_err(|_| {
-        PageError::invalid(format!(
-            "“{raw_max_users}” is not a valid number of occupants."
-        ))
-    })?;
+
     match form.get("password") {
-        _ if form.has("open") => settings.password = None,
+        _ if form.has("open") => patch["password"] = Value::Null,
         "" => {}
-        password => settings.password = Some(Password::new(password)),
+        password => patch["password"] = password.into(),
     }
-    Ok(settings)
+    Ok(patch)
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hearth_base::jid::Localpart;
 use hearth_base::scopes::Area;
-use hearth_base::secrets::Secret;
+use hearth_service::patch::Patch;
 use hearth_service::users::Account;
 use hearth_service::users::erasure::MessageCounts;
 use hearth_state::Item;
@@ -12,6 +12,7 @@ use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::Address;
 use hearth_state::users::User;
 use maud::{Markup, html};
+use serde_json::json;
 
 use super::{devices, files, list, login_tokens, permissions, quotas, roster, vcard};
 use crate::context::call::Call;
@@ -393,22 +394,18 @@ pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
 async fn edit(call: &Call, name: &Localpart, page: String) -> Result<FormOutcome> {
     let caller = edit_conflict::unless_changed(call, Item::User(name.clone()))?;
     let password = call.form.get("password");
-    // Fields that are left as they are stay out of the audit entry.
-    let user = call.state.users.get(name);
-    let changed = |field: &str, old: Option<&str>| {
-        let new = call.form.get(field);
-        (new != old.unwrap_or_default()).then(|| new.to_owned())
-    };
-    let account = Account {
-        password: (!password.is_empty()).then(|| Secret::new(password)),
-        name: changed("full", user.and_then(|user| user.name.as_deref())),
-        email: changed("email", user.and_then(|user| user.email.as_deref())),
-        ..Account::default()
-    };
+    let mut fields =
+        json!({ "name": call.form.optional("full"), "email": call.form.optional("email") });
+    if !password.is_empty() {
+        fields["password"] = password.into();
+    }
+
+    let patch = Patch::parse(fields, call.service().domain())?;
     call.service()
-        .users
-        .update_user(&caller, name.clone(), account)
+        .patches
+        .patch_user(&caller, name, &patch)
         .await?;
+
     let text = match password {
         "" => format!("{} was updated.", shown(name)),
         _ => format!("{} was updated, and the password was changed.", shown(name)),

@@ -104,6 +104,12 @@ impl ApiRequest {
         }
     }
 
+    /// Makes a read return the entity tag. An empty tag matches nothing.
+    pub(crate) fn with_tag(self) -> Self {
+        let condition = Some((header::IF_NONE_MATCH, r#""""#.to_owned()));
+        Self { condition, ..self }
+    }
+
     /// A copy with one more query parameter.
     pub(crate) fn with(&self, parameter: &str) -> Self {
         let separator = if self.path.contains('?') { '&' } else { '?' };

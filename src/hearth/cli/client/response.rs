@@ -8,7 +8,7 @@ use ureq::Body;
 use ureq::http::{HeaderName, Response, header};
 
 use crate::cli::Failure;
-use crate::cli::failure::{Status, refusal};
+use crate::cli::failure::{Refusal, Status};
 
 /// The maximum size of a response that is buffered, in bytes. Lists are streamed.
 const MAX_BUFFERED_BODY: u64 = 64 << 20;
@@ -51,9 +51,10 @@ impl ApiResponse {
             }
             return Ok(self);
         }
-        let error_detail = self
-            .text()
-            .map_or_else(|_| String::new(), |body| error_detail(&body));
+
+        let error = self.json::<ErrorEntity>().ok();
+        let exception = error.as_ref().and_then(|error| error.exception.clone());
+        let error_detail = error.map(error_detail).unwrap_or_default();
         let hint = match status {
             401 => "; the API secret or the password is missing or wrong",
             412 => {
@@ -63,8 +64,16 @@ impl ApiResponse {
             503 if error_detail.is_empty() => LOAD_BALANCER_HINT,
             _ => "",
         };
-        let text = format!("the node returned {status}{error_detail}{hint}");
-        Err(refusal(Status::of_http(status), text))
+        Err(Box::new(Refusal {
+            status: Status::of_http(status),
+            text: format!("the node returned {status}{error_detail}{hint}"),
+            response: Some((status, exception.unwrap_or_default())),
+        }))
+    }
+
+    /// The entity tag, if the cluster supports `If-Match` for this object. It then has a version before a dot.
+    pub(crate) fn version_tag(&self) -> Option<String> {
+        self.header(header::ETAG).filter(|tag| tag.contains('.'))
     }
 
     /// The whole body.
@@ -90,22 +99,21 @@ impl ApiResponse {
     }
 }
 
+#[derive(Deserialize)]
+struct ErrorEntity {
+    message: String,
+    resource: Option<String>,
+    exception: Option<String>,
+}
+
 /// The message of an error response, formatted as a suffix.
-fn error_detail(body: &str) -> String {
-    #[derive(Deserialize)]
-    struct Entity {
-        message: String,
-        resource: Option<String>,
-        exception: Option<String>,
-    }
-    let Ok(Entity {
+fn error_detail(
+    ErrorEntity {
         message,
         resource,
         exception,
-    }) = serde_json::from_str::<Entity>(body)
-    else {
-        return String::new();
-    };
+    }: ErrorEntity,
+) -> String {
     let about = resource.filter(|name| {
         // Generic errors name the request path as the resource, which adds nothing.
         !name.is_empty() && !name.starts_with('/') && !message.contains(name.as_str())

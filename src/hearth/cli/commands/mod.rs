@@ -8,6 +8,7 @@ pub(crate) mod export;
 pub(crate) mod health;
 pub(crate) mod import;
 pub(crate) mod log;
+pub(crate) mod manifest;
 pub(crate) mod manual;
 pub(crate) mod recover;
 pub(crate) mod restore;

@@ -11,6 +11,7 @@ use hearth_rest::handlers as api;
 use hearth_service::archive::compliance::{ReportWriter, STEP_MAX, SearchStep};
 use serde_json::{Value, json};
 
+use crate::cli::body;
 use crate::cli::commands::backup::target::OutputFile;
 use crate::cli::progress::Ticker;
 use crate::cli::request::{self, text};
@@ -66,9 +67,7 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn search(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let criteria = request::body(shell, verb, matches)?
-        .value
-        .remove("criteria");
+    let criteria = body::changes(verb, matches)?.remove("criteria");
     let criteria = criteria.unwrap_or_else(|| json!({}));
     let (format, file) = (
         text(matches, "format"),

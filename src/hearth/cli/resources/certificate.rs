@@ -10,6 +10,7 @@ use hearth_service::DateTime;
 use ureq::http::Uri;
 
 use super::Resource;
+use crate::cli::body;
 use crate::cli::client::{Address, ApiResponse};
 use crate::cli::failure::Refusal;
 use crate::cli::request::{self, fetch, parse};
@@ -90,7 +91,7 @@ fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
         );
         return Err(refusal(Status::Usage, text));
     }
-    let mut body = request::body(shell, verb, matches)?.value;
+    let mut body = body::changes(verb, matches)?;
     body.insert("chain".to_owned(), read(&cert)?.into());
     body.insert("key".to_owned(), read(&key)?.into());
     let request = request::from_args(verb.endpoint, matches, &[])?.json(&body.into());

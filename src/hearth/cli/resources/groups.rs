@@ -4,9 +4,10 @@ use clap::ArgMatches;
 use hearth_rest::handlers as api;
 
 use super::Resource;
+use crate::cli::Failure;
+use crate::cli::edit::{self, CurrentEntity, Edit, KeyedList, Names};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{BodySource, ConfirmPolicy, CurrentEntity, Verb, verb};
-use crate::cli::{Failure, request};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, verb};
 
 pub(crate) static GROUPS: Resource = Resource {
     name: "group",
@@ -43,7 +44,7 @@ static VERBS: &[Verb] = &[
             "/sharedWithEverybody",
             "/sharedWithGroups",
         ])
-        .form(BodySource::Changed(current)),
+        .form(BodySource::Changed(&EDIT)),
     verb(
         "delete",
         "Delete groups; their members' accounts are kept",
@@ -63,6 +64,16 @@ static VERBS: &[Verb] = &[
     .for_each(),
 ];
 
+static EDIT: Edit = Edit {
+    patch: Some(&api::shared_groups::PATCH),
+    lists: &[
+        KeyedList::new("admins", "members", Some("admin"), Names::Users),
+        KeyedList::new("members", "members", Some("member"), Names::Users),
+        KeyedList::new("sharedWithGroups", "sharedWithGroups", None, Names::Groups),
+    ],
+    ..Edit::new(current)
+};
+
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    request::current(shell, matches, &api::shared_groups::GET)
+    edit::current(shell, matches, &api::shared_groups::GET)
 }

@@ -2,17 +2,17 @@
 
 use clap::ArgMatches;
 use hearth_rest::handlers as api;
+use hearth_service::patch::DEFAULT_WINDOW_SECONDS;
 use serde_json::{Value, json};
 
 use super::Resource;
 use super::permissions::{ADDRESSES, EXPIRES, SCOPES};
+use crate::cli::Failure;
 use crate::cli::arguments::duration;
+use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::Column;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{
-    BodySource, ConfirmPolicy, CurrentEntity, JsonObject, Override, Verb, verb,
-};
-use crate::cli::{Failure, request};
+use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 
 pub(crate) static API_KEYS: Resource = Resource {
     name: "key",
@@ -52,7 +52,7 @@ static VERBS: &[Verb] = &[
         ("/jwt/audience", |arg| arg.requires("/jwt/issuer")),
     ])
     .form(BodySource::Filled(r#"{"scopes": []}"#))
-    .prepare(|body, matches| require_expiry(matches).and_then(|()| default_window(body, matches)))
+    .prepare(prepare_new_key)
     .prints("key")
     .quiet("key"),
     verb(
@@ -62,8 +62,7 @@ static VERBS: &[Verb] = &[
     )
     .without(&["/name", "/account", "/jwt"])
     .overrides(&[SCOPES, EXPIRES, ADDRESSES, REQUESTS, WINDOW])
-    .prepare(default_window)
-    .form(BodySource::Changed(current)),
+    .form(BodySource::Changed(&EDIT)),
     verb(
         "rotate",
         "Rotate a key's secret, and print the new one once",
@@ -107,21 +106,31 @@ const WINDOW: Override = ("/rate/seconds", |arg| {
         .help("Length of the rate limit window, such as 10s or 1m [default for a new limit: 1m]")
 });
 
-/// An existing rate limit keeps its window.
-fn default_window(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
-    if matches.contains_id(REQUESTS.0) && body.get("rate").is_none_or(Value::is_null) {
-        body.insert("rate".to_owned(), json!({ "seconds": 60 }));
+static EDIT: Edit = Edit {
+    patch: Some(&api::api_keys::PATCH),
+    complete: |body| {
+        if let Some(Value::Object(rate)) = body.get_mut("rate") {
+            rate.entry("seconds")
+                .or_insert(DEFAULT_WINDOW_SECONDS.into());
+        }
+    },
+    ..Edit::new(current)
+};
+
+fn prepare_new_key(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    if !matches.contains_id(EXPIRES.0) {
+        return Err("an expiry is required: use --expires TIME, or --expires never".into());
+    }
+
+    if matches.contains_id(REQUESTS.0) {
+        body.insert(
+            "rate".to_owned(),
+            json!({ "seconds": DEFAULT_WINDOW_SECONDS }),
+        );
     }
     Ok(())
 }
 
-fn require_expiry(matches: &ArgMatches) -> Result<(), Failure> {
-    match matches.contains_id(EXPIRES.0) {
-        true => Ok(()),
-        false => Err("an expiry is required: use --expires TIME, or --expires never".into()),
-    }
-}
-
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    request::current(shell, matches, &api::api_keys::GET)
+    edit::current(shell, matches, &api::api_keys::GET)
 }

@@ -1,12 +1,20 @@
 //! `hearth room`: chat rooms and their occupants.
 
 use clap::ArgMatches;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use hearth_base::jid::Localpart;
+use hearth_rest::error::ErrorKind;
 use hearth_rest::handlers as api;
+use serde_json::Value;
+use ureq::http::header;
 
 use super::{Resource, affiliations, messages};
+use crate::cli::body::{self, EntityFile};
+use crate::cli::edit::{self, CurrentEntity, Edit, KeyedList, Names};
+use crate::cli::failure::{is_error, status_of};
 use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{BodySource, ConfirmPolicy, CurrentEntity, Verb, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static CHAT_ROOMS: Resource = Resource {
@@ -33,7 +41,8 @@ static VERBS: &[Verb] = &[
         ("DESCRIPTION", "description"),
     ]),
     // A room may be called bulk.
-    verb("show", "Show a room", &api::rooms::GET).also(&[&api::rooms::bulk::GET]),
+    verb("show", "Show a room", &api::rooms::GET)
+        .also(&[&api::rooms::bulk::GET, &api::rooms::documents::GET]),
     verb(
         "create",
         "Create a room, public and persistent by default",
@@ -41,6 +50,7 @@ static VERBS: &[Verb] = &[
     )
     .without(DATES)
     .named(&["/roomName"])
+    .overrides(&[ALLOW_PM])
     .form(BodySource::Filled(NEW_ROOM_DEFAULTS))
     .run(create),
     verb(
@@ -53,11 +63,14 @@ static VERBS: &[Verb] = &[
         ("ROOM", "roomName"),
         ("RESULT", "resultType"),
         ("MESSAGE", "message"),
-    ]),
+    ])
+    .run(create_many),
     verb("edit", "Change a room", &api::rooms::UPDATE)
         .without(DATES)
+        .overrides(&[ALLOW_PM])
         .also(&[&api::rooms::bulk::UPDATE])
-        .form(BodySource::Changed(current)),
+        .form(BodySource::Changed(&EDIT))
+        .prepare(require_same_name),
     verb(
         "delete",
         "Delete rooms, with their settings and affiliations",
@@ -163,23 +176,114 @@ const OCCUPANTS: &[(&str, &str)] = &[
     ("AFFILIATION", "affiliation"),
 ];
 
-/// Fails if the room exists. The API would replace it, which nobody expects of `create`.
-fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    if let Some(name) = text(matches, "/roomName") {
-        let mut read = request::to_item(&api::rooms::GET, |_| Some(name.clone()))?;
-        read.path += &request::query(&api::rooms::GET, matches, &[])?;
-        match shell.client.send(&read)?.status() {
-            404 => {}
-            200 => {
-                let text = format!("the room {name} exists; change it with `hearth room edit`");
-                return Err(refusal(Status::Conflict, text));
-            }
-            _ => drop(shell.client.execute(&read)?), // fails with the reason
+/// The API would read an unknown value as `anyone`.
+const ALLOW_PM: Override = ("/allowPM", |arg| {
+    let values = PossibleValuesParser::new(["anyone", "participants", "moderators", "none"]);
+    arg.value_parser(values.map(|name| name.to_lowercase()))
+        .ignore_case(true)
+        .value_name("WHO")
+        .help("Who may send private messages")
+});
+
+static EDIT: Edit = Edit {
+    patch: Some(&api::rooms::documents::PATCH),
+    lists: &[
+        KeyedList::new(
+            "outcasts",
+            "affiliations",
+            Some("outcast"),
+            Names::Affiliates,
+        ),
+        KeyedList::new(
+            "outcastGroups",
+            "groupAffiliations",
+            Some("outcast"),
+            Names::Groups,
+        ),
+        KeyedList::new("owners", "affiliations", Some("owner"), Names::Affiliates),
+        KeyedList::new(
+            "ownerGroups",
+            "groupAffiliations",
+            Some("owner"),
+            Names::Groups,
+        ),
+        KeyedList::new("admins", "affiliations", Some("admin"), Names::Affiliates),
+        KeyedList::new(
+            "adminGroups",
+            "groupAffiliations",
+            Some("admin"),
+            Names::Groups,
+        ),
+        KeyedList::new("members", "affiliations", Some("member"), Names::Affiliates),
+        KeyedList::new(
+            "memberGroups",
+            "groupAffiliations",
+            Some("member"),
+            Names::Groups,
+        ),
+    ],
+    complete: body::require_groups,
+    ..Edit::new(current)
+};
+
+fn require_same_name(_: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
+    let [room, option] =
+        ["{roomName}", "/roomName"].map(|id| text(matches, id).map(|name| name.to_lowercase()));
+    match option {
+        None => Ok(()),
+        same if same == room => {
+            eprintln!("hearth: warning: --room-name has no effect");
+            Ok(())
+        }
+        Some(_) => {
+            Err("--room-name differs from the room's name, but a room cannot be renamed".into())
         }
     }
-    request::run(shell, verb, matches)
+}
+
+/// Fails if the room exists. `POST` would replace it, which nobody expects of `create`.
+fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let mut room = body::fields(verb, matches, EntityFile::read(matches)?.as_ref())?;
+    body::require_groups(&mut room);
+    let name = room
+        .get("roomName")
+        .and_then(Value::as_str)
+        .ok_or("the file has no roomName; give the name as an argument")?;
+    let name = Localpart::parse(name).map_err(|_| format!("not a valid chat room name: {name}"))?;
+
+    let mut request =
+        request::to_item(&api::rooms::UPDATE, |_| Some(name.to_string()))?.json(&room.into());
+    request.path += &request::query(verb.endpoint, matches, &[])?;
+    request.condition = Some((header::IF_NONE_MATCH, "*".to_owned()));
+
+    match shell.client.execute(&request) {
+        Ok(_) => shell.done(verb.name, &name),
+        Err(failure) if is_error(&failure, ErrorKind::PreconditionFailed) => {
+            let text = format!("the room {name} exists; change it with `hearth room edit`");
+            return Err(refusal(Status::Conflict, text));
+        }
+        Err(failure) => {
+            let text = failure
+                .to_string()
+                .replace("Could not update", "Could not create");
+            return Err(refusal(status_of(&failure), text));
+        }
+    }
+    Ok(())
+}
+
+fn create_many(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let (results, json) = request::parse::<Value>(request::fetch(shell, verb, matches)?)?;
+    shell.output.list(json.as_bytes(), verb.columns)?;
+
+    let [created, failed] =
+        ["success", "failure"].map(|list| results[list].as_array().map_or(0, Vec::len));
+    match failed {
+        0 => Ok(()),
+        _ => Err(format!("{failed} of {} rooms were refused", created + failed).into()),
+    }
 }
 
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    request::current(shell, matches, &api::rooms::GET)
+    edit::current(shell, matches, &api::rooms::GET)
 }

@@ -6,10 +6,11 @@ use hearth_rest::handlers as api;
 use serde_json::Value;
 
 use super::Resource;
+use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::SUBSCRIPTIONS;
-use crate::cli::request::{self, text};
+use crate::cli::request::text;
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{BodySource, ConfirmPolicy, CurrentEntity, Override, Verb, verb};
+use crate::cli::verb::{BodySource, ConfirmPolicy, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
 const CONTACT: Override = ("{rosterJid}", |arg| arg.value_name("JID"));
@@ -41,16 +42,18 @@ static VERBS: &[Verb] = &[
     verb("edit", "Change a contact", &api::rosters::UPDATE)
         .overrides(&[CONTACT, SUBSCRIPTION])
         .only(&["/nickname", "/subscriptionType", "/groups"])
-        .form(BodySource::Changed(current)),
+        .form(BodySource::Changed(&EDIT)),
     verb("remove", "Remove contacts", &api::rosters::DELETE)
         .overrides(&[CONTACT])
         .for_each()
         .care(ConfirmPolicy::Ask),
 ];
 
+static EDIT: Edit = Edit::new(current);
+
 /// The API cannot fetch a single roster item, so this searches the whole roster.
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    let CurrentEntity { value, tag } = request::current(shell, matches, &api::rosters::GET)?;
+    let CurrentEntity { value, tag } = edit::current(shell, matches, &api::rosters::GET)?;
     let list = Value::from(value);
     let jid = text(matches, "{rosterJid}").unwrap_or_default();
     let contacts = list["rosterItem"].as_array().into_iter().flatten();

@@ -5,6 +5,7 @@ use hearth_rest::bodies::shared_bookmarks::SharedBookmark;
 use hearth_rest::handlers as api;
 
 use super::Resource;
+use crate::cli::edit::{self, Edit, KeyedList, Names};
 use crate::cli::output::sanitize;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, Verb, verb};
@@ -50,9 +51,7 @@ static VERBS: &[Verb] = &[
         &api::shared_bookmarks::SET,
     )
     .overrides(&[("/users", super::users::escaped_username)])
-    .form(BodySource::Changed(|shell, matches| {
-        request::current(shell, matches, &api::shared_bookmarks::GET)
-    }))
+    .form(BodySource::Changed(&EDIT))
     .run(set),
     verb(
         "delete",
@@ -62,6 +61,15 @@ static VERBS: &[Verb] = &[
     .for_each()
     .care(ConfirmPolicy::Ask),
 ];
+
+static EDIT: Edit = Edit {
+    patch: Some(&api::shared_bookmarks::PATCH),
+    lists: &[
+        KeyedList::new("groups", "groups", None, Names::Groups),
+        KeyedList::new("users", "users", None, Names::Users),
+    ],
+    ..Edit::new(|shell, matches| edit::current(shell, matches, &api::shared_bookmarks::GET))
+};
 
 fn set(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     request::run(shell, verb, matches)?;

@@ -10,7 +10,7 @@ use crate::cli::arguments::query_id;
 use crate::cli::commands::health::Part;
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::fields::{entity_schema, request_fields};
-use crate::cli::verb::Verb;
+use crate::cli::verb::{BodySource, Verb};
 
 /// The endpoints of the commands that are not verbs. `hearth api` fetches the OpenAPI documents.
 static OTHERS: &[&Endpoint] = &[
@@ -21,6 +21,8 @@ static OTHERS: &[&Endpoint] = &[
     &api::undelete::SUBMIT,
     &api::import::SUBMIT,
     &api::feed::READ,
+    &api::manifest::READ,
+    &api::properties::PATCH,
     &api::permissions::WHOAMI,
     &api::health::LIVENESS,
     &api::health::READINESS,
@@ -38,6 +40,10 @@ fn verbs() -> impl Iterator<Item = &'static Verb> {
 fn every_endpoint_has_its_command() {
     let mut covered = OTHERS.to_vec();
     covered.extend(verbs().flat_map(|verb| verb.also.iter().chain([&verb.endpoint])));
+    covered.extend(verbs().filter_map(|verb| match verb.form {
+        BodySource::Changed(edit) => edit.patch,
+        _ => None,
+    }));
     covered.extend(Part::value_variants().iter().map(|part| part.endpoint()));
     for endpoint in Base::ALL.into_iter().flat_map(Base::endpoints) {
         let is_covered = covered.iter().any(|one| std::ptr::eq(*one, endpoint));

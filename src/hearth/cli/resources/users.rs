@@ -5,10 +5,10 @@ use clap::{Arg, ArgMatches};
 use hearth_rest::handlers as api;
 
 use super::{Resource, csv_import, permissions, personal};
+use crate::cli::arguments::FILE;
+use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{
-    BodySource, ConfirmPolicy, CurrentEntity, JsonObject, Override, Verb, verb,
-};
+use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, prompt, request};
 
 pub(crate) static USERS: Resource = Resource {
@@ -22,6 +22,7 @@ static VERBS: &[Verb] = &[
     verb("list", "List users", &api::user_search::LIST)
         .overrides(&[("?propertyValue", |arg| {
             arg.help("Only users whose property has this value")
+                .requires("?propertyKey")
         })])
         .also(&[&api::users::LIST])
         .columns(&[
@@ -39,14 +40,14 @@ static VERBS: &[Verb] = &[
     verb("edit", "Change a user", &api::users::UPDATE)
         .overrides(&[PROPERTIES])
         .only(&["/name", "/email", "/properties"])
-        .form(BodySource::Changed(current)),
+        .form(BodySource::Changed(&EDIT)),
     verb("rename", "Rename a user", &api::users::UPDATE)
         .named(&["{username}", "/username"])
         .only(&[])
         .overrides(&[("/username", |arg| {
             escaped_username(arg).value_name("NEW-NAME")
         })])
-        .form(BodySource::Changed(current)),
+        .form(BodySource::Changed(&RENAME)),
     verb(
         "password",
         "Set the password of a user",
@@ -54,7 +55,7 @@ static VERBS: &[Verb] = &[
     )
     .only(&["/password"])
     .prepare(prompt_for_password)
-    .form(BodySource::Changed(current)),
+    .form(BodySource::Changed(&EDIT)),
     verb("delete", "Delete users and their data", &api::users::DELETE)
         .for_each()
         .care(ConfirmPolicy::Confirm),
@@ -151,6 +152,12 @@ static VERBS: &[Verb] = &[
     permissions::REVOKE,
 ];
 
+static EDIT: Edit = Edit {
+    patch: Some(&api::user_search::PATCH),
+    ..Edit::new(current)
+};
+static RENAME: Edit = Edit::new(current);
+
 const PROPERTIES: Override = ("/properties", |arg| {
     arg.long("property")
         .value_name("KEY=VALUE")
@@ -162,12 +169,13 @@ pub(super) fn escaped_username(arg: Arg) -> Arg {
 }
 
 fn prompt_for_password(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
-    if !matches.contains_id("/password") {
+    let has_file = matches.ids().any(|id| id == FILE);
+    if !matches.contains_id("/password") && !has_file {
         body.insert("password".to_owned(), prompt::new_password()?.into());
     }
     Ok(())
 }
 
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    request::current(shell, matches, &api::users::GET)
+    edit::current(shell, matches, &api::users::GET)
 }

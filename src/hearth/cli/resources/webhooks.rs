@@ -6,12 +6,11 @@ use serde_json::{Value, json};
 
 use super::Resource;
 use crate::cli::arguments::{comma_separated, duration, secret_file};
+use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::Column;
 use crate::cli::request::{self, for_each, text, texts};
 use crate::cli::shell::CommandContext;
-use crate::cli::verb::{
-    BodySource, ConfirmPolicy, CurrentEntity, JsonObject, Override, Verb, verb,
-};
+use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
 
 pub(crate) static WEBHOOKS: Resource = Resource {
@@ -37,12 +36,12 @@ static VERBS: &[Verb] = &[
     .named(&["/url"])
     .overrides(DELIVERY)
     .more(|| vec![messages_flag()])
-    .prepare(apply_flags)
+    .prepare(|body, matches| require_messages(matches, false).and_then(|()| apply_flags(body, matches)))
     .prints("secret"),
     verb("edit", "Change the given settings of a webhook, and re-enable it", &api::webhooks::UPDATE)
         .overrides(DELIVERY)
         .more(edit_flags)
-        .form(BodySource::Changed(current))
+        .form(BodySource::Changed(&EDIT))
         .prepare(apply_flags)
         .run(edit),
     verb(
@@ -130,31 +129,40 @@ fn edit_flags() -> Vec<Arg> {
         .collect()
 }
 
-/// Prepares the body for the options of its fields. In an edit, it has the current settings.
+static EDIT: Edit = Edit {
+    patch: Some(&api::webhooks::PATCH),
+    ..Edit::new(current)
+};
+
+/// Sets the fields that the flags stand for. An edit merges them, so an existing filter stays.
 fn apply_flags(body: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
-    // An empty filter selects everybody's messages, so it must not replace an existing one.
     if matches.get_flag(MESSAGES) {
-        body.entry(MESSAGES).or_insert_with(|| json!({}));
-        body.remove("types");
+        body.insert(MESSAGES.to_owned(), json!({}));
+        body.insert("types".to_owned(), json!([]));
     } else if matches.contains_id("/types") {
-        body.remove(MESSAGES);
+        body.insert(MESSAGES.to_owned(), Value::Null);
     }
 
-    if changes_filter(matches) && !body.contains_key(MESSAGES) {
-        let text = "--to, --room, --offline and --updates apply only to a webhook that delivers messages; add --messages to make it one";
-        return Err(refusal(Status::Usage, text));
-    }
-
-    if let Some(filter) = body.get_mut(MESSAGES).and_then(Value::as_object_mut) {
-        for (flag, field) in CLEARING_FLAGS {
-            if is_set(matches, flag) {
-                filter.remove(field);
-            }
-        }
+    for (_, field) in CLEARING_FLAGS
+        .iter()
+        .filter(|(flag, _)| is_set(matches, flag))
+    {
+        body.entry(MESSAGES).or_insert(Value::Null)[field] = json!([]);
     }
 
     if is_set(matches, NO_AUTHORIZATION) {
         body.insert("authorization".to_owned(), "".into());
+    }
+    Ok(())
+}
+
+/// Refuses a filter for a webhook that delivers changes, which it would turn into one for messages.
+fn require_messages(matches: &ArgMatches, has_messages: bool) -> Result<(), Failure> {
+    let delivers_messages =
+        matches.get_flag(MESSAGES) || has_messages && !matches.contains_id("/types");
+    if changes_filter(matches) && !delivers_messages {
+        let text = "--to, --room, --offline and --updates apply only to a webhook that delivers messages; add --messages to make it one";
+        return Err(refusal(Status::Usage, text));
     }
     Ok(())
 }
@@ -172,7 +180,7 @@ fn is_set(matches: &ArgMatches, flag: &str) -> bool {
 }
 
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
-    request::current(shell, matches, &api::webhooks::GET)
+    edit::current(shell, matches, &api::webhooks::GET)
 }
 
 fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
@@ -180,6 +188,13 @@ fn edit(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(),
     if text(matches, "url").is_some() {
         let text = "--url is ambiguous here: set the webhook's URL with --receiver, and the cluster's with HEARTH_URL or --context";
         return Err(refusal(Status::Usage, text));
+    }
+
+    if changes_filter(matches) {
+        require_messages(
+            matches,
+            current(shell, matches)?.value.contains_key(MESSAGES),
+        )?;
     }
     request::run(shell, verb, matches)
 }

@@ -145,7 +145,7 @@ pub(crate) fn read_top<E: Entity>(node: &Node) -> Result<E, FieldError> {
 }
 
 /// COMPAT(openfire): some documented examples wrap the object in the name of the XML root.
-fn without_root<E: Entity>(node: &Node) -> &Node {
+pub(super) fn without_root<E: Entity>(node: &Node) -> &Node {
     let is_field = |name: &str| E::FIELD_SPECS.iter().any(|spec| spec.name == name);
     match &node.value {
         Json::Object(members) => match members.as_slice() {

@@ -8,6 +8,7 @@
 //! scalars, date, secret   lenient parsing of values; the date and secret types
 //! field, selection        field values for filters and sort orders; the fields to write
 //! streaming, row          write a list item by item, or as separately encoded rows
+//! strict, partial         the fields of a body that are unknown; those that it has
 //! xml, json               the parsers and writers
 //! read, encoding, escape  their limits and errors, character encodings and escaping
 //! ```
@@ -22,6 +23,7 @@ pub(crate) mod field_spec;
 pub(crate) mod format;
 pub(crate) mod json;
 pub(crate) mod list;
+pub(super) mod partial;
 pub(crate) mod read;
 pub(crate) mod row;
 mod scalars;

@@ -1,14 +1,17 @@
 //! Chat rooms.
 
 pub mod bulk;
+pub mod documents;
 pub(super) mod lookup;
 mod wire;
 
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{Domain, Localpart};
 use hearth_base::scopes::{Area, Scope};
 use hearth_service::Invalid;
 use hearth_service::rooms::RoomForm;
-use hearth_state::rooms::Room;
+use hearth_state::State;
+use hearth_state::affiliations::Affiliate;
+use hearth_state::rooms::{AllowPm, Room};
 use hearth_state::services::domain_of;
 use lookup::{Invite, RoomPath, ServiceName, item};
 
@@ -64,6 +67,10 @@ async fn list(
     Query(filter): Query<Filter>,
     Query(view): Query<View>,
 ) -> Result<Listing<ChatRooms>> {
+    if !reads_passwords(call) {
+        call.refuse_comparisons(&["password"], CHANGE_ROOMS)?;
+    }
+
     let state = call.state().await?;
     let service = domain_of(service.as_str(), call.service.domain())
         .filter(|domain| state.services.get(domain).is_some())
@@ -132,12 +139,18 @@ async fn get(
     Ok(call.encode(&redactor(call)(entity)))
 }
 
-/// Redacts a room for the caller: an API key that cannot change rooms gets no passwords.
+const CHANGE_ROOMS: Scope = Scope {
+    area: Area::Rooms,
+    writes: true,
+};
+
+/// An API key that cannot change rooms gets no passwords.
+fn reads_passwords(call: &Call) -> bool {
+    call.caller.has_scope(CHANGE_ROOMS)
+}
+
 fn redactor(call: &Call) -> impl Fn(ChatRoom<'_>) -> ChatRoom<'_> + use<> {
-    let sees_passwords = call.caller.has_scope(Scope {
-        area: Area::Rooms,
-        writes: true,
-    });
+    let sees_passwords = reads_passwords(call);
     move |room| ChatRoom {
         password: room.password.filter(|_| sees_passwords),
         ..room
@@ -199,6 +212,9 @@ async fn put(
 ) -> Result<Done> {
     let (rooms, service) = (&call.service.rooms, room.service.as_str());
     let name = form.shown_name().unwrap_or_default();
+    call.warn_of(|state| likely_mistakes(state, call.service.domain(), service, &form))
+        .await;
+
     let stored = rooms.put_room(&call.caller, service, form, invite.send_invitations.0);
     stored.await.reword(|error| match error {
         ServiceError::Refused(Refusal::RoomForbidden(_)) => {
@@ -216,4 +232,41 @@ async fn put(
         error => room.error(error, &name),
     })?;
     Ok(Done)
+}
+
+/// COMPAT(openfire): these mistakes are no errors.
+fn likely_mistakes(state: &State, own: &Domain, service: &str, form: &RoomForm) -> Vec<String> {
+    let mut found = Vec::new();
+
+    if domain_of(service, own).is_some_and(|domain| state.services.get(&domain).is_none()) {
+        found.push(format!(
+            "this creates the chat service {service}, which cannot be deleted"
+        ));
+    }
+
+    let is_unknown = |name: &&str| !AllowPm::from_name(name).as_str().eq_ignore_ascii_case(name);
+    if let Some(name) = form.allow_pm.as_deref().filter(is_unknown) {
+        found.push(format!("allowPM cannot be {name}, and is set to anyone"));
+    }
+
+    let lists = [&form.owners, &form.admins, &form.members, &form.outcasts];
+    let is_known = |name: &String| {
+        name.contains('@')
+            || state.groups.contains(name)
+            || state
+                .rooms
+                .banning(&Affiliate::Group(name.clone()))
+                .next()
+                .is_some()
+    };
+    if let Some(name) = lists
+        .iter()
+        .flat_map(|list| &list.groups)
+        .find(|name| !is_known(name))
+    {
+        found.push(format!(
+            "there is no group {name}, so it is stored as a user"
+        ));
+    }
+    found
 }

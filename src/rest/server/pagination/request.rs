@@ -31,6 +31,12 @@ pub(crate) fn is_paginated(endpoint: &Endpoint, query: &QueryString) -> bool {
 }
 
 impl PageRequest {
+    pub(crate) fn compared_fields(&self) -> impl Iterator<Item = &str> {
+        self.filter
+            .fields()
+            .chain(self.sort.iter().map(|sort| sort.field.as_str()))
+    }
+
     /// `None` if the client asks for the whole list.
     ///
     /// # Errors

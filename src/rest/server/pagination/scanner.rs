@@ -125,6 +125,7 @@ fn handler_call(list: &ListView) -> Call {
         page: Some(PageRange {
             after: request.cursor.as_ref().map(|cursor| cursor.key.clone()),
             max_rows: request.filter.is_empty().then_some(request.limit + 1),
+            compared_fields: request.compared_fields().map(str::to_owned).collect(),
         }),
         read: Some(Arc::clone(&list.state)),
         read_index: Rc::default(),

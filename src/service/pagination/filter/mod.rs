@@ -100,6 +100,13 @@ impl Filter {
         }
     }
 
+    /// The names of the fields that it compares.
+    pub fn fields(&self) -> impl Iterator<Item = &str> {
+        self.0
+            .iter()
+            .map(|comparison| comparison.field.name.as_str())
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

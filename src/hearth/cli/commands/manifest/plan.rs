@@ -1,0 +1,425 @@
+//! Compares a manifest with the cluster, and checks the references between the items.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use hearth_base::jid::Domain;
+use hearth_service::Invalid;
+use hearth_service::manifest::{Kind, ManifestItem, secret_digest};
+use hearth_service::patch::{Difference, differences};
+use hearth_service::properties::{ADMINS, API_ENABLED};
+use hearth_service::suggestion::did_you_mean;
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::kinds::{self, ENVIRONMENT, Reference};
+use super::source::{Declared, Manifest};
+use super::{report, rules};
+use crate::cli::output::sanitize;
+use crate::cli::{Failure, Status};
+
+/// Every cluster starts with these, and the API needs them.
+const NEVER_PRUNED: [&str; 2] = [ADMINS.key, API_ENABLED.key];
+
+pub(super) struct Plan {
+    pub domain: Domain,
+    /// Sorted by kind, with the deletions last.
+    pub steps: Vec<Step>,
+    /// The whole list of rules after the steps, and the entity tag of the list before them.
+    pub rules: Vec<Value>,
+    pub rules_tag: Option<String>,
+    /// How many items only `--prune` would delete.
+    kept: usize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Change {
+    Create,
+    Update,
+    Delete,
+}
+
+/// The change of one item.
+pub(super) struct Step {
+    pub change: Change,
+    pub kind: Kind,
+    pub name: String,
+    /// Without the secret. For a new item, the differences from the defaults.
+    pub differences: Vec<Difference>,
+    /// All settings after the step, without the secret.
+    pub settings: Value,
+    /// Set if the secret changes. Null removes it.
+    pub secret: Option<Value>,
+    /// The file and the line that ask for it.
+    pub location: Option<String>,
+}
+
+impl Step {
+    pub(super) fn label(&self) -> String {
+        label(self.kind, &self.name)
+    }
+
+    pub(super) fn deletion(kind: Kind, name: &str) -> Self {
+        Self {
+            change: Change::Delete,
+            kind,
+            name: name.to_owned(),
+            differences: Vec::new(),
+            settings: Value::Null,
+            secret: None,
+            location: None,
+        }
+    }
+}
+
+pub(super) fn label(kind: Kind, name: &str) -> String {
+    format!("{} {name}", kinds::noun(kind))
+        .trim_end()
+        .to_owned()
+}
+
+/// The step with one line for each field.
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let sign = match self.change {
+            Change::Create => '+',
+            Change::Update => '~',
+            Change::Delete => '-',
+        };
+        writeln!(f, "{sign} {}", sanitize(&self.label()))?;
+
+        for Difference { path, old, new } in &self.differences {
+            let line = match (old, new) {
+                _ if old.is_null() || self.change == Change::Create => {
+                    format!("+ {}: {new}", path.join("."))
+                }
+                (_, Value::Null) => format!("- {}: {old}", path.join(".")),
+                _ => format!("~ {}: {old} -> {new}", path.join(".")),
+            };
+            writeln!(f, "    {}", sanitize(&line))?;
+        }
+
+        match (&self.secret, kinds::secret_field(self.kind)) {
+            (Some(Value::Null), Some(field)) => writeln!(f, "    - {field}: (secret)"),
+            (Some(_), Some(field)) => writeln!(f, "    + {field}: (secret)"),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// A plan in the making.
+pub(super) struct Planner<'p> {
+    pub cluster: &'p Cluster,
+    pub prune: bool,
+    pub plan: Plan,
+    pub errors: Vec<String>,
+    /// What the declared items refer to, each with its item and that one's label.
+    pub references: Vec<(Reference, &'p Declared, String)>,
+}
+
+impl Plan {
+    /// # Errors
+    /// The manifest is invalid. The reasons have been printed.
+    pub(super) fn new(
+        manifest: &Manifest,
+        cluster: &Cluster,
+        prune: bool,
+    ) -> Result<Self, Failure> {
+        let mut planner = Planner {
+            plan: Self {
+                domain: cluster.domain.clone(),
+                steps: Vec::new(),
+                rules: Vec::new(),
+                rules_tag: cluster.rules_tag.clone(),
+                kept: 0,
+            },
+            errors: Vec::new(),
+            references: Vec::new(),
+            cluster,
+            prune,
+        };
+
+        let mut declared_names = BTreeMap::new();
+        for (&kind, declared) in &manifest.sections {
+            match kind {
+                Kind::Rules => rules::plan(&mut planner, declared),
+                _ => drop(declared_names.insert(kind, planner.plan_section(kind, declared))),
+            }
+        }
+        planner.check_references(&declared_names);
+        report(&planner.errors, Status::Failed)?;
+
+        // An item is deleted after those that refer to it, and when nothing else can fail any more.
+        planner.plan.steps.sort_by_key(|step| match step.change {
+            Change::Delete if step.kind < Kind::Rules => {
+                (Kind::Rules, Some(std::cmp::Reverse(step.kind)))
+            }
+            _ => (step.kind, None),
+        });
+        Ok(planner.plan)
+    }
+
+    pub(super) fn count(&self, change: Change) -> usize {
+        self.steps
+            .iter()
+            .filter(|step| step.change == change)
+            .count()
+    }
+
+    pub(super) fn summary(&self) -> String {
+        let [created, updated, deleted] =
+            [Change::Create, Change::Update, Change::Delete].map(|change| self.count(change));
+        let changes = match self.steps.is_empty() {
+            true => "No changes.".to_owned(),
+            false => format!("{created} to create, {updated} to change, {deleted} to delete."),
+        };
+
+        match self.kept {
+            0 => changes,
+            kept => format!("{changes} Not in the manifest, and kept without --prune: {kept}."),
+        }
+    }
+}
+
+impl<'p> Planner<'p> {
+    /// Returns the names of the declared items.
+    fn plan_section(&mut self, kind: Kind, declared: &'p [Declared]) -> BTreeSet<String> {
+        let stored = self.cluster.items(kind);
+        let stored_by_name =
+            BTreeMap::from_iter(stored.iter().map(|item| (item.name.as_str(), item)));
+
+        let mut locations = BTreeMap::new();
+        for item in declared {
+            let planned =
+                kinds::canonical_name(kind, &item.name, &self.cluster.domain).and_then(|name| {
+                    if let Some(first) = locations.insert(name.clone(), item) {
+                        return Err(Invalid::Request(format!(
+                            "it is also declared at {}",
+                            first.location(&[])
+                        )));
+                    }
+                    self.plan_item(kind, item, stored_by_name.get(name.as_str()).copied(), name)
+                });
+            if let Err(invalid) = planned {
+                self.errors
+                    .push(item.error(&label(kind, &item.name), &invalid));
+            }
+        }
+
+        for item in stored
+            .iter()
+            .filter(|item| !locations.contains_key(&item.name) && is_prunable(kind, item))
+        {
+            self.omit(Step::deletion(kind, &item.name));
+        }
+        locations.into_keys().collect()
+    }
+
+    /// Records a stored item that the manifest lacks.
+    pub(super) fn omit(&mut self, deletion: Step) {
+        match self.prune {
+            true => self.plan.steps.push(deletion),
+            false => self.plan.kept += 1,
+        }
+    }
+
+    fn plan_item(
+        &mut self,
+        kind: Kind,
+        item: &'p Declared,
+        stored: Option<&ManifestItem>,
+        name: String,
+    ) -> Result<(), Invalid> {
+        let own = &self.cluster.domain;
+        let mut fields = kinds::declared_fields(kind, &item.node, own)?;
+        let secret = take_secret(kind, &name, &mut fields, stored)?;
+
+        let old = stored.map_or_else(
+            || kinds::default_settings(kind),
+            |stored| stored.settings.clone(),
+        );
+        let settings = kinds::merged(kind, &name, &old, fields, own, self.prune)?;
+        let step = Step {
+            change: if stored.is_some() {
+                Change::Update
+            } else {
+                Change::Create
+            },
+            differences: differences(&old, &settings),
+            location: Some(item.location(&[])),
+            kind,
+            name,
+            settings,
+            secret,
+        };
+        check_step(&step, stored)?;
+
+        // A reference that is stored already can be to a deleted group, whose ban lasts.
+        let before =
+            stored.map(|stored| kinds::references(kind, &step.name, &stored.settings, own));
+        for reference in kinds::references(kind, &step.name, &step.settings, own) {
+            let is_stored = before
+                .iter()
+                .flatten()
+                .any(|old| old.kind == reference.kind && old.name == reference.name);
+            if !is_stored || self.prune && self.is_listed(&reference) {
+                self.references.push((reference, item, step.label()));
+            }
+        }
+
+        // A property without a value is declared as absent.
+        let is_needed = step.change == Change::Create && kind != Kind::Properties;
+        if is_needed || !step.differences.is_empty() || step.secret.is_some() {
+            self.plan.steps.push(step);
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_listed(&self, reference: &Reference) -> bool {
+        let items = self.cluster.items(reference.kind);
+        items
+            .binary_search_by(|item| item.name.cmp(&reference.name))
+            .is_ok()
+    }
+
+    /// Checks the references to the kinds in the manifest. The cluster checks the others in a dry run.
+    fn check_references(&mut self, declared_names: &BTreeMap<Kind, BTreeSet<String>>) {
+        let deletions = self
+            .plan
+            .steps
+            .iter()
+            .filter(|step| step.change == Change::Delete);
+        let deleted = BTreeSet::from_iter(deletions.map(|step| (step.kind, step.name.as_str())));
+
+        for (reference, item, label) in &self.references {
+            let Some(declared) = declared_names
+                .get(&reference.kind)
+                .filter(|names| !names.contains(&reference.name))
+            else {
+                continue;
+            };
+            let target = format!("{} {:?}", kinds::noun(reference.kind), reference.name);
+
+            let problem = if deleted.contains(&(reference.kind, reference.name.as_str())) {
+                format!("it needs the {target}, which --prune would delete")
+            } else if self.is_listed(reference) || reference.kind == Kind::Rooms {
+                // A room can also be temporary, or belong to a component or another server.
+                continue;
+            } else {
+                let stored = self
+                    .cluster
+                    .items(reference.kind)
+                    .iter()
+                    .map(|item| &item.name);
+                format!(
+                    "there is no {target}{}",
+                    did_you_mean(&reference.name, declared.iter().chain(stored))
+                )
+            };
+            self.errors.push(format!(
+                "{}: {label}: {problem}",
+                item.location(&reference.path)
+            ));
+        }
+    }
+}
+
+fn is_prunable(kind: Kind, item: &ManifestItem) -> bool {
+    match kind {
+        Kind::Services => false,
+        Kind::Properties => !item.has_secret && !NEVER_PRUNED.contains(&item.name.as_str()),
+        _ => !item.from_directory,
+    }
+}
+
+/// Refuses the changes that no request can make.
+fn check_step(step: &Step, stored: Option<&ManifestItem>) -> Result<(), Invalid> {
+    if step.kind == Kind::Rooms && step.settings["persistent"] == false {
+        return Err(Invalid::field(
+            ["persistent"],
+            "cannot be false, because a manifest has only persistent rooms",
+        ));
+    }
+
+    for Difference { path, .. } in &step.differences {
+        if step.kind == Kind::Services && stored.is_some() {
+            return Err(Invalid::field(
+                path,
+                "differs, but a chat service cannot be changed",
+            ));
+        }
+        let is_synced = path
+            .first()
+            .is_some_and(|field| field == "members" || field == "description");
+        if is_synced && stored.is_some_and(|stored| stored.from_directory) {
+            return Err(Invalid::field(
+                path,
+                "differs, but the directory manages it",
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Removes the secret from `fields`, and returns it if it has to be written.
+fn take_secret(
+    kind: Kind,
+    name: &str,
+    fields: &mut Value,
+    stored: Option<&ManifestItem>,
+) -> Result<Option<Value>, Invalid> {
+    let stored = stored.filter(|stored| stored.has_secret);
+    let Some(field) = kinds::secret_field(kind) else {
+        return Ok(None);
+    };
+    let is_secret = |value: &Value| {
+        let is_masked = hearth_service::properties::is_secret_key(name)
+            && value.as_str().is_some_and(|text| !text.is_empty());
+        kind == Kind::Rooms || value.is_object() || stored.is_some() || is_masked
+    };
+    let Some(declared) = fields
+        .get_mut(field)
+        .filter(|value| is_secret(value))
+        .map(Value::take)
+    else {
+        return Ok(None);
+    };
+    let placeholder = declared
+        .as_object()
+        .filter(|members| members.len() == 1)
+        .and_then(|members| members.get(ENVIRONMENT));
+
+    let secret = match (&declared, placeholder.and_then(Value::as_str)) {
+        (Value::Null, _) => return Ok(stored.map(|_| Value::Null)),
+        (Value::String(text), _) if kind != Kind::Rooms || !text.trim().is_empty() => text.clone(),
+        // CI systems pass a missing secret as an empty variable.
+        (_, Some(variable)) => match std::env::var(variable)
+            .ok()
+            .filter(|text| !text.trim().is_empty())
+        {
+            Some(text) => text,
+            None if stored.is_some() => return Ok(None),
+            None => {
+                return Err(Invalid::field(
+                    [field],
+                    format!("needs the environment variable {variable}"),
+                ));
+            }
+        },
+        _ => {
+            return Err(Invalid::field(
+                [field],
+                "must be a text, null, or {env: NAME}",
+            ));
+        }
+    };
+
+    match stored.map(|stored| &stored.secret_digest) {
+        Some(None) => Err(Invalid::field(
+            [field],
+            "cannot be compared with these credentials; unset its variable, or use an administrator's",
+        )),
+        Some(Some(digest)) if *digest == secret_digest(name, &secret) => Ok(None),
+        _ => Ok(Some(secret.into())),
+    }
+}

@@ -1,0 +1,175 @@
+//! Turns the options that replace a list, such as `--member`, into the entries of a merge patch.
+
+use std::collections::BTreeSet;
+
+use hearth_base::jid::{BareJid, Domain};
+use hearth_base::userref::{Reference, listed_name, reference, user_reference};
+use hearth_rest::handlers as api;
+use hearth_service::patch::user_key;
+use serde_json::Value;
+
+use crate::cli::client::Client;
+use crate::cli::verb::JsonObject;
+use crate::cli::{Failure, request};
+
+const GROUP_AFFILIATIONS: &str = "groupAffiliations";
+/// Each implies the later ones.
+const RANKS: [&str; 3] = ["owner", "admin", "member"];
+
+/// A list of a `PUT`, and the object that has its entries in a patch.
+#[derive(Debug)]
+pub(crate) struct KeyedList {
+    pub field: &'static str,
+    pub object: &'static str,
+    /// The value of its entries. `None` stands for `true`.
+    pub value: Option<&'static str>,
+    pub names: Names,
+}
+
+impl KeyedList {
+    pub(crate) const fn new(
+        field: &'static str,
+        object: &'static str,
+        value: Option<&'static str>,
+        names: Names,
+    ) -> Self {
+        Self {
+            field,
+            object,
+            value,
+            names,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Names {
+    Users,
+    Groups,
+    /// As in Openfire's rooms: a bare name is a group if there is one, else a domain if it has a dot, else a user.
+    Affiliates,
+}
+
+/// Resolves names as the `PUT` would.
+struct Resolver {
+    own: Domain,
+    groups: BTreeSet<String>,
+}
+
+/// `changes` with its lists replaced by entries. `None` if the names cannot be resolved, so that the `PUT` has to.
+pub(super) fn to_patch(
+    client: &Client,
+    lists: &[KeyedList],
+    current: &JsonObject,
+    changes: &JsonObject,
+) -> Result<Option<Value>, Failure> {
+    let (replaced, kept): (Vec<_>, Vec<_>) = lists
+        .iter()
+        .partition(|list| changes.contains_key(list.field));
+    let may_name_groups = replaced.iter().any(|list| {
+        list.names == Names::Affiliates && names(changes, list).any(|name| !name.contains('@'))
+    });
+    let Some(resolver) = Resolver::fetch(client, may_name_groups)? else {
+        return Ok(None);
+    };
+
+    let mut patch = changes.clone();
+    patch.retain(|name, _| lists.iter().all(|list| list.field != name));
+    let mut patch = Value::Object(patch);
+    for list in &replaced {
+        for (object, key) in resolver.stored(current, list) {
+            patch[object][key] = Value::Null;
+        }
+    }
+
+    // From the lowest rank up, so that the highest one counts for a name in two lists. A ban comes first in `lists`.
+    for list in replaced.iter().rev() {
+        let higher = kept.iter().filter(|other| outranks(other, list));
+        let higher = BTreeSet::from_iter(higher.flat_map(|other| resolver.stored(current, other)));
+
+        for name in names(changes, list) {
+            let Some(entry) = resolver.typed(name, list) else {
+                return Ok(None);
+            };
+            if !higher.contains(&entry) {
+                patch[entry.0][entry.1] = list.value.map_or(Value::Bool(true), Value::from);
+            }
+        }
+    }
+    Ok(Some(patch))
+}
+
+fn names<'o>(object: &'o JsonObject, list: &KeyedList) -> impl Iterator<Item = &'o str> + use<'o> {
+    let all = object.get(list.field).and_then(Value::as_array);
+    all.into_iter().flatten().filter_map(Value::as_str)
+}
+
+/// An admin who is listed as a member stays an admin.
+fn outranks(one: &KeyedList, other: &KeyedList) -> bool {
+    let rank = |list: &KeyedList| RANKS.iter().position(|rank| Some(*rank) == list.value);
+    rank(one)
+        .zip(rank(other))
+        .is_some_and(|(one, other)| one < other)
+}
+
+impl Resolver {
+    /// `None` at a node of release 0.5, or if the caller may not list the groups that are needed.
+    fn fetch(client: &Client, with_groups: bool) -> Result<Option<Self>, Failure> {
+        let read = |endpoint| -> Result<Option<Value>, Failure> {
+            let response = client.send(&request::to(endpoint))?;
+            match response.status() {
+                403 | 404 => Ok(None),
+                _ => response.success()?.json().map(Some),
+            }
+        };
+
+        let identity = read(&api::permissions::WHOAMI)?.unwrap_or_default();
+        let Some(own) = identity["domain"].as_str().map(Domain::parse).transpose()? else {
+            return Ok(None);
+        };
+
+        let mut groups = BTreeSet::new();
+        if with_groups {
+            let Some(listing) = read(&api::groups::LIST)? else {
+                return Ok(None);
+            };
+            let all = listing["groups"].as_array().into_iter().flatten();
+            groups.extend(all.filter_map(|group| group["name"].as_str().map(str::to_owned)));
+        }
+        Ok(Some(Self { own, groups }))
+    }
+
+    /// The object and the key of each entry that a response lists.
+    fn stored(&self, current: &JsonObject, list: &KeyedList) -> Vec<(&'static str, String)> {
+        let key = |name: &str| match list.names {
+            Names::Groups => Some(name.to_owned()),
+            Names::Users if !name.contains('@') => Some(name.to_owned()),
+            Names::Users | Names::Affiliates => {
+                Some(user_key(&BareJid::parse(name).ok()?, &self.own))
+            }
+        };
+        names(current, list)
+            .filter_map(key)
+            .map(|key| (list.object, key))
+            .collect()
+    }
+
+    /// The object and the key for a name in an option. `None` if it is invalid.
+    fn typed(&self, name: &str, list: &KeyedList) -> Option<(&'static str, String)> {
+        let user = |jid: BareJid| (list.object, user_key(&jid, &self.own));
+
+        Some(match (list.names, reference(name)) {
+            (Names::Users, _) => user(user_reference(name, &self.own).ok()?),
+            (Names::Groups, Ok(Reference::Group(group))) => (list.object, group),
+            (Names::Groups, _) => (list.object, name.to_owned()),
+            (Names::Affiliates, reference) => match reference.ok()? {
+                Reference::Jid(jid) => user(jid),
+                Reference::Group(group) => (GROUP_AFFILIATIONS, group),
+                Reference::GroupOrName(name) if self.groups.contains(&name) => {
+                    (GROUP_AFFILIATIONS, name)
+                }
+                Reference::GroupOrName(name) => user(listed_name(&name, &self.own).ok()?),
+            },
+        })
+    }
+}

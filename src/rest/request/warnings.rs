@@ -1,0 +1,61 @@
+//! Warnings about a request that succeeds, but probably not as intended.
+
+use hearth_base::jid::Localpart;
+use hearth_base::scopes::Area;
+use hearth_state::State;
+
+use super::{Call, Headers};
+
+/// A warning can quote the request, and proxies limit the size of headers.
+const WARNING_MAX_CHARS: usize = 400;
+/// How many names a warning lists.
+const NAMES_MAX: usize = 5;
+
+impl Headers {
+    /// The header has the form of RFC 7234 §5.5, which the Kubernetes API uses for the same purpose.
+    pub(crate) fn warn(&self, text: &str) {
+        let printable = text.chars().filter(|c| !c.is_control());
+        let text = String::from_iter(printable.take(WARNING_MAX_CHARS));
+
+        let quoted = text.replace('\\', r"\\").replace('"', r#"\""#);
+        self.add("warning", format!("299 - \"{quoted}\""));
+    }
+}
+
+impl Call {
+    /// Adds the warnings that `find` returns for the state. A write needs no linearizable read, so that is made only to
+    /// confirm them. The lines of a job have no response for them.
+    pub(crate) async fn warn_of(&self, find: impl Fn(&State) -> Vec<String>) {
+        if self.caller.recorder.is_some() || find(&self.service.local()).is_empty() {
+            return;
+        }
+
+        if let Ok(state) = self.service.read_for(&self.caller).await {
+            find(&state)
+                .iter()
+                .for_each(|warning| self.headers.warn(warning));
+        }
+    }
+
+    /// A warning about those of `names` that have no account, if the caller may know that.
+    pub(crate) fn unknown_users(
+        &self,
+        state: &State,
+        names: impl IntoIterator<Item = Localpart>,
+    ) -> Option<String> {
+        let unknown = Vec::from_iter(names.into_iter().filter(|name| !state.users.contains(name)));
+        if unknown.is_empty() || !self.caller.has_scope(Area::Users.read()) {
+            return None;
+        }
+
+        let listed = Vec::from_iter(unknown.iter().take(NAMES_MAX).map(Localpart::as_str));
+        let others = match unknown.len() - listed.len() {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        Some(format!(
+            "there is no account for {}{others}",
+            listed.join(", ")
+        ))
+    }
+}

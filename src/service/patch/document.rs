@@ -1,0 +1,158 @@
+//! Documents, which are the settings of an item in JSON, and their patches.
+
+use std::borrow::Cow;
+use std::marker::PhantomData;
+
+use hearth_base::jid::{BadJid, BareJid, Domain};
+use hearth_base::userref::user_reference;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+
+use super::merge::merge;
+use super::schema::{self, patch_schema};
+use crate::Invalid;
+
+/// The settings of an item. Its default is the document of a new item.
+pub trait Document: Default + Serialize + DeserializeOwned + JsonSchema {
+    /// The name of the schema of its patches.
+    const PATCH_NAME: &'static str;
+    /// The field whose keys are [users](user_key).
+    const USERS: Option<&'static str> = None;
+    /// The field whose keys are the names of groups.
+    const GROUPS: Option<&'static str> = None;
+
+    /// Gives the document of the item `name` the form in which it is read back once it is stored.
+    ///
+    /// # Errors
+    /// It cannot be stored, whatever the state.
+    fn normalize(&mut self, _name: &str) -> Result<(), Invalid> {
+        Ok(())
+    }
+}
+
+/// A JSON Merge Patch that fits the schema of `D`. It can contain a password, so it has no `Debug`.
+pub struct Patch<D>(Value, PhantomData<fn() -> D>);
+
+impl<D: Document> Patch<D> {
+    /// # Errors
+    /// [`Invalid::Field`]
+    pub fn parse(mut json: Value, own: &Domain) -> Result<Self, Invalid> {
+        schema::check(&patch_schema::<D>(), &json)?;
+
+        if let Some(field) = D::USERS
+            && let Some(Value::Object(entries)) = json.get_mut(field)
+        {
+            let typed = std::mem::take(entries);
+            *entries = with_canonical_keys(typed, own).map_err(|invalid| invalid.within(field))?;
+        }
+        Ok(Self(json, PhantomData))
+    }
+
+    /// A patch that also removes each entry of `old` that this one omits from an object that it has.
+    #[must_use]
+    pub fn replacing_entries(mut self, old: &D) -> Self {
+        let old = json!(old);
+
+        for field in [D::USERS, D::GROUPS].into_iter().flatten() {
+            if let (Some(Value::Object(entries)), Value::Object(old)) =
+                (self.0.get_mut(field), &old[field])
+            {
+                for key in old.keys() {
+                    entries.entry(key).or_insert(Value::Null);
+                }
+            }
+        }
+        self
+    }
+
+    /// The document of the item `name` after this patch.
+    ///
+    /// # Errors
+    /// The result is invalid.
+    pub fn apply(&self, name: &str, old: &D) -> Result<D, Invalid> {
+        let mut json = json!(old);
+        merge(&mut json, &self.0);
+
+        let parsed =
+            serde_json::from_value(json).map_err(|error| Invalid::Request(error.to_string()));
+        let mut new: D = parsed?;
+        new.normalize(name)?;
+        Ok(new)
+    }
+
+    /// The keys of the object `field`, each with whether the patch removes it.
+    pub fn entries(&self, field: Option<&str>) -> impl Iterator<Item = (&str, bool)> {
+        let entries = field.and_then(|field| self.0[field].as_object());
+        let entries = entries.into_iter().flatten();
+        entries.map(|(key, value)| {
+            (
+                key.as_str(),
+                matches!(value, Value::Null | Value::Bool(false)),
+            )
+        })
+    }
+
+    /// Whether the patch sets this field to `null`.
+    pub(super) fn removes(&self, field: &str) -> bool {
+        self.0.get(field).is_some_and(Value::is_null)
+    }
+}
+
+impl<D: Document> JsonSchema for Patch<D> {
+    fn schema_name() -> Cow<'static, str> {
+        D::PATCH_NAME.into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        schema::derive::<D>(generator)
+    }
+}
+
+fn with_canonical_keys(
+    typed: Map<String, Value>,
+    own: &Domain,
+) -> Result<Map<String, Value>, Invalid> {
+    let mut canonical = Map::new();
+    for (key, value) in typed {
+        let Ok(jid) = parse_user_key(&key, own) else {
+            return Err(Invalid::field(
+                [key],
+                "is not a username, a bare JID, or @ and a domain",
+            ));
+        };
+
+        let earlier = canonical.insert(user_key(&jid, own), value.clone());
+        if earlier.is_some_and(|earlier| earlier != value) {
+            return Err(Invalid::field(
+                [key],
+                "names the same user as another entry, which has a different value",
+            ));
+        }
+    }
+    Ok(canonical)
+}
+
+/// The key for a JID in a document: `mira` for a local user, `ann@partner.example`, or `@partner.example` for a whole
+/// domain. Usernames can contain dots, so a domain needs the `@`.
+pub fn user_key(jid: &BareJid, own: &Domain) -> String {
+    match (jid.local_name(own), jid.has_node()) {
+        (Some(name), _) => name.to_owned(),
+        (None, true) => jid.to_string(),
+        (None, false) => format!("@{jid}"),
+    }
+}
+
+/// The inverse of [`user_key`], which also accepts the JID of a local user.
+///
+/// # Errors
+/// The key has none of these forms.
+pub fn parse_user_key(key: &str, own: &Domain) -> Result<BareJid, BadJid> {
+    match key.strip_prefix('@') {
+        // A resource would be dropped, and with it the meaning of a group's JID.
+        _ if key.contains('/') => Err(BadJid::Empty),
+        Some(domain) => Ok(BareJid::new(None, &Domain::parse(domain)?)),
+        None => user_reference(key, own),
+    }
+}
