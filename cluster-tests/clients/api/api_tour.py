@@ -130,6 +130,7 @@ def main() -> Tour:
         for part in (users, groups, rooms, clients, chat, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
         communication_rules(own)
+        patches(own)
         shared_bookmarks(own)
         components(own)
         federation(own)
@@ -445,6 +446,18 @@ def communication_rules(own):
     own("DELETE /communication-rules/{rule}", rule, status=[404])
 
 
+def patches(own):
+    own("PATCH /users/{username}", "bob", json={"name": "Bob", "email": None, "properties": {"shift": None, "desk": "7"}})
+    own("PATCH /groups/{groupName}", "Crew", json={"members": {"eve": "admin", "fay": None}, "sharedWithGroups": {"Once": True}})
+    own("PATCH /rooms/{roomName}", "tea", json={"affiliations": {"eve": "member", "fay": None}, "groupAffiliations": {"Once": "member"}})
+    own("GET /rooms/{roomName}", "tea")
+    own("PATCH /bookmarks/{room}", "tea", json={"users": {"bob": True}}, headers={"If-None-Match": "*"})
+    own("PATCH /keys/{name}", "plain", json={"expires": FUTURE, "rate": {"requests": 5}})
+    own("PATCH /properties", json={"lamp.color": "amber", "lamp": None})
+    for kind in ("groups", "services", "rooms", "bookmarks", "federation", "rules", "properties"):
+        own("GET /manifest/{kind}", kind)
+
+
 def shared_bookmarks(own):
     own("PUT /bookmarks/{room}", "tea", json={"name": "Tea", "autojoin": False, "everyone": False, "groups": ["Crew"], "users": ["ann"]})
     assert own("GET /bookmarks").body["bookmarks"] == [own("GET /bookmarks/{room}", "tea").body]
@@ -486,6 +499,7 @@ def webhooks(own, receiver):
     settings = {"url": receiver.url, "types": ["groups"], "authorization": "Bearer token"}
     webhook = own("POST /webhooks", json=settings).body["id"]
     own("PUT /webhooks/{webhook}", webhook, json=settings)
+    own("PATCH /webhooks/{webhook}", webhook, json={"types": ["groups"]})
     own("POST /webhooks/{webhook}/rotate", webhook, json={"overlap": 60})
     own("POST /webhooks/{webhook}/takeover", webhook)
     own("GET /webhooks")

@@ -11,6 +11,8 @@ LONG_FILES = (
     "deploy/test_helm_install.py",
     "desktop/test_dino.py",
     "directory/test_directory_samba.py",
+    "inputs/test_api.py",
+    "inputs/test_command_line.py",
     "operations/test_crash_loop.py",
     "operations/test_divergence.py",
     "operations/test_incidents.py",

@@ -90,6 +90,7 @@ EXCEPTIONS = [
     Excepted(
         "POST /webhooks/{webhook}/takeover", "scopes", UNNAMED, "the refusal is their effect: no scopes cover a webhook of messages", beside=("",)
     ),
+    Excepted("hearth audit follow", "--filter", NEVER_ACCEPTED, "it stays in the help of this release, and is refused with an alternative"),
     # The input has only one valid value in its request.
     Excepted("PUT /certificate", "chain, key", NEVER_ACCEPTED, "they must match, so neither can change alone"),
     Excepted("hearth config check", "--xmpp-cert, --xmpp-key", NEVER_ACCEPTED, "each requires the other"),

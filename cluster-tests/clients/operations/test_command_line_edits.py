@@ -10,7 +10,7 @@ import requests
 
 from harness.cli import cli_output, run_cli
 from harness.formats import NEWEST_FORMAT
-from harness.node import Node
+from harness.node import OLD, Node, jid
 from harness.rest import create_user
 
 
@@ -29,7 +29,7 @@ def proxy(node, intercept):
             self.end_headers()
             self.wfile.write(response.content)
 
-        do_GET = do_PUT = do_POST = do_DELETE = forward
+        do_GET = do_PUT = do_PATCH = do_POST = do_DELETE = forward
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -44,7 +44,7 @@ def race(node, command):
     writes = []
 
     def intercept(method):
-        if method == "PUT":
+        if method in ("PUT", "PATCH"):
             writes.append(method)
             if len(writes) == 1:
                 cli_output(node, *f"{command}1".split())
@@ -67,14 +67,16 @@ def test_an_edit_is_applied_again_after_a_concurrent_one(store_format):
         cli_output(node, *command.split())
     receiver = node.url.replace("http:", "https:")
     webhook = json.loads(cli_output(node, "webhook", "create", receiver, "--types=users", "--json"))["id"]
+    never = NEWEST_FORMAT + 1
     for since, command in (
-        (1, "user edit ann --name="),
-        (1, "group edit crew --description="),
-        (1, "room edit tea --description="),
+        # A patch needs no read, unless it replaces a list.
+        (never, "user edit ann --name="),
+        (never, "key edit portal --requests="),
+        (never, f"webhook edit {webhook} --receiver={receiver}/"),
+        (1, "group edit crew --member=user"),
+        (1, "room edit tea --member=user"),
         (1, "roster edit ann bob@example.org --nickname="),
-        (1, "key edit portal --requests="),
-        (5, "bookmark edit tea --name="),
-        (5, f"webhook edit {webhook} --receiver={receiver}/"),
+        (5, "bookmark edit tea --user=ann --name="),
     ):
         result, writes = race(node, command)
         assert (result.returncode, writes) == (0, 2 if since <= store_format else 1), (command, result.stderr)
@@ -169,3 +171,82 @@ def test_an_edit_of_a_suspended_key_names_the_takeover_that_resumes_it(node):
 
     cli_output(node, "key", "takeover", "held")
     assert works()
+
+
+def edit_everything(node):
+    """Edits an item of each kind with the command line, and checks the result."""
+    for name in ("ann", "bob", "eve"):
+        create_user(node, name)
+    for command in (
+        "group create Crew --admin=ann --member=bob --description=all",
+        "group create Contractors --member=eve",
+        "room create board --members-only --owner=ann --member=bob --outcast=spam.example",
+        "bookmark set board --user=bob --name=Board",
+        "key create portal --scope=users:read --expires=30d",
+        "user edit ann --property=desk=7 --property=shift=day",
+        "user edit ann --property=desk --name=Ann",
+        "group edit Crew --member=eve --member=ann --shared-with-group=Contractors",
+        "room edit board --member=Crew --outcast-group=Contractors --allow-pm=NONE",
+        "bookmark edit board --user=ann",
+        "key edit portal --requests=5 --expires=never",
+    ):
+        cli_output(node, *command.split())
+    run_cli(node, "room", "edit", "board", "--file=-", "--max-users=9", stdin="<chatRoom><subject>May</subject></chatRoom>", check=True)
+
+    for mistake in ("room edit board --outcast-group=contractors", "room create lobby --outcast-group=contractors"):
+        assert run_cli(node, *mistake.split()).returncode == 3
+
+    for path, expected in {
+        "/users/ann": {"name": "Ann", "properties": [{"key": "shift", "value": "day"}]},
+        "/groups/Crew": {"description": "all", "admins": [jid("ann")], "members": [jid("eve")], "sharedWithGroups": ["Contractors"]},
+        "/bookmarks/board": {"name": "Board", "users": ["ann"]},
+        "/keys/portal": {"scopes": ["users:read"], "expires": None, "rate": {"requests": 5, "seconds": 60}},
+    }.items():
+        assert expected.items() <= node.api("GET", path, own=True).json().items()
+    lists = {"owners": [jid("ann")], "members": [], "memberGroups": ["Crew"], "outcasts": ["spam.example"], "outcastGroups": ["Contractors"]}
+    settings = {"membersOnly": True, "subject": "May", "maxUsers": 9, "allowPM": "none"}
+    assert (lists | settings).items() <= node.api("GET", "/chatrooms/board").json().items()
+
+
+@pytest.mark.parametrize("binary", [pytest.param("", id="this release"), pytest.param(OLD, id="the last release", marks=[pytest.mark.upgrade, pytest.mark.needs("release")])])
+def test_an_edit_has_the_same_result_with_a_patch_and_with_the_local_merge(binary):
+    node = Node(binary=binary).serving()
+    edit_everything(node)
+    assert node.stop() == 0
+
+
+def test_a_ban_replaces_the_other_affiliation_of_a_user(node):
+    cli_output(node, "room", "create", "club", "--member=bob", "--member=eve")
+    cli_output(node, "room", "edit", "club", "--outcast=eve")
+
+    assert node.api("GET", "/rooms/club", own=True).json()["affiliations"] == {"admin": "owner", "bob": "member", "eve": "outcast"}
+
+
+def test_create_applies_its_options_to_the_file_and_never_replaces(node):
+    template = json.dumps({"roomName": "template", "description": "Team room", "persistent": True, "membersOnli": True})
+    created = run_cli(node, "room", "create", "salaries", "--file=-", "--members-only", stdin=template, check=True)
+    assert "the unknown field membersOnli is ignored" in created.stderr
+
+    assert run_cli(node, "room", "create", "--file=-", stdin=json.dumps({"roomName": "Salaries"})).returncode == 6
+    room = node.api("GET", "/rooms/salaries", own=True).json()
+    assert (room["description"], room["membersOnly"]) == ("Team room", True)
+
+    users = json.dumps({"users": [{"username": "one", "password": "secret"}]})
+    assert run_cli(node, "user", "create", "other", "--file=-", stdin=users).returncode == 2
+
+
+def test_a_refused_room_sets_the_exit_status_of_create_many(node):
+    rooms = json.dumps({"chatRooms": [{"roomName": "day"}, {"roomName": "night shift"}]})
+    result = run_cli(node, "room", "create-many", "--file=-", stdin=rooms)
+
+    assert (result.returncode, "1 of 2 rooms were refused" in result.stderr) == (1, True)
+
+
+def test_the_leniency_of_openfires_routes_gets_a_warning(node):
+    cli_output(node, "group", "create", "Sales")
+    for command, warning in {
+        "group add sales admin": 'this creates the group sales; did you mean "Sales"?',
+        "group add Sales nobody": "there is no account for nobody",
+        "room create tea --service=confrence": "this creates the chat service confrence",
+    }.items():
+        assert f"hearth: warning: {warning}" in run_cli(node, *command.split(), check=True).stderr

@@ -21,6 +21,7 @@ mod key_holders;
 mod limited_administrators;
 mod lost_groups;
 mod optional_bodies;
+mod patches;
 mod privacy_lists;
 mod retraction;
 mod rooms;

@@ -4,10 +4,12 @@
 use std::path::PathBuf;
 
 use clap::builder::PossibleValuesParser;
-use clap::{Arg, ArgAction, Command, value_parser};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use hearth_rest::routes::{Endpoint, Parameter, RequestKind, ValueType};
 use serde_json::Value;
 
+use super::failure::warn;
 use super::fields::{Field, request_fields};
 use super::verb::{BodySource, ConfirmPolicy, Override, Verb};
 
@@ -58,6 +60,15 @@ impl Verb {
             ConfirmPolicy::None => command,
             ConfirmPolicy::Ask | ConfirmPolicy::AskOnTerminal => command.arg(yes()),
             ConfirmPolicy::Confirm => command.arg(confirm()),
+        }
+    }
+
+    pub(crate) fn warn_of_ignored(&self, matches: &ArgMatches) {
+        let is_given = |id: &&&str| matches.value_source(id) == Some(ValueSource::CommandLine);
+
+        for id in self.ignored.iter().filter(is_given) {
+            let option = kebab(id.trim_start_matches('?'));
+            warn(&format!("--{option} has no effect in this command"));
         }
     }
 

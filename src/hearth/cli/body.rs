@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::arguments::FILE;
 use super::client::{ApiRequest, Body};
-use super::output::sanitize;
+use super::failure::warn;
 use super::request::{texts, values};
 use super::verb::{BodySource, JsonObject, Verb};
 use super::{Failure, Status, prompt, refusal};
@@ -59,11 +59,10 @@ impl EntityFile {
             return Ok(None);
         }
         for name in &partial.unknown {
-            eprintln!(
-                "hearth: warning: {}: the unknown field {} is ignored",
-                self.path.display(),
-                sanitize(name)
-            );
+            warn(&format!(
+                "{}: the unknown field {name} is ignored",
+                self.path.display()
+            ));
         }
         Ok(Some(partial.fields))
     }

@@ -84,6 +84,11 @@ pub(crate) fn is_unknown_endpoint(failure: &Failure) -> bool {
     is_error(failure, ErrorKind::NotFound) || is_error(failure, ErrorKind::MethodNotAllowed)
 }
 
+/// Tells the user about a command that succeeds, but probably not as intended.
+pub(crate) fn warn(text: &str) {
+    eprintln!("hearth: warning: {}", super::output::sanitize(text));
+}
+
 /// An argument as the user must type it in a shell, for the advice in an error.
 pub(crate) fn quoted(argument: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_.@:/".contains(c);

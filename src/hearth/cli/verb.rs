@@ -73,6 +73,8 @@ pub(crate) struct Verb {
     /// The fields and query parameters that get no argument.
     pub without: &'static [&'static str],
     pub overrides: &'static [Override],
+    /// Released options that have no effect in this command, and so get a warning.
+    pub ignored: &'static [&'static str],
     /// The argument that names a node, which can be given both as `NODE` and as `--node`.
     pub node: Option<&'static str>,
     /// Sets fields before the options do.
@@ -112,6 +114,7 @@ impl Verb {
         only: &'static [&'static str] => Some,
         without: &'static [&'static str],
         overrides: &'static [Override],
+        ignored: &'static [&'static str],
         node: &'static str => Some,
         prepare: Prepare => Some,
         extra_time: Duration,
@@ -146,6 +149,7 @@ pub(crate) const fn verb(
         only: None,
         without: &[],
         overrides: &[],
+        ignored: &[],
         node: None,
         prepare: None,
         extra_time: Duration::ZERO,

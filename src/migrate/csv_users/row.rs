@@ -94,6 +94,7 @@ pub(crate) struct Findings {
     error_values: Rows,
     masked_passwords: Rows,
     rounded_usernames: Rows,
+    decimal_usernames: Rows,
     domain_usernames: Rows,
     unknown_statuses: BTreeSet<String>,
 }
@@ -105,6 +106,9 @@ impl Findings {
             self.masked_passwords.warning("masked passwords such as **** are treated as empty cells"),
             self.rounded_usernames.warning(
                 "usernames such as 1.23457E+11 are numbers that a spreadsheet has rounded: format the column as text and save the file again",
+            ),
+            self.decimal_usernames.warning(
+                "usernames such as 1007.0 look like whole numbers that were saved as decimals: format the column as text and save the file again",
             ),
             self.domain_usernames.warning(
                 "usernames such as CORP\\name keep their Windows domain: remove it unless users are to type it when they log in",
@@ -156,6 +160,9 @@ pub(crate) fn parse_user(
     let username = clean_username(&username);
     if is_scientific_notation(username) {
         findings.rounded_usernames.add(line);
+    }
+    if is_whole_decimal(username) {
+        findings.decimal_usernames.add(line);
     }
     if has_windows_domain(username) {
         findings.domain_usernames.add(line);
@@ -234,6 +241,15 @@ fn is_scientific_notation(username: &str) -> bool {
     username.contains('+')
         && username.starts_with(|c: char| c.is_ascii_digit())
         && username.replace(',', ".").parse::<f64>().is_ok()
+}
+
+/// Such as `1007.0` or `1007,00`.
+fn is_whole_decimal(username: &str) -> bool {
+    username
+        .split_once(['.', ','])
+        .is_some_and(|(whole, fraction)| {
+            whole.parse::<u128>().is_ok() && fraction.parse() == Ok(0_u8)
+        })
 }
 
 /// Such as `CORP\name`, but not the escaped `d\27artagnan`.

@@ -19,6 +19,10 @@ pub(super) struct CsvQuery {
 
 impl CsvQuery {
     pub(super) fn parse(&self, file: &[u8], call: &Call) -> Result<CsvUserList> {
+        if matches!(self.absent, AbsentUserPolicy::Stay) {
+            call.warn_of_unused(&["most"], "unless absent is lock or delete");
+        }
+
         let label = &self.encoding;
         let encoding = (!label.is_empty()).then(|| encoding_for_label(label));
         let encoding = encoding

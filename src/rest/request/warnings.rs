@@ -23,6 +23,16 @@ impl Headers {
 }
 
 impl Call {
+    /// Warns of each of these query parameters that the request has. `reason` says why they have no effect.
+    pub(crate) fn warn_of_unused(&self, parameters: &[&str], reason: &str) {
+        for name in parameters
+            .iter()
+            .filter(|name| self.query.get(name).is_some())
+        {
+            self.headers.warn(&format!("{name} has no effect {reason}"));
+        }
+    }
+
     /// Adds the warnings that `find` returns for the state. A write needs no linearizable read, so that is made only to
     /// confirm them. The lines of a job have no response for them.
     pub(crate) async fn warn_of(&self, find: impl Fn(&State) -> Vec<String>) {

@@ -47,7 +47,7 @@ PEOPLE = {"--admin": [jid("dan")], "--member": [jid("sam")], "--owner": [jid("da
 ROOM = PEOPLE | {f"--{role}-group": ["Crew"] for role in ("admin", "member", "owner", "outcast")}
 CSV = [File(f"username,name\n{name},Eve\n") for name in NEW]
 JOBS = [File(f'{{"method": "POST", "path": "groups", "body": {{"name": "{name}"}}}}\n') for name in NEW]
-MANIFEST = {"FILE": [File(f"groups:\n  - name: {name}\n") for name in NEW], "--only": ["rooms"]}
+MANIFEST = {"FILE": [File(f"groups:\n  {name}: {{}}\nrooms:\n  {name}: {{}}\n") for name in NEW], "--only": ["rooms"]}
 BACKUPS = {"FILE": ["$backup", "$encrypted_backup"]}
 ENCRYPTED = {"FILE": "$encrypted_backup", "--identity": SAMPLE}
 CONTEXT = Fixture(prepare=files.with_contexts)
@@ -115,9 +115,9 @@ FIXTURES: dict[str, Fixture] = {
     "key takeover": Fixture(samples=KEYS),
     "log": STOPPED,
     "man": Fixture(prepare=files.with_directories),
-    "manifest apply": Fixture({"--prune": True}, samples=MANIFEST),
-    "manifest diff": Fixture(samples=MANIFEST, statuses=(0, 1)),
-    "manifest export": Fixture(samples=MANIFEST | {"FILE": NEW}),
+    "manifest apply": Fixture(samples=MANIFEST, forms=({"--prune": True, "--yes": True},)),
+    "manifest diff": Fixture(samples=MANIFEST, statuses=(8,)),
+    "manifest export": Fixture(samples=MANIFEST),
     "message announce": Fixture(given("TEXT"), samples={"--file": json_files({"body": "Filed"})}),
     "message search": Fixture(forms=beside("--participant"), samples={"--file": NEW}),
     "message send": Fixture(given("TEXT", "--to"), forms=({"--to": OMITTED, "--group": SAMPLE},)),

@@ -62,6 +62,7 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
         "changes content that decides nobody's access",
         &[
             "PUT /hearth/v1/bookmarks/{room}",
+            "PATCH /hearth/v1/bookmarks/{room}",
             "DELETE /hearth/v1/bookmarks/{room}",
             "POST /hearth/v1/files",
             "DELETE /hearth/v1/users/{username}/avatar",

@@ -101,7 +101,14 @@ impl Generator {
             self.queued = self.draw(phase, model);
             self.queued.reverse();
         }
-        self.queued.pop()
+
+        let operation = self.queued.pop()?;
+        Some(
+            match operation.patch_endpoint().is_some() && self.chance(2) {
+                true => Operation::Patch(Box::new(operation)),
+                false => operation,
+            },
+        )
     }
 
     fn draw(&mut self, usual: Phase, model: &Model) -> Vec<Operation> {

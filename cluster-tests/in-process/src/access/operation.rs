@@ -153,9 +153,27 @@ pub(super) enum Operation {
     /// Everything that is missing, or the account, the group or the room of this name.
     Undelete(Option<Name>),
     WaitDays(u32),
+
+    /// The same change as a merge patch.
+    Patch(Box<Operation>),
 }
 
 impl Operation {
+    /// The endpoint that can make its change with a merge patch.
+    pub(super) fn patch_endpoint(&self) -> Option<&'static str> {
+        use Operation::*;
+
+        Some(match self {
+            SetPassword(..) => "PATCH /hearth/v1/users/{username}",
+            Share(..) | Join(..) | Leave(..) => "PATCH /hearth/v1/groups/{groupName}",
+            SetMembersOnly(..) | Affiliate(..) => "PATCH /hearth/v1/rooms/{roomName}",
+            EditKey(..) => "PATCH /hearth/v1/keys/{name}",
+            EditWebhook(_) => "PATCH /hearth/v1/webhooks/{webhook}",
+            Record(_) | SetRetention(_) | DeleteRetention => "PATCH /hearth/v1/properties",
+            _ => return None,
+        })
+    }
+
     /// The method and the path of its request. The paths of Hearth's own API begin with `/hearth/v1`.
     pub(super) fn endpoint(&self) -> Option<&'static str> {
         use Operation::*;
@@ -223,6 +241,7 @@ impl Operation {
             Directory(_) => "POST /hearth/v1/directory/renewal",
             Import => "POST /hearth/v1/import",
             Undelete(_) => "POST /hearth/v1/undelete",
+            Patch(change) => return change.patch_endpoint(),
             Block(..) | AffiliateWithNode(..) | Backup | WaitDays(_) => return None,
         })
     }

@@ -113,9 +113,49 @@ impl Site {
             Operation::Import => drop(company::import(&self.node, &dump(), Default::default())),
             Operation::Backup => self.backup = Some(Backup::of(&self.node)),
             Operation::WaitDays(days) => self.clock.advance(DAY * *days),
+            Operation::Patch(change) => self.patch(operation, change, model)?,
             _ => self.change_accounts(operation, model)?,
         }
         Some(Outcome::Done)
+    }
+
+    fn patch(&mut self, operation: &Operation, change: &Operation, model: &Model) -> Option<()> {
+        use Operation::*;
+        let rank = |rank| {
+            if rank == Rank::Member {
+                "member"
+            } else {
+                "outcast"
+            }
+        };
+
+        let (name, patch) = match *change {
+            SetPassword(user, secret) => (user, json!({"password": password(secret)})),
+            Share(group, is_shared) => (group, json!({"shared": is_shared})),
+            Join(user, group) if model.has_user(user) => {
+                (group, json!({"members": {user: "member"}}))
+            }
+            Leave(user, group) => (group, json!({"members": {user: null}})),
+            SetMembersOnly(room, is_on) => (room, json!({"membersOnly": is_on})),
+            Affiliate(room, Party::User(user), to) if model.has_user(user) => {
+                (room, json!({"affiliations": {user: rank(to)}}))
+            }
+            Affiliate(room, Party::Group(group), to) => {
+                (room, json!({"groupAffiliations": {group: rank(to)}}))
+            }
+            EditKey(key, scopes) => (key, json!({"scopes": scopes, "expires": null})),
+            EditWebhook(topic) => (self.webhook.as_deref()?, json!({"types": [topic]})),
+            Record(is_on) => ("", json!({"conversation.recordAll": is_on.to_string()})),
+            SetRetention(days) => ("", json!({MAX_AGE: days})),
+            DeleteRetention => ("", json!({MAX_AGE: null})),
+            _ => return None,
+        };
+        self.send(operation, &[name], patch)?;
+
+        if let SetPassword(user, secret) = *change {
+            self.logins.insert((user, secret), password(secret));
+        }
+        Some(())
     }
 
     fn change_accounts(&mut self, operation: &Operation, model: &Model) -> Option<()> {

@@ -8,7 +8,7 @@ use ureq::Body;
 use ureq::http::{HeaderName, Response, header};
 
 use crate::cli::Failure;
-use crate::cli::failure::{Refusal, Status};
+use crate::cli::failure::{Refusal, Status, warn};
 
 /// The maximum size of a response that is buffered, in bytes. Lists are streamed.
 const MAX_BUFFERED_BODY: u64 = 64 << 20;
@@ -46,9 +46,7 @@ impl ApiResponse {
     pub(crate) fn success(self) -> Result<Self, Failure> {
         let status = self.status();
         if (200..=299).contains(&status) {
-            for warning in self.warnings() {
-                eprintln!("hearth: warning: {warning}");
-            }
+            self.warnings().for_each(|text| warn(&text));
             return Ok(self);
         }
 

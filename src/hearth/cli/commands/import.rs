@@ -14,6 +14,7 @@ use hearth_service::import::ImportResult;
 
 use crate::cli::client::{Body, Client};
 use crate::cli::connect_options::ConnectOptions;
+use crate::cli::failure::{Status, refusal};
 use crate::cli::output::Output;
 use crate::cli::progress::{Progress, Ticker};
 use crate::cli::{Failure, print_stdout, prompt, request};
@@ -37,7 +38,8 @@ pub(crate) struct Import {
     #[arg(long)]
     check: bool,
     /// Also compare the dump with the cluster. The exit status is 1 if they differ.
-    #[arg(long, requires = "check")]
+    // clap does not require an option that conflicts with a given one.
+    #[arg(long, requires = "check", conflicts_with_all = ["replace", "yes"])]
     against_cluster: bool,
     /// Openfire's conf/security.xml, which newer installations need to decrypt passwords.
     #[arg(long, value_name = "FILE")]
@@ -72,6 +74,13 @@ pub(crate) struct Import {
 
 impl Import {
     pub(crate) fn run(self) -> Result<(), Failure> {
+        if self.assume_new && self.check && !self.against_cluster {
+            return Err(refusal(
+                Status::Usage,
+                "with --check, --assume-new needs --against-cluster",
+            ));
+        }
+
         let mut dump = Dump::read(&self.dump, self.options()?, &self.with_progress("reading"))?;
         if !self.check {
             let client = self.connection.client()?;

@@ -95,6 +95,18 @@ struct ClusterSettings {
 impl ClusterSettings {
     fn apply_to(self, cluster: &mut Cluster) {
         cluster.listen = self.cluster_listen.or(cluster.listen);
+
+        let options = [
+            ("--cluster-zone", self.cluster_zone.is_some()),
+            ("--cluster-secret-file", self.cluster_secret_file.is_some()),
+        ];
+        for (option, _) in options
+            .iter()
+            .filter(|(_, is_given)| *is_given && cluster.listen.is_none())
+        {
+            crate::cli::failure::warn(&format!("{option} has no effect without --cluster-listen"));
+        }
+
         cluster.advertise = self.cluster_advertise.or(cluster.advertise.take());
         cluster.zone = self.cluster_zone.or(cluster.zone.take());
         cluster.bootstrap_expect = self

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::Resource;
 use crate::cli::Failure;
 use crate::cli::arguments::{SINCE, UNTIL};
+use crate::cli::failure::{Status, refusal};
 use crate::cli::request::{self, fetch, parse};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, verb};
@@ -45,6 +46,7 @@ static VERBS: &[Verb] = &[
         &api::audit::LIST,
     )
     .overrides(&[SINCE, UNTIL])
+    .ignored(&["?offset", "?limit", "?sort"])
     .columns(COLUMNS)
     .run(follow),
     verb(
@@ -67,7 +69,26 @@ fn verify(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
 }
 
 /// Polls for new entries, and prints each once, in order.
-fn follow(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+fn follow(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    if matches.contains_id("?filter") {
+        return Err(refusal(
+            Status::Usage,
+            "--filter works only with `audit list`; use --user, or filter the output",
+        ));
+    }
+
+    // The node does not filter, because only consecutive ids show that no entry is missing.
+    let user = request::text(matches, "?username");
+    let [since, until] = [SINCE, UNTIL].map(|(id, _)| matches.get_one::<i64>(id).copied());
+    let print = |entry: &Value| {
+        let is_in_range = (since.unwrap_or(i64::MIN)..=until.unwrap_or(i64::MAX))
+            .contains(&entry["timestamp"].as_i64().unwrap_or_default());
+        match is_in_range && user.as_ref().is_none_or(|user| entry["username"] == **user) {
+            true => shell.output.line(entry, verb.columns),
+            false => Ok(()),
+        }
+    };
+
     let fetch = |offset: usize, limit: usize| -> Result<Vec<Value>, Failure> {
         let request = request::to(verb.endpoint).with(&format!("offset={offset}&limit={limit}"));
         let page: Value = shell.client.execute(&request)?.json()?;
@@ -76,11 +97,7 @@ fn follow(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Fai
     let mut last = fetch(0, 1)?.first().map_or(0, id);
     loop {
         std::thread::sleep(POLL_INTERVAL);
-        last = catch_up(
-            last,
-            |offset| fetch(offset, PAGE_SIZE),
-            |entry| shell.output.line(entry, verb.columns),
-        )?;
+        last = catch_up(last, |offset| fetch(offset, PAGE_SIZE), print)?;
     }
 }
 

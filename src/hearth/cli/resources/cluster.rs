@@ -26,6 +26,7 @@ static VERBS: &[Verb] = &[
         &api::cluster::OVERVIEW,
     )
     .overrides(&[CHECKSUM])
+    .ignored(&["?checksum"])
     .also(&[&api::nodes::STATUS])
     .columns(NODES)
     .more(status::arguments)
@@ -36,6 +37,7 @@ static VERBS: &[Verb] = &[
         &api::cluster::OVERVIEW,
     )
     .overrides(&[CHECKSUM])
+    .ignored(&["?checksum"])
     .columns(status::WORKER_COLUMNS)
     .run(status::workers),
     super::history::VERB,

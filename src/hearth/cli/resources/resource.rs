@@ -66,6 +66,8 @@ impl Resource {
             output: Output::from_arg_matches(sub_matches)?,
         };
         shell.output.check_fields(verb.columns)?;
+        verb.warn_of_ignored(sub_matches);
+
         match verb.run {
             Some(run) => run(&shell, verb, sub_matches),
             None => request::run(&shell, verb, sub_matches),

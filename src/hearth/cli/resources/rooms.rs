@@ -11,7 +11,7 @@ use ureq::http::header;
 use super::{Resource, affiliations, messages};
 use crate::cli::body::{self, EntityFile};
 use crate::cli::edit::{self, CurrentEntity, Edit, KeyedList, Names};
-use crate::cli::failure::{is_error, status_of};
+use crate::cli::failure::{is_error, status_of, warn};
 use crate::cli::request::{self, text};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
@@ -33,13 +33,15 @@ const NEW_ROOM_DEFAULTS: &str = r#"{"persistent": true, "publicRoom": true, "can
 const DATES: &[&str] = &["/creationDate", "/modificationDate"];
 
 static VERBS: &[Verb] = &[
-    verb("list", "List rooms", &api::rooms::LIST).columns(&[
-        ("ROOM", "roomName"),
-        ("NAME", "naturalName"),
-        ("PERSISTENT", "persistent"),
-        ("MEMBERS ONLY", "membersOnly"),
-        ("DESCRIPTION", "description"),
-    ]),
+    verb("list", "List rooms", &api::rooms::LIST)
+        .columns(&[
+            ("ROOM", "roomName"),
+            ("NAME", "naturalName"),
+            ("PERSISTENT", "persistent"),
+            ("MEMBERS ONLY", "membersOnly"),
+            ("DESCRIPTION", "description"),
+        ])
+        .run(list),
     // A room may be called bulk.
     verb("show", "Show a room", &api::rooms::GET)
         .also(&[&api::rooms::bulk::GET, &api::rooms::documents::GET]),
@@ -226,13 +228,21 @@ static EDIT: Edit = Edit {
     ..Edit::new(current)
 };
 
+fn list(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let shows_affiliations = !shell.output.is_human_readable() && !shell.output.is_quiet();
+    if matches.get_flag("?expandGroups") && !shows_affiliations {
+        warn("--expand-groups has no effect, because only --json shows affiliations");
+    }
+    request::run(shell, verb, matches)
+}
+
 fn require_same_name(_: &mut JsonObject, matches: &ArgMatches) -> Result<(), Failure> {
     let [room, option] =
         ["{roomName}", "/roomName"].map(|id| text(matches, id).map(|name| name.to_lowercase()));
     match option {
         None => Ok(()),
         same if same == room => {
-            eprintln!("hearth: warning: --room-name has no effect");
+            warn("--room-name has no effect, because a room cannot be renamed");
             Ok(())
         }
         Some(_) => {

@@ -161,7 +161,7 @@ fn require_messages(matches: &ArgMatches, has_messages: bool) -> Result<(), Fail
     let delivers_messages =
         matches.get_flag(MESSAGES) || has_messages && !matches.contains_id("/types");
     if changes_filter(matches) && !delivers_messages {
-        let text = "--to, --room, --offline and --updates apply only to a webhook that delivers messages; add --messages to make it one";
+        let text = "--to, --room, --offline, --updates, --no-to and --no-room apply only to a webhook that delivers messages; add --messages to make it one";
         return Err(refusal(Status::Usage, text));
     }
     Ok(())

@@ -179,6 +179,7 @@ async fn follow<B, D>(
     batch: impl FnOnce(Vec<FeedEvent>, String) -> B,
 ) -> Result<Feed<B, D>> {
     if call.live.is_some() {
+        call.warn_of_unused(&["limit", "wait"], "on an event stream");
         let events = stream::open(call, topic, after).await?;
         return Ok(Feed::Stream(events, PhantomData));
     }

@@ -92,6 +92,10 @@ async fn create(
     upload: Upload,
 ) -> Result<Accepted<Json<SubmittedJob>>> {
     check_scope(&call.caller, call.is_csv.then_some(WRITE_USERS), &call.path)?;
+    if !call.is_csv {
+        call.warn_of_unused(&["absent", "most", "encoding"], "unless the body is CSV");
+    }
+
     let stop_on_error = matches!(query.on_error, OnError::Stop);
     let mut intake = JobUpload::begin(&call.service.jobs, &call.caller, stop_on_error).await?;
     let job = intake.job();

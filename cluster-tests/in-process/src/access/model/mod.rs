@@ -251,6 +251,10 @@ impl Model {
 /// What each operation grants and takes away.
 impl Model {
     pub(super) fn apply(&mut self, operation: &Operation, outcome: &Outcome) {
+        if let Operation::Patch(change) = operation {
+            return self.apply(change, outcome);
+        }
+
         // Keys and the record need to know who had a name before a deletion.
         self.change_keys(operation);
         self.change_record(operation);

@@ -119,6 +119,11 @@ pub(crate) fn decrypt_if_needed(
     let is_encrypted = MAGIC.iter().any(|magic| start.starts_with(magic));
     let input = BufReader::new(io::Cursor::new(start).chain(input));
     if !is_encrypted {
+        if identity.is_some() {
+            crate::cli::failure::warn(
+                "--identity has no effect, because the backup is not encrypted",
+            );
+        }
         return Ok(Box::new(input));
     }
     let file =

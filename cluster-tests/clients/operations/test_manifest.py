@@ -1,0 +1,191 @@
+"""`hearth manifest` exports, compares and applies the configuration."""
+
+import json
+
+import pytest
+
+from harness.cli import cli_output, run_cli
+from harness.node import DOMAIN, Node
+from harness.rest import create_user
+
+COMPANY = f"""
+groups:
+  007:
+    members: {{ann: admin, bob@{DOMAIN}: member}}
+    shared: yes
+    sharedWithGroups: {{no: true}}
+  no:
+    description: 1.10
+    members: {{eve: member}}
+    sharedWithGroups: {{007: true}}
+services:
+  teams: {{hidden: true}}
+rooms:
+  board:
+    membersOnly: true
+    password: {{env: HEARTH_ROOM_BOARD}}
+    affiliations: {{"@spam.example": outcast}}
+    groupAffiliations: {{007: owner, no: outcast}}
+  Tea@teams.{DOMAIN}:
+    subject: |
+      Green,
+      or black?
+bookmarks:
+  board: {{groups: {{007: true}}, users: {{ann: true}}}}
+federation:
+  Partner.example: {{policy: allow}}
+rules:
+  - {{action: allow, from: "user:Ann", to: anyone}}
+  - {{action: deny, from: "group:no", to: "user:board@conference.{DOMAIN}"}}
+properties:
+  lamp: on
+  lamp.color: 007
+  lamp.secret: {{env: HEARTH_PROPERTY_LAMP_SECRET}}
+"""
+SECRETS = {"HEARTH_ROOM_BOARD": "sesame", "HEARTH_PROPERTY_LAMP_SECRET": "genie"}
+
+
+@pytest.fixture
+def empty(cleanup):
+    """Starts nodes that have only users."""
+
+    def start():
+        node = Node().serving()
+        cleanup.callback(node.kill)
+        for name in ("ann", "bob", "eve"):
+            create_user(node, name)
+        return node
+
+    return start
+
+
+@pytest.fixture
+def company(empty):
+    node = empty()
+    manifest(node, "apply", COMPANY, environment=SECRETS, check=True)
+    return node
+
+
+def manifest(node, action, text, *options, **more):
+    return run_cli(node, "manifest", action, "-", *options, stdin=text, **more)
+
+
+def export(node, *options):
+    return cli_output(node, "manifest", "export", *options)
+
+
+def newest_audit_entry(node):
+    return node.api("GET", "/logs/security?limit=1").json()["logs"][0]["logId"]
+
+
+@pytest.mark.smoke
+def test_an_export_restores_the_configuration_and_a_second_run_writes_nothing(company, empty):
+    exported = export(company)
+    assert not any(secret in exported for secret in SECRETS.values())
+
+    copy = empty()
+    assert manifest(copy, "diff", exported, environment=SECRETS).returncode == 8
+    applied = manifest(copy, "apply", exported, environment=SECRETS, check=True)
+    assert export(copy) == exported
+    assert "sesame" not in applied.stdout + applied.stderr
+    assert copy.api("GET", "/chatrooms/board").json()["password"] == "sesame"
+    assert copy.api("GET", "/groups/no").json()["description"] == "1.10"
+
+    entry = newest_audit_entry(copy)
+    for text in (exported, COMPANY):
+        for environment in (SECRETS, {}):
+            assert manifest(copy, "diff", text, environment=environment).returncode == 0
+            manifest(copy, "apply", text, environment=environment, check=True)
+    manifest(copy, "apply", exported, "--prune", "--yes", check=True)
+    assert newest_audit_entry(copy) == entry
+
+
+def test_diff_shows_each_field_and_apply_keeps_what_is_omitted(company):
+    change = "rooms:\n  board:\n    maxUsers: 9\n    password: new\n    affiliations: {bob: member}\ngroups:\n  no: {members: {eve: null}}\n"
+    expected = [
+        "~ group no",
+        '    - members.eve: "member"',
+        "~ room board",
+        '    + affiliations.bob: "member"',
+        "    ~ maxUsers: 0 -> 9",
+        "    + password: (secret)",
+    ]
+    for action, *options in (["diff"], ["apply", "--dry-run"], ["apply"]):
+        assert manifest(company, action, change, *options).stdout.splitlines() == expected
+
+    room = company.api("GET", "/rooms/board", own=True).json()
+    assert (room["membersOnly"], room["affiliations"]) == (True, {"@spam.example": "outcast", "bob": "member"})
+    assert company.api("GET", "/groups/007").ok
+
+
+def test_an_omitted_rule_keeps_its_place_unless_it_is_pruned(company):
+    def rules():
+        return [(rule["from"], rule["action"]) for rule in company.api("GET", "/communication-rules", own=True).json()["rules"]]
+
+    text = 'rules:\n  - {action: deny, from: guests, to: anyone}\n  - {action: deny, from: "user:ann", to: anyone}\n'
+    manifest(company, "apply", text, check=True)
+    assert rules() == [("guests", "deny"), ("user:ann", "deny"), ("group:no", "deny")]
+    assert manifest(company, "diff", text).returncode == 0
+
+    manifest(company, "apply", text, "--prune", "--yes", check=True)
+    assert rules() == [("guests", "deny"), ("user:ann", "deny")]
+
+
+def test_prune_deletes_only_within_the_kinds_of_the_file_and_spares_secrets_and_services(company):
+    text = "services: {}\nbookmarks: {}\nrooms:\n  board: {affiliations: {}}\nproperties: {lamp.color: '007'}\n"
+    others = export(company, "--only=groups,services,rules,federation")
+    assert manifest(company, "apply", text, "--prune").returncode == 2
+
+    deleted = manifest(company, "apply", text, "--prune", "--yes", check=True).stdout.splitlines()
+    assert [line for line in deleted if line.startswith("-")] == ["- bookmark board", f"- room tea@teams.{DOMAIN}", "- property lamp"]
+    assert export(company, "--only=groups,services,rules,federation") == others
+    assert company.api("GET", "/rooms/board", own=True).json()["affiliations"] == {}
+    assert company.api("GET", "/system/properties/lamp.color").json()["value"] == "007"
+    assert company.api("GET", "/system/properties/lamp.secret").ok
+
+
+def test_an_error_names_its_line_and_changes_nothing(company):
+    before = export(company)
+    for text, expected in {
+        "rooms:\n  new:\n    memberOnly: true\n": ':5: room new: memberOnly is not a known field; did you mean "membersOnly"?',
+        "rooms:\n  new:\n    password: {env: UNSET}\n": ":5: room new: password needs the environment variable UNSET",
+        "rooms:\n  new:\n    groupAffiliations:\n      Frist: member\n": ':6: room new: there is no group "Frist"; did you mean "First"?',
+        "rooms:\n  new: {}\n  NEW: {}\n": ":5: room NEW: it is also declared at standard input:4",
+        "rooms:\n  new: [\n": ":4: ",
+        "room: {}\n": ':3: "room" is not a kind of item; did you mean "rooms"?',
+        "services:\n  teams: {hidden: false}\n": ":4: service teams: hidden differs, but a chat service cannot be changed",
+        "bookmarks:\n  board: {groups: {First: true}, users: {nobody: true}}\n": ":4: bookmark board: the node returned 404",
+        "properties:\n  lamp: off\n  xmpp.domain: other.example\n": ":5: property xmpp.domain: the node returned 400",
+    }.items():
+        result = manifest(company, "apply", "groups:\n  First: {}\n" + text)
+        assert result.returncode != 0 and f"standard input{expected}" in result.stderr, result.stderr
+
+    pruned = manifest(company, "apply", "groups: {}\nrooms: {board: {}}\n", "--prune", "--yes")
+    assert 'it needs the group "no", which --prune would delete' in pruned.stderr
+    assert manifest(company, "diff", "# nothing\n").returncode == 1
+    assert export(company) == before
+
+
+def test_a_directory_can_have_files_as_people_save_them(empty, tmp_path):
+    node = empty()
+    (tmp_path / "teams").mkdir()
+    (tmp_path / "teams" / "powershell.yaml").write_bytes("groups:\r\n  Küche: {}\r\n".encode("utf-16"))
+    (tmp_path / "notepad.YML").write_bytes("x-team: &team {shared: True}\n---\n".encode("utf-8-sig") + b"groups:\n  Day: &day {shared: True}\n  Night: *day\n")
+    (tmp_path / "program.json").write_text(json.dumps({"groups": {"Tea \N{TEACUP WITHOUT HANDLE}": {"shared": True}}}, indent="\t"))
+    (tmp_path / ".gitlab-ci.yml").write_text("stages: []\n")
+    (tmp_path / "README.md").write_text("# Our chat\n")
+
+    cli_output(node, "manifest", "apply", tmp_path)
+    groups = {group["name"]: group["shared"] for group in node.api("GET", "/groups").json()["groups"]}
+    assert groups == {"Küche": False, "Day": True, "Night": True, "Tea \N{TEACUP WITHOUT HANDLE}": True}
+
+    (tmp_path / "ansi.yaml").write_bytes("groups:\n  Büro: {}\n".encode("cp1252"))
+    assert "ansi.yaml:2: the file is not in UTF-8" in run_cli(node, "manifest", "diff", tmp_path).stderr
+
+
+def test_a_key_that_only_reads_can_diff_but_not_compare_a_secret(company):
+    scopes = "--scope=groups:read,rooms:read,federation:read,properties:read"
+    reader = {"HEARTH_API_SECRET": "Bearer " + cli_output(company, "key", "create", "review", scopes, "--expires=1d").strip()}
+
+    assert manifest(company, "diff", COMPANY, environment=reader).returncode == 0
+    assert "cannot be compared" in manifest(company, "diff", COMPANY, environment=reader | SECRETS).stderr
