@@ -60,6 +60,7 @@ EXCEPTIONS = [
     Excepted("GET /changes, GET /messages", "?wait", IGNORED, "it only delays a response without events", beside=("", "?to")),
     Excepted("POST /backup", "?dryRun", IGNORED, "the real request records only the current time, which the comparison takes for noise"),
     Excepted("hearth job create", "--detach", IGNORED, "the proxy makes the job a dry run, which has ended when the response arrives"),
+    Excepted("hearth audit follow", "--user, --since, --until", IGNORED, "they select later entries, which operations/test_command_line.py writes"),
     Excepted("hearth serve", "*", NOT_RUN, "it runs until it is stopped; `hearth config check` reads the same options"),
     Excepted(
         "hearth config check",
@@ -95,6 +96,7 @@ EXCEPTIONS = [
     Excepted("PUT /certificate", "chain, key", NEVER_ACCEPTED, "they must match, so neither can change alone"),
     Excepted("hearth config check", "--xmpp-cert, --xmpp-key", NEVER_ACCEPTED, "each requires the other"),
     Excepted("PUT /groups/{groupName}", "name", NEVER_ACCEPTED, "it must repeat the name in the path"),
+    Excepted("hearth room edit", "--room-name", NEVER_ACCEPTED, "it must repeat the argument"),
     Excepted("PUT /keys/{name}", "name, account, jwt", NEVER_ACCEPTED, "they cannot be changed, and are accepted so that a key can be sent back"),
     Excepted("POST /communication-rules", "id", NEVER_ACCEPTED, "the server assigns it; the schema is shared with the `PUT` of all rules"),
     Excepted(

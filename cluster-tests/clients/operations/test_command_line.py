@@ -1,9 +1,12 @@
 """The commands that follow the cluster, and that take lists."""
 
 import os
+import select
 import subprocess
 
 from harness.cli import cli_environment, run_cli
+from harness.node import PASSWORD
+from harness.waiting import TIMEOUT
 
 
 def test_watch_prints_the_people_that_a_list_brings(node, tmp_path):
@@ -61,3 +64,26 @@ def test_advice_about_a_prompt_names_an_option_of_its_command(node, tmp_path):
         options = {"environment": {"XDG_CONFIG_HOME": str(tmp_path)}, "stdin": "a-long-enough-secret"}
         option = run_cli(node, *line.split(), **options).stderr.partition("without a terminal: use ")[2].partition(",")[0]
         assert option.startswith("--") and f"{option} <FILE>" in run_cli(node, *line.split(), "--help").stdout, line
+
+
+def test_audit_follow_prints_only_the_entries_that_its_options_select(node, cleanup):
+    def follow(option):
+        command = [os.environ["HEARTH_BIN"], "audit", "follow", "--json", option]
+        process = cleanup.enter_context(subprocess.Popen(command, env=cli_environment(node), stdout=subprocess.PIPE, text=True))
+        cleanup.callback(process.kill)
+        return process.stdout
+
+    silent = [follow("--since=2099-01-01"), follow("--until=2020-01-01")]
+    selected = follow("--user=admin")
+
+    # Nothing shows when a command has begun to follow, so write until one prints.
+    for number in range(int(TIMEOUT)):
+        assert node.api("POST", "/groups", json={"name": f"by secret {number}", "description": ""}).ok
+        assert node.api("POST", "/groups", json={"name": f"by admin {number}", "description": ""}, auth=("admin", PASSWORD)).ok
+        if select.select([selected], [], [], 1)[0]:
+            break
+    else:
+        raise AssertionError("the command printed nothing")
+
+    assert "by admin" in selected.readline()
+    assert not select.select(silent, [], [], 1)[0]

@@ -12,6 +12,7 @@ from harness.cli import cli_output, run_cli
 from harness.formats import NEWEST_FORMAT
 from harness.node import OLD, Node, jid
 from harness.rest import create_user
+from harness.xmpp.client import Raw
 
 
 @contextlib.contextmanager
@@ -125,12 +126,16 @@ def test_each_option_of_a_webhook_edit_changes_only_what_it_names():
     assert node.stop() == 0
 
 
-def test_an_edit_with_a_secret_reports_a_conflict(node, tmp_path):
+def test_an_edit_with_a_secret_does_not_conflict(node, tmp_path):
     create_user(node, "ann")
-    for name in ("1", "99"):
-        (tmp_path / name).write_text(f"secret {name}")
+    (tmp_path / "1").write_text("concurrent")
+    (tmp_path / "99").write_text("secret")
+
     result, writes = race(node, f"user password ann --password-file={tmp_path}/")
-    assert (result.returncode, writes) == (6, 1) and "run the command again" in result.stderr
+    assert (result.returncode, writes) == (0, 1)
+    client = Raw(node, "tls")
+    client.login("ann")
+    client.socket.close()
 
 
 def test_an_edit_of_a_component_needs_an_option(node):

@@ -189,3 +189,12 @@ def test_a_key_that_only_reads_can_diff_but_not_compare_a_secret(company):
 
     assert manifest(company, "diff", COMPANY, environment=reader).returncode == 0
     assert "cannot be compared" in manifest(company, "diff", COMPANY, environment=reader | SECRETS).stderr
+
+
+def test_a_placeholder_for_a_property_that_is_no_secret_gets_a_warning_and_is_written_once(empty):
+    node, text, environment = empty(), "properties:\n  lamp: {env: LAMP}\n", {"LAMP": "amber"}
+
+    applied = manifest(node, "apply", text, environment=environment, check=True)
+    assert "is not a secret" in applied.stderr and "amber" not in applied.stdout
+    assert manifest(node, "diff", text, environment=environment).returncode == 0
+    assert manifest(node, "diff", text, environment={"LAMP": "green"}).returncode == 8

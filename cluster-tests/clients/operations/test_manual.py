@@ -65,7 +65,7 @@ NOT_RUN = {
     "hearth (log|recover)": ("needs a node that a log entry crashes", "clients/operations/test_crash_loop.py"),
 }
 # The programs that an example may start. `pass` is the stand-in below.
-PROGRAMS = {"hearth", "curl", "grep", "xargs", "export", "pass"}
+PROGRAMS = {"hearth", "curl", "grep", "xargs", "export", "test", "pass"}
 PRELUDE = """
 pass() { echo password-from-pass; }
 curl() { command curl --fail "$@"; }
@@ -75,6 +75,7 @@ FILES = {
     "invoice.pdf": "%PDF-1.7\n",
     "secret": "secret-from-a-file-0123\n",
     "groups.ndjson": "".join(block for language, block in BLOCK.findall(PAGES["docs/guides/jobs.md"]) if language == "json"),
+    "chat.yaml": next(block for language, block in BLOCK.findall(PAGES["docs/guides/manifests.md"]) if language == "yaml"),
     "mira-vcard.xml": '<vCard xmlns="vcard-temp"><FN>Mira Holt</FN></vCard>',
     "people.csv": "Login;Name;E-Mail;Department\nmaren;Maren Vogt;;Sales\nmira;Mira Hölt;mira@mail.example;Night Shift\n",
 }
@@ -205,6 +206,7 @@ SETUP = {
     "docs/guides/contacts.md": [prepare_mira, prepare_tobias],
     "docs/guides/dumps.md": [prepare_dump],
     "docs/guides/login-tokens.md": [prepare_chat],
+    "docs/guides/manifests.md": [prepare_mira, prepare_tobias],
     "docs/guides/message-feed.md": [prepare_chat],
     "docs/guides/personal-data.md": [prepare_mira, prepare_tobias],
     "docs/guides/profiles.md": [prepare_mira, prepare_users, prepare_vcard],
@@ -233,7 +235,7 @@ ISOLATED = {
     *(f"docs/guides/{name}.md" for name in ("chat", "chat-history", "login-tokens", "message-feed")),
     *(f"docs/guides/{name}.md" for name in ("client-authentication", "contacts", "files-and-calls")),
     *(f"docs/guides/{name}.md" for name in ("command-line", "communication-rules", "ldap", "migration", "push", "sso")),
-    *(f"docs/guides/{name}.md" for name in ("migration-repeat", "recording", "retraction", "revoking-access", "rooms")),
+    *(f"docs/guides/{name}.md" for name in ("manifests", "migration-repeat", "recording", "retraction", "revoking-access", "rooms")),
 }
 
 

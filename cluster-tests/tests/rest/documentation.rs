@@ -288,6 +288,7 @@ fn the_examples_of_the_openapi_documents_work() {
         "post /webhooks",
         "get /webhooks/{webhook}",
         "put /webhooks/{webhook}",
+        "patch /webhooks/{webhook}",
         "delete /webhooks/{webhook}",
         "post /webhooks/{webhook}/rotate",
         "post /webhooks/{webhook}/takeover",

@@ -113,7 +113,21 @@ pub(crate) fn fields(
         (None, BodySource::Filled(json)) => serde_json::from_str(json)?,
         (None, _) => JsonObject::new(),
     };
-    Ok(merged(base, &changes(verb, matches)?))
+
+    let changes = changes(verb, matches)?;
+    if file.is_some() {
+        warn_of_overrides(&base, &changes);
+    }
+    Ok(merged(base, &changes))
+}
+
+/// Objects and properties are merged, but any other value of the command line replaces that of the file.
+pub(crate) fn warn_of_overrides(file: &JsonObject, changes: &JsonObject) {
+    for (name, change) in changes.iter().filter(|(_, change)| !change.is_object()) {
+        if file.get(name).is_some_and(|value| value != change) {
+            warn(&format!("the command line overrides {name} of --file"));
+        }
+    }
 }
 
 /// The fields that the options set, as a merge patch. It has no others, because an older node refuses those that it does

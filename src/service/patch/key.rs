@@ -29,7 +29,8 @@ pub struct KeyDocument {
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
 struct RateLimit {
-    /// The number of requests in each window.
+    /// The number of requests in each window. A new limit needs it.
+    #[serde(default)]
     requests: u32,
     /// The length of the window. The default for a new limit is 60.
     #[serde(default = "default_window")]

@@ -114,7 +114,7 @@ FIXTURES: dict[str, Fixture] = {
     "/pubsub/{owner}/{node}": Fixture(states.pubsub_item),
     "/pubsub/{owner}/{node}/{item}": Fixture(states.pubsub_item),
     "GET /quotas/{quota}": Fixture(samples={"?top": [1]}),
-    "/rooms/{room}": Fixture(states.room, base={"description": SAMPLE}),
+    "/rooms/{roomName}": Fixture(states.room, base={"description": SAMPLE}),
     "GET /rooms/{roomName}/messages": ARCHIVE,
     "DELETE /rooms/{roomName}/messages": Fixture(states.posts),
     "GET /rooms/{roomName}/messages/{message}": Fixture(lambda world: {"message": "$post"}),

@@ -112,7 +112,7 @@ def no_new_groups(world: World) -> None:
 def room(world: World) -> dict:
     world.openfire(f"DELETE /chatrooms/{SCRATCH}", may_fail=True)
     world.openfire("POST /chatrooms", {"roomName": SCRATCH, "persistent": True})
-    return {"room": SCRATCH}
+    return {"roomName": SCRATCH}
 
 
 def bookmark(world: World) -> dict:

@@ -115,7 +115,7 @@ FIXTURES: dict[str, Fixture] = {
     "key takeover": Fixture(samples=KEYS),
     "log": STOPPED,
     "man": Fixture(prepare=files.with_directories),
-    "manifest apply": Fixture(samples=MANIFEST, forms=({"--prune": True, "--yes": True},)),
+    "manifest apply": Fixture({"--yes": OMITTED}, samples=MANIFEST, forms=({"--prune": True, "--yes": True},)),
     "manifest diff": Fixture(samples=MANIFEST, statuses=(8,)),
     "manifest export": Fixture(samples=MANIFEST),
     "message announce": Fixture(given("TEXT"), samples={"--file": json_files({"body": "Filed"})}),

@@ -81,6 +81,10 @@ pub(crate) fn send(
         edit,
     };
 
+    if let Some(file) = &run.file {
+        body::warn_of_overrides(file, &run.changes);
+    }
+
     let mut patch = edit.patch.filter(|_| run.file.is_none());
     let mut refused_tags = Vec::new();
     loop {

@@ -66,6 +66,7 @@ const APIS: [Api; 2] = [
                 "chat",
                 &[
                     "Chat",
+                    "Chat room",
                     "Files",
                     "Publish-Subscribe",
                     "Shared Bookmarks",
@@ -80,6 +81,7 @@ const APIS: [Api; 2] = [
                     "Changes",
                     "Webhooks",
                     "Jobs",
+                    "Manifests",
                     "External Components",
                     "Federation",
                 ],
@@ -88,6 +90,7 @@ const APIS: [Api; 2] = [
                 "cluster",
                 &[
                     "Clustering",
+                    "System",
                     "Diagnostics",
                     "Certificate",
                     "Backup",

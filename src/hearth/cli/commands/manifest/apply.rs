@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use ureq::http::header;
 
 use super::plan::{Change, Plan, Step};
-use super::{kinds, report};
+use super::{kinds, report, secrets};
 use crate::cli::client::{ApiRequest, ApiResponse, Client};
 use crate::cli::failure::{is_error, status_of};
 use crate::cli::output::sanitize;
@@ -230,7 +230,7 @@ fn item_writes<'p>(steps: &'p [Step], own: &Domain) -> Result<Vec<Write<'p>>, Fa
 
 fn patch(step: &Step) -> Value {
     let mut patch = patch_of(&step.differences);
-    if let (Some(field), Some(secret)) = (kinds::secret_field(step.kind), &step.secret) {
+    if let (Some(field), Some(secret)) = (secrets::field(step.kind), &step.secret) {
         patch[field] = secret.clone();
     }
     patch

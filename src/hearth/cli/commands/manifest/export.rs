@@ -6,7 +6,7 @@ use hearth_service::manifest::{Kind, ManifestItem};
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
-use super::kinds::{self, ENVIRONMENT};
+use super::secrets;
 
 /// The kinds are in the order in which they are applied. Names and fields are sorted, and rules are in their own order.
 pub(super) fn yaml(cluster: &Cluster) -> String {
@@ -27,28 +27,12 @@ pub(super) fn yaml(cluster: &Cluster) -> String {
 
 fn declaration(kind: Kind, item: &ManifestItem, variables: &mut HashSet<String>) -> Value {
     let mut settings = item.settings.clone();
-    if let Some(field) = kinds::secret_field(kind).filter(|_| item.has_secret) {
-        settings[field] = json!({ ENVIRONMENT: variable(kind, &item.name, variables) });
+    if let Some(field) = secrets::field(kind).filter(|_| item.has_secret) {
+        settings[field] = secrets::placeholder(kind, &item.name, variables);
     }
 
     match kind {
         Kind::Properties => settings["value"].take(),
         _ => settings,
     }
-}
-
-/// A new name for the environment variable of a secret, such as `HEARTH_ROOM_BOARD`.
-fn variable(kind: Kind, name: &str, taken: &mut HashSet<String>) -> String {
-    let words = format!("HEARTH_{}_{name}", kinds::noun(kind));
-    let base = words
-        .replace(|c: char| !c.is_ascii_alphanumeric(), "_")
-        .to_ascii_uppercase();
-
-    let mut variable = base.clone();
-    let mut number = 1;
-    while !taken.insert(variable.clone()) {
-        number += 1;
-        variable = format!("{base}_{number}");
-    }
-    variable
 }

@@ -17,9 +17,6 @@ use serde_json::{Value, json};
 
 use super::yaml::{Content, Node};
 
-/// The key of a placeholder for a secret: `{env: NAME}`.
-pub(super) const ENVIRONMENT: &str = "env";
-
 /// Calls a generic function with the document type of a kind.
 macro_rules! with_document {
     ($kind:expr, $function:ident($($argument:expr),*)) => {
@@ -44,14 +41,6 @@ pub(super) fn noun(kind: Kind) -> &'static str {
         Kind::Federation => "federation rule",
         Kind::Rules => "rule",
         Kind::Properties => "property",
-    }
-}
-
-pub(super) fn secret_field(kind: Kind) -> Option<&'static str> {
-    match kind {
-        Kind::Rooms => Some("password"),
-        Kind::Properties => Some("value"),
-        _ => None,
     }
 }
 

@@ -8,6 +8,7 @@
 //! export      prints those as a manifest
 //! plan        compares both, and checks the references between items
 //! rules       merges the ordered list of communication rules
+//! secrets     writes and fills the placeholders of secrets
 //! apply       checks the plan with dry runs, and executes it
 //! ```
 
@@ -17,6 +18,7 @@ mod export;
 mod kinds;
 mod plan;
 mod rules;
+mod secrets;
 mod source;
 mod yaml;
 

@@ -5,16 +5,16 @@ use std::fmt;
 
 use hearth_base::jid::Domain;
 use hearth_service::Invalid;
-use hearth_service::manifest::{Kind, ManifestItem, secret_digest};
+use hearth_service::manifest::{Kind, ManifestItem};
 use hearth_service::patch::{Difference, differences};
 use hearth_service::properties::{ADMINS, API_ENABLED};
 use hearth_service::suggestion::did_you_mean;
 use serde_json::Value;
 
 use super::cluster::Cluster;
-use super::kinds::{self, ENVIRONMENT, Reference};
+use super::kinds::{self, Reference};
 use super::source::{Declared, Manifest};
-use super::{report, rules};
+use super::{report, rules, secrets};
 use crate::cli::output::sanitize;
 use crate::cli::{Failure, Status};
 
@@ -99,7 +99,7 @@ impl fmt::Display for Step {
             writeln!(f, "    {}", sanitize(&line))?;
         }
 
-        match (&self.secret, kinds::secret_field(self.kind)) {
+        match (&self.secret, secrets::field(self.kind)) {
             (Some(Value::Null), Some(field)) => writeln!(f, "    - {field}: (secret)"),
             (Some(_), Some(field)) => writeln!(f, "    + {field}: (secret)"),
             _ => Ok(()),
@@ -232,7 +232,7 @@ impl<'p> Planner<'p> {
     ) -> Result<(), Invalid> {
         let own = &self.cluster.domain;
         let mut fields = kinds::declared_fields(kind, &item.node, own)?;
-        let secret = take_secret(kind, &name, &mut fields, stored)?;
+        let secret = secrets::take(kind, &name, &mut fields, stored)?;
 
         let old = stored.map_or_else(
             || kinds::default_settings(kind),
@@ -359,67 +359,4 @@ fn check_step(step: &Step, stored: Option<&ManifestItem>) -> Result<(), Invalid>
         }
     }
     Ok(())
-}
-
-/// Removes the secret from `fields`, and returns it if it has to be written.
-fn take_secret(
-    kind: Kind,
-    name: &str,
-    fields: &mut Value,
-    stored: Option<&ManifestItem>,
-) -> Result<Option<Value>, Invalid> {
-    let stored = stored.filter(|stored| stored.has_secret);
-    let Some(field) = kinds::secret_field(kind) else {
-        return Ok(None);
-    };
-    let is_secret = |value: &Value| {
-        let is_masked = hearth_service::properties::is_secret_key(name)
-            && value.as_str().is_some_and(|text| !text.is_empty());
-        kind == Kind::Rooms || value.is_object() || stored.is_some() || is_masked
-    };
-    let Some(declared) = fields
-        .get_mut(field)
-        .filter(|value| is_secret(value))
-        .map(Value::take)
-    else {
-        return Ok(None);
-    };
-    let placeholder = declared
-        .as_object()
-        .filter(|members| members.len() == 1)
-        .and_then(|members| members.get(ENVIRONMENT));
-
-    let secret = match (&declared, placeholder.and_then(Value::as_str)) {
-        (Value::Null, _) => return Ok(stored.map(|_| Value::Null)),
-        (Value::String(text), _) if kind != Kind::Rooms || !text.trim().is_empty() => text.clone(),
-        // CI systems pass a missing secret as an empty variable.
-        (_, Some(variable)) => match std::env::var(variable)
-            .ok()
-            .filter(|text| !text.trim().is_empty())
-        {
-            Some(text) => text,
-            None if stored.is_some() => return Ok(None),
-            None => {
-                return Err(Invalid::field(
-                    [field],
-                    format!("needs the environment variable {variable}"),
-                ));
-            }
-        },
-        _ => {
-            return Err(Invalid::field(
-                [field],
-                "must be a text, null, or {env: NAME}",
-            ));
-        }
-    };
-
-    match stored.map(|stored| &stored.secret_digest) {
-        Some(None) => Err(Invalid::field(
-            [field],
-            "cannot be compared with these credentials; unset its variable, or use an administrator's",
-        )),
-        Some(Some(digest)) if *digest == secret_digest(name, &secret) => Ok(None),
-        _ => Ok(Some(secret.into())),
-    }
 }
