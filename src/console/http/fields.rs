@@ -28,6 +28,27 @@ impl Fields {
         self.find(name).filter(|text| !text.trim().is_empty())
     }
 
+    /// Like [`Self::optional`] for an `input` that has shown `stored`. A browser drops its line breaks, which is no edit.
+    pub(crate) fn edited_line<'v>(
+        &'v self,
+        name: &str,
+        stored: Option<&'v str>,
+    ) -> Option<&'v str> {
+        let untouched = stored.filter(|stored| stored.replace(['\r', '\n'], "") == self.get(name));
+        untouched.or(self.optional(name))
+    }
+
+    /// Likewise for a `textarea`, whose line breaks a browser sends as CRLF.
+    pub(crate) fn edited_text<'v>(
+        &'v self,
+        name: &str,
+        stored: Option<&'v str>,
+    ) -> Option<&'v str> {
+        let untouched =
+            stored.filter(|stored| stored.replace('\r', "") == self.get(name).replace('\r', ""));
+        untouched.or(self.optional(name))
+    }
+
     pub(crate) fn find(&self, name: &str) -> Option<&str> {
         let mut found = self.0.iter().filter(|(key, _)| key == name);
         found.next().map(|(_, value)| value.as_str())

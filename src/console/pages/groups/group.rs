@@ -177,24 +177,18 @@ fn confirm_deletion(call: &Call, name: &str, group: &Group) -> PageContent {
 
 fn submitted(call: &Call, name: &str) -> Result<Patch<GroupDocument>> {
     let sharing = shared_groups::read(call);
-    let mut fields = json!({
+    let stored = call.state.groups.get(name);
+    let description = stored.and_then(|group| group.description.as_deref());
+    let fields = json!({
+        "description": call.form.edited_line("about", description),
         "shared": call.form.has("shared"),
         "displayName": sharing.display_name,
         "sharedWithEverybody": sharing.with_everybody,
         "sharedWithGroups": Value::from_iter(sharing.with_groups.iter().map(|name| (&**name, true))),
     });
 
-    // The field is read-only for a directory group, and a browser drops its line breaks.
-    if ldap_managed::group(call, name).is_none() {
-        fields["description"] = call.form.optional("about").into();
-    }
-
     let own = call.service().domain();
-    let shown = call
-        .state
-        .groups
-        .get(name)
-        .map(|group| GroupDocument::of(group, own));
+    let shown = stored.map(|group| GroupDocument::of(group, own));
     Ok(Patch::parse(fields, own)?.replacing_entries(&shown.unwrap_or_default()))
 }
 

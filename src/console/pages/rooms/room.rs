@@ -433,10 +433,13 @@ fn describe(settings: &Settings) -> String {
 }
 
 async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOutcome> {
-    let (address, _) = room.find(&call.state)?;
+    let (address, stored) = room.find(&call.state)?;
     let caller = edit_conflict::unless_changed(call, Item::Room(address.clone()))?;
 
-    let patch = Patch::parse(submitted_settings(&call.form)?, call.service().domain())?;
+    let patch = Patch::parse(
+        submitted_settings(&call.form, &stored.settings)?,
+        call.service().domain(),
+    )?;
     call.service()
         .patches
         .patch_room(&caller, &address, &patch, false)
@@ -444,12 +447,12 @@ async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<FormOut
     Ok(FormOutcome::flash(page, "The settings were saved."))
 }
 
-fn submitted_settings(form: &Fields) -> Result<Value> {
+fn submitted_settings(form: &Fields, stored: &Settings) -> Result<Value> {
     let typed = form.get("most");
     let invalid = |_| PageError::invalid(format!("“{typed}” is not a valid number of occupants."));
     let mut patch = json!({
-        "naturalName": form.optional("title"),
-        "description": form.optional("description"),
+        "naturalName": form.edited_line("title", stored.natural_name.as_deref()),
+        "description": form.edited_text("description", stored.description.as_deref()),
         "maxUsers": typed.parse::<u32>().map_err(invalid)?,
     });
 
