@@ -43,13 +43,12 @@ pub(super) fn suggest_name(call: &Call, error: &ServiceError) -> Option<ApiError
     })
 }
 
-/// A member need not have an account yet, so an unknown one is no error.
+/// A member need not have an account, so an unknown one is no error. A misspelt removal gets the warning too.
 pub(super) fn warn_of_unknown_users<D: Document>(call: &Call, patch: &Patch<D>) {
     let own = call.service.domain();
-    let added = patch
+    let names = patch
         .entries(D::USERS)
-        .filter(|(_, is_removed)| !is_removed);
-    let names = added.filter_map(|(key, _)| parse_user_key(key, own).ok()?.local_user(own));
+        .filter_map(|key| parse_user_key(key, own).ok()?.local_user(own));
 
     if let Some(warning) = call.unknown_users(&call.service.local_for(&call.caller), names) {
         call.headers.warn(&warning);

@@ -82,16 +82,16 @@ impl<D: Document> Patch<D> {
         Ok(new)
     }
 
-    /// The keys of the object `field`, each with whether the patch removes it.
-    pub fn entries(&self, field: Option<&str>) -> impl Iterator<Item = (&str, bool)> {
+    /// The keys of the object `field`.
+    pub fn entries(&self, field: Option<&str>) -> impl Iterator<Item = &str> {
         let entries = field.and_then(|field| self.0[field].as_object());
-        let entries = entries.into_iter().flatten();
-        entries.map(|(key, value)| {
-            (
-                key.as_str(),
-                matches!(value, Value::Null | Value::Bool(false)),
-            )
-        })
+        entries.into_iter().flat_map(Map::keys).map(String::as_str)
+    }
+
+    /// The entries of the object `field`, if the patch has nothing else.
+    pub(super) fn only(&self, field: Option<&str>) -> Option<&Map<String, Value>> {
+        let fields = self.0.as_object().filter(|fields| fields.len() == 1)?;
+        fields.get(field?)?.as_object()
     }
 
     /// Whether the patch sets this field to `null`.

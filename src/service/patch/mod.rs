@@ -73,18 +73,22 @@ impl PatchManager {
     }
 }
 
-/// The document to patch: the stored one, or that of a new item if the caller requires that there is none.
+/// A patch creates its item if the caller requires that there is none.
+fn creates(caller: &Caller) -> bool {
+    caller
+        .condition
+        .as_ref()
+        .is_some_and(|condition| condition.requires_absence())
+}
+
+/// The document to patch: the stored one, or that of a new item.
 fn stored_or_new<D: Document>(
     caller: &Caller,
     stored: Option<D>,
     missing: impl FnOnce() -> Refusal,
 ) -> Result<D, Refusal> {
-    let creates = caller
-        .condition
-        .as_ref()
-        .is_some_and(|condition| condition.requires_absence());
     stored
-        .or_else(|| creates.then(D::default))
+        .or_else(|| creates(caller).then(D::default))
         .ok_or_else(missing)
 }
 
@@ -93,8 +97,8 @@ fn check_groups<D: Document>(
     patch: &Patch<D>,
     is_known: impl Fn(&str) -> bool,
 ) -> Result<(), Refusal> {
-    match patch.entries(D::GROUPS).find(|(name, _)| !is_known(name)) {
-        Some((name, _)) => Err(Refusal::GroupNotFound(name.to_owned())),
+    match patch.entries(D::GROUPS).find(|name| !is_known(name)) {
+        Some(name) => Err(Refusal::GroupNotFound(name.to_owned())),
         None => Ok(()),
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hearth_base::jid::Domain;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::rooms::{
-    Address, AffiliationEntry, AllowPm, Command as Rooms, Definition, Password, Role, Room,
+    Address, AffiliationEntry, AllowPm, Command as Rooms, Definition, Grant, Password, Role, Room,
     Settings, UserOrGroup,
 };
 use hearth_state::{Command, Item, Refusal, State};
@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::schema::list_of;
 use super::{
-    Document, Patch, PatchManager, changed_entries, check_groups, jid_of, stored_or_new, user_key,
+    Document, Patch, PatchManager, changed_entries, check_groups, creates, jid_of, stored_or_new,
+    user_key,
 };
 use crate::backend::Request;
 use crate::rooms::{NAME_MAX, TEXT_MAX, default_owner, details, may_create};
@@ -240,6 +241,17 @@ impl PatchManager {
     ) -> Result<(), ServiceError> {
         let own = self.backend.domain();
 
+        // A grant does not depend on the rest of the room, so it neither conflicts nor takes longer in a large one.
+        if let Some((text, grant)) =
+            as_grant(own, address, patch, invite)?.filter(|_| !creates(caller))
+        {
+            let command = Command::Rooms(Rooms::Grant(grant));
+            return self
+                .backend
+                .execute(Request::audited(caller, text, command))
+                .await;
+        }
+
         let attempt = async |attempting: &Caller, state: &State| {
             let room = state.rooms.get(&address.service, &address.room);
             let old =
@@ -306,6 +318,48 @@ impl PatchManager {
         self.until_no_conflict(caller, Item::Room(address.clone()), attempt)
             .await
     }
+}
+
+/// The equivalent of a patch that gives some users the same affiliation, and does nothing else.
+fn as_grant(
+    own: &Domain,
+    address: &Address,
+    patch: &Patch<RoomDocument>,
+    invite: bool,
+) -> Result<Option<(AuditText, Grant)>, Invalid> {
+    let Some(entries) = patch
+        .only(RoomDocument::USERS)
+        .filter(|entries| !entries.is_empty())
+    else {
+        return Ok(None);
+    };
+    let is_common =
+        |affiliation: &Affiliation| entries.values().all(|value| value == affiliation.as_str());
+    let Some(affiliation) = Affiliation::ALL.into_iter().find(is_common) else {
+        return Ok(None);
+    };
+
+    let names = entries
+        .keys()
+        .map(|key| Ok(UserOrGroup::Jid(jid_of(key, own)?.into())));
+    let grant = Grant {
+        address: address.clone(),
+        affiliation,
+        names: names.collect::<Result<_, Invalid>>()?,
+        replace: false,
+        invite,
+    };
+
+    let details = changed_entries(
+        "affiliations",
+        &BTreeMap::new(),
+        &entries.clone().into_iter().collect(),
+    );
+    let text = AuditText::with_details(
+        format!("updated MUC room {}", address.room),
+        Vec::from_iter(details),
+    );
+    Ok(Some((text, grant)))
 }
 
 fn definition(

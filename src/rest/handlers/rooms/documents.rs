@@ -1,6 +1,6 @@
 //! Rooms in Hearth's own API, where affiliations are objects keyed by name: `/hearth/v1/rooms`.
 
-use hearth_service::patch::{Patch, RoomDocument};
+use hearth_service::patch::{Document, Patch, RoomDocument};
 
 use super::lookup::{Invite, RoomPath, item};
 use super::reads_passwords;
@@ -64,6 +64,13 @@ async fn patch(
         }
         error => suggest_name(call, error),
     })?;
+
+    let mut affiliates = body
+        .entries(RoomDocument::USERS)
+        .chain(body.entries(RoomDocument::GROUPS));
+    if affiliates.next().is_none() {
+        call.warn_of_unused(&["sendInvitations"], "without affiliations");
+    }
 
     warn_of_unknown_users(call, &body);
     Ok(Done)
