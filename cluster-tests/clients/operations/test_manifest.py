@@ -155,7 +155,10 @@ def test_an_error_names_its_line_and_changes_nothing(company):
         "room: {}\n": ':3: "room" is not a kind of item; did you mean "rooms"?',
         "services:\n  teams: {hidden: false}\n": ":4: service teams: hidden differs, but a chat service cannot be changed",
         "bookmarks:\n  board: {groups: {First: true}, users: {nobody: true}}\n": ":4: bookmark board: the node returned 404",
-        "properties:\n  lamp: off\n  xmpp.domain: other.example\n": ":5: property xmpp.domain: the node returned 400",
+        "rooms:\n  board:\n    affiliations:\n#      eve: outcast\n": ':5: "affiliations" has no value',
+        'rules:\n  - {action: deny, from: "group:First", to: "user:nobody"}\n': ":4: rule group:First to user:nobody: the node returned 404",
+        "bookmarks:\n  bord: {groups: {First: true}}\n": ':4: bookmark bord: there is no room "bord"; did you mean "board"?',
+        "properties:\n  lamp: off\n  xmpp.domain: other.example\n": ":5: property xmpp.domain: ",
     }.items():
         result = manifest(company, "apply", "groups:\n  First: {}\n" + text)
         assert result.returncode != 0 and f"standard input{expected}" in result.stderr, result.stderr
@@ -188,7 +191,43 @@ def test_a_key_that_only_reads_can_diff_but_not_compare_a_secret(company):
     reader = {"HEARTH_API_SECRET": "Bearer " + cli_output(company, "key", "create", "review", scopes, "--expires=1d").strip()}
 
     assert manifest(company, "diff", COMPANY, environment=reader).returncode == 0
-    assert "cannot be compared" in manifest(company, "diff", COMPANY, environment=reader | SECRETS).stderr
+    blind = manifest(company, "diff", COMPANY, environment=reader | SECRETS)
+    assert blind.returncode == 8 and "cannot be compared" in blind.stderr
+
+
+def test_each_kind_needs_its_scope(company):
+    kinds = {"groups": {"groups", "rules"}, "rooms": {"services", "rooms", "bookmarks"}, "federation": {"federation"}, "properties": {"properties"}}
+    for area, readable in kinds.items():
+        key = {"Authorization": "Bearer " + cli_output(company, "key", "create", area, f"--scope={area}:read", "--expires=1d").strip()}
+        for kind in set().union(*kinds.values()):
+            assert company.api("GET", f"/manifest/{kind}", own=True, headers=key).status_code == (200 if kind in readable else 403)
+
+
+def test_diff_finds_the_mistakes_that_apply_would_refuse(company):
+    for text, expected in {
+        f"services: {{new: {{}}}}\nrooms: {{r@new.{DOMAIN}: {{groupAffiliations: {{Typo: member}}}}}}\n": 'there is no group "Typo"',
+        f"rooms: {{r@taems.{DOMAIN}: {{}}}}\n": 'there is no service "taems"; did you mean "teams"?',
+        "properties: {xmpp.muc.create.anyone: maybe}\n": "xmpp.muc.create.anyone",
+    }.items():
+        result = manifest(company, "diff", text)
+        assert result.returncode == 1 and expected in result.stderr, result.stderr
+
+
+def test_a_manifest_that_was_just_applied_has_nothing_to_prune(company):
+    text = "groups:\n  New: {shared: true, sharedWithGroups: {no: true}}\n  no: {}\n  007: {}\nproperties: {xmpp.client.idle: 10m}\n"
+    text += f"rooms: {{open: {{affiliations: {{ann: member}}}}, board: {{}}, tea@teams.{DOMAIN}: {{}}}}\n"
+    manifest(company, "apply", text, check=True)
+    assert company.api("GET", "/system/properties/xmpp.client.idle").json()["value"] == "600000"
+
+    for key, value in {"ldap.baseDN": "dc=example,dc=org", "plugin.restapi.allowedIPs": "127.0.0.1"}.items():
+        assert company.api("POST", "/system/properties", json={"key": key, "value": value}).ok
+    pruned = manifest(company, "diff", text, "--prune").stdout.splitlines()
+    assert pruned == ["- property lamp", '    - value: "on"', "- property lamp.color", '    - value: "007"']
+
+
+def test_a_temporary_room_of_the_same_name_is_named_as_the_cause(company):
+    assert company.api("POST", "/chatrooms", json={"roomName": "later"}).ok
+    assert "temporary room" in manifest(company, "apply", "rooms: {later: {}}\n").stderr
 
 
 def test_a_placeholder_for_a_property_that_is_no_secret_gets_a_warning_and_is_written_once(empty):

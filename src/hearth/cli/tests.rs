@@ -35,7 +35,7 @@ fn words(typed: &str) -> Vec<String> {
     };
     let words = typed.split(apart).filter(|word| !word.is_empty());
     words
-        .take_while(|word| !["#", ">", "<", "&&"].contains(word))
+        .take_while(|word| !["#", ">", "<", "&&", "||"].contains(word))
         .map(|word| word.replace(['\'', '"'], ""))
         .collect()
 }

@@ -13,7 +13,10 @@ use super::registry;
 use crate::Invalid;
 
 /// Checks a value against the declaration of its property. Undeclared properties accept any text.
-pub(crate) fn validate(key: &str, value: &str, domain: &Domain) -> Result<(), Invalid> {
+///
+/// # Errors
+/// The property cannot have this value.
+pub fn validate(key: &str, value: &str, domain: &Domain) -> Result<(), Invalid> {
     // Tools that write back all properties they have read must keep working.
     if key == DOMAIN.key && value != domain.as_str() {
         return Err(Invalid::ReadOnlyDomain(domain.to_string()));

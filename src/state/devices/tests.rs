@@ -98,7 +98,7 @@ fn lockout_deletion_rename_and_password_change_revoke_tokens() {
         |world| world.rename("ann", "eve"),
         |world| {
             let changes = users::Changes {
-                verifier: Some(Verifier::dummy(4096)),
+                verifier: Some(Verifier::dummy(8192)),
                 ..users::Changes::default()
             };
             let username = name("ann");

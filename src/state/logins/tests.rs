@@ -37,7 +37,7 @@ fn logout_lockout_deletion_demotion_and_password_change_end_a_login() {
         |world| set_admins(world, "bob@example.org"),
         |world| {
             let changes = users::Changes {
-                verifier: Some(Verifier::dummy(4096)),
+                verifier: Some(Verifier::dummy(8192)),
                 ..users::Changes::default()
             };
             let username = name("ann");

@@ -30,15 +30,25 @@ const SHARED_WITH: &str = "sharedWithGroups";
 /// How often a request is sent while the cluster asks for a pause.
 const ATTEMPTS: usize = 10;
 
-/// One request, and the steps that it completes.
+/// One request, and the steps that it belongs to.
 struct Write<'p> {
     steps: Vec<&'p Step>,
+    /// Whether a later request completes them.
+    is_partial: bool,
     request: ApiRequest,
 }
 
 impl Write<'_> {
     fn describe(&self, failure: &Failure) -> String {
-        let text = failure.to_string();
+        let creates_room = self
+            .steps
+            .iter()
+            .all(|step| (step.kind, step.change) == (Kind::Rooms, Change::Create));
+        let text = match creates_room && is_error(failure, ErrorKind::PreconditionFailed) {
+            true => "it exists, probably as a temporary room; keep that with `hearth room edit --persistent`, or delete it".to_owned(),
+            false => failure.to_string(),
+        };
+
         let is_named = |step: &&&Step| {
             step.name
                 .split(" to ")
@@ -80,9 +90,11 @@ pub(super) fn run(client: &Client, plan: &Plan, is_dry_run: bool) -> Result<(), 
                 format!("{}; {progress}", sanitize(&write.describe(&failure))),
             ));
         }
-        print_stdout(&String::from_iter(
-            write.steps.iter().map(ToString::to_string),
-        ))?;
+        if !write.is_partial {
+            print_stdout(&String::from_iter(
+                write.steps.iter().map(ToString::to_string),
+            ))?;
+        }
     }
 
     let [created, updated, deleted] =
@@ -94,23 +106,24 @@ pub(super) fn run(client: &Client, plan: &Plan, is_dry_run: bool) -> Result<(), 
 /// Sends each write as a dry run. The cluster looks for the groups, services and rooms that a request names after all other
 /// checks, so it may miss only those that the plan creates.
 fn validate(client: &Client, plan: &Plan) -> Result<(), Failure> {
-    let creations = plan
-        .steps
-        .iter()
-        .filter(|step| step.change == Change::Create);
-    let created = BTreeSet::from_iter(creations.map(|step| (step.kind, step.name.as_str())));
-    let needs_new_item = |kind, name: &str, settings: &Value| {
-        let references = kinds::references(kind, name, settings, &plan.domain);
+    let created = plan.created();
+    let new_items = |kind, name: &str, settings: &Value| {
+        let mut references = kinds::references(kind, name, settings, &plan.domain);
+        references.retain(|one| created.contains(&(one.kind, one.name.as_str())));
         references
-            .iter()
-            .any(|one| created.contains(&(one.kind, one.name.as_str())))
     };
 
-    let independent = plan
-        .rules
-        .iter()
-        .filter(|rule| !needs_new_item(Kind::Rules, "", rule));
-    let writes = writes(plan, &Vec::from_iter(independent.cloned()))?;
+    // The rules are one request, so a stand-in for each new party lets the cluster check all the others.
+    let mut rules = plan.rules.clone();
+    for rule in &mut rules {
+        for side in new_items(Kind::Rules, "", rule)
+            .into_iter()
+            .flat_map(|party| party.path)
+        {
+            rule[side] = "anyone".into();
+        }
+    }
+    let writes = writes(plan, &rules)?;
 
     let mut errors = Vec::new();
     let mut status = Status::Failed;
@@ -126,24 +139,34 @@ fn validate(client: &Client, plan: &Plan) -> Result<(), Failure> {
         else {
             continue;
         };
+        if status_of(&failure) == Status::Unavailable {
+            return Err(failure);
+        }
 
         let is_expected = |step: &&Step| {
-            step.kind != Kind::Rules && needs_new_item(step.kind, &step.name, &step.settings)
+            let new_items = new_items(step.kind, &step.name, &step.settings);
+            step.kind != Kind::Rules
+                && new_items
+                    .iter()
+                    .any(|item| is_error(&failure, not_found(item.kind)))
         };
-        match status_of(&failure) {
-            Status::Unavailable => return Err(failure),
-            Status::NotFound
-                if !is_error(&failure, ErrorKind::UserNotFound)
-                    && write.steps.iter().all(is_expected) => {}
-            other => {
-                status = other;
-                errors.push(write.describe(&failure));
-            }
+        if !write.steps.iter().all(is_expected) {
+            status = status_of(&failure);
+            errors.push(write.describe(&failure));
         }
     }
 
     drop(ticker);
     report(&errors, status)
+}
+
+/// The error for a missing item of a kind that others refer to.
+fn not_found(kind: Kind) -> ErrorKind {
+    match kind {
+        Kind::Services => ErrorKind::ServiceNotFound,
+        Kind::Rooms => ErrorKind::RoomNotFound,
+        _ => ErrorKind::GroupNotFound,
+    }
 }
 
 /// Waits for as long as a rate limit asks.
@@ -175,6 +198,7 @@ fn writes<'p>(plan: &'p Plan, rules: &[Value]) -> Result<Vec<Write<'p>>, Failure
                 request.condition = plan.rules_tag.clone().map(|tag| (header::IF_MATCH, tag));
                 writes.push(Write {
                     steps: steps.iter().collect(),
+                    is_partial: false,
                     request,
                 });
             }
@@ -186,6 +210,7 @@ fn writes<'p>(plan: &'p Plan, rules: &[Value]) -> Result<Vec<Write<'p>>, Failure
                 let request = request::to(&api::properties::PATCH).json(&values.collect());
                 Write {
                     steps: steps.iter().collect(),
+                    is_partial: false,
                     request,
                 }
             })),
@@ -197,30 +222,34 @@ fn writes<'p>(plan: &'p Plan, rules: &[Value]) -> Result<Vec<Write<'p>>, Failure
 
 /// New groups can be shared with each other, so all of them are created before any refers to another.
 fn item_writes<'p>(steps: &'p [Step], own: &Domain) -> Result<Vec<Write<'p>>, Failure> {
+    let creations = steps.iter().filter(|step| step.change == Change::Create);
+    let created = BTreeSet::from_iter(creations.map(|step| step.name.as_str()));
     let mut first = Vec::new();
     let mut later = Vec::new();
 
     for step in steps {
-        let mut body = patch(step);
-        let sharing = body
-            .as_object_mut()
-            .filter(|_| step.change == Change::Create)
-            .and_then(|body| body.remove(SHARED_WITH));
-
-        let mut write = Write {
-            steps: vec![step],
-            request: request(step, step.change, &body, own)?,
-        };
-        if let Some(sharing) = sharing {
-            let request = request(step, Change::Update, &json!({ SHARED_WITH: sharing }), own)?;
-            later.push(Write {
-                steps: std::mem::take(&mut write.steps),
+        let write = |change, body: &Value, is_partial| {
+            request(step, change, body, own).map(|request| Write {
+                steps: vec![step],
+                is_partial,
                 request,
-            });
-        }
+            })
+        };
+
+        let mut body = patch(step);
+        let shared_with = body[SHARED_WITH].as_object().into_iter().flatten();
+        let needs_new_group = shared_with
+            .map(|(name, _)| name.as_str())
+            .any(|name| created.contains(name));
+
         match step.change {
-            Change::Create => first.push(write),
-            _ => later.push(write),
+            Change::Create if needs_new_group => {
+                let sharing = json!({ SHARED_WITH: body[SHARED_WITH].take() });
+                first.push(write(Change::Create, &body, true)?);
+                later.push(write(Change::Update, &sharing, false)?);
+            }
+            Change::Create => first.push(write(Change::Create, &body, false)?),
+            change => later.push(write(change, &body, false)?),
         }
     }
 

@@ -10,12 +10,14 @@ use hearth_service::manifest::{
 use hearth_service::patch::{
     BookmarkDocument, Document, GroupDocument, Patch, RoomDocument, patch_schema,
 };
+use hearth_service::properties;
 use hearth_service::shared_bookmarks::parse_room;
 use hearth_state::properties::canonical_key;
 use hearth_state::services::{domain_of, label};
 use serde_json::{Value, json};
 
 use super::yaml::{Content, Node};
+use crate::cli::property_units;
 
 /// Calls a generic function with the document type of a kind.
 macro_rules! with_document {
@@ -69,7 +71,7 @@ pub(super) fn canonical_name(kind: Kind, typed: &str, own: &Domain) -> Result<St
 }
 
 /// The chat service of a room, unless that is on another server.
-fn service_of(room: &str, own: &Domain) -> Option<String> {
+pub(super) fn service_of(room: &str, own: &Domain) -> Option<String> {
     let domain = parse_room(room, own).ok()?.service;
     let name = label(&domain, own);
     (name != domain.as_str()).then(|| name.to_owned())
@@ -104,6 +106,13 @@ pub(super) fn default_settings(kind: Kind) -> Value {
     with_document!(kind, of())
 }
 
+/// The value that the cluster would store for a property, which a file may have written with a unit.
+pub(super) fn property_value(key: &str, typed: &str, own: &Domain) -> Result<String, Invalid> {
+    let value = property_units::stored(key, typed.to_owned()).map_err(Invalid::Request)?;
+    properties::validate(key, &value, own)?;
+    Ok(value)
+}
+
 /// The settings of an item after a patch, as the cluster would then list them. With `prune`, an object of members or
 /// affiliations replaces the old one.
 pub(super) fn merged(
@@ -134,6 +143,16 @@ pub(super) fn merged(
         Ok(json!(patch.apply(name, &old)?))
     }
     with_document!(kind, of(name, old, fields, own, prune))
+}
+
+/// The other kinds among the [`references`] of a kind.
+pub(super) fn referenced_kinds(kind: Kind) -> &'static [Kind] {
+    match kind {
+        Kind::Rooms => &[Kind::Groups, Kind::Services],
+        Kind::Bookmarks => &[Kind::Groups, Kind::Services, Kind::Rooms],
+        Kind::Rules => &[Kind::Groups],
+        _ => &[],
+    }
 }
 
 /// Another item that an item needs.

@@ -115,7 +115,8 @@ impl Comparison {
             .into());
         }
 
-        let cluster = Cluster::read(client, manifest.sections.keys().copied())?;
+        let cluster =
+            Cluster::read(client, manifest.sections.keys().copied())?.with_referenced(client)?;
         Plan::new(&manifest, &cluster, self.prune)
     }
 }

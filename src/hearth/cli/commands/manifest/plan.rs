@@ -6,8 +6,7 @@ use std::fmt;
 use hearth_base::jid::Domain;
 use hearth_service::Invalid;
 use hearth_service::manifest::{Kind, ManifestItem};
-use hearth_service::patch::{Difference, differences};
-use hearth_service::properties::{ADMINS, API_ENABLED};
+use hearth_service::patch::{Difference, Document, RoomDocument, differences};
 use hearth_service::suggestion::did_you_mean;
 use serde_json::Value;
 
@@ -18,8 +17,15 @@ use super::{report, rules, secrets};
 use crate::cli::output::sanitize;
 use crate::cli::{Failure, Status};
 
-/// Every cluster starts with these, and the API needs them.
-const NEVER_PRUNED: [&str; 2] = [ADMINS.key, API_ENABLED.key];
+/// These decide who can log in and who can use the API. Without them, a cluster would lose its directory or open up.
+const NEVER_PRUNED: [&str; 6] = [
+    "admin.",
+    "ldap.",
+    "oidc.",
+    "plugin.restapi.",
+    "plugin.userservice.",
+    "provider.",
+];
 
 pub(super) struct Plan {
     pub domain: Domain,
@@ -159,6 +165,17 @@ impl Plan {
         Ok(planner.plan)
     }
 
+    /// The items that it creates.
+    pub(super) fn created(&self) -> BTreeSet<(Kind, &str)> {
+        let creations = self
+            .steps
+            .iter()
+            .filter(|step| step.change == Change::Create);
+        creations
+            .map(|step| (step.kind, step.name.as_str()))
+            .collect()
+    }
+
     pub(super) fn count(&self, change: Change) -> usize {
         self.steps
             .iter()
@@ -210,7 +227,11 @@ impl<'p> Planner<'p> {
             .iter()
             .filter(|item| !locations.contains_key(&item.name) && is_prunable(kind, item))
         {
-            self.omit(Step::deletion(kind, &item.name));
+            let mut deletion = Step::deletion(kind, &item.name);
+            if kind == Kind::Properties {
+                deletion.differences = differences(&item.settings, &kinds::default_settings(kind));
+            }
+            self.omit(deletion);
         }
         locations.into_keys().collect()
     }
@@ -234,10 +255,17 @@ impl<'p> Planner<'p> {
         let mut fields = kinds::declared_fields(kind, &item.node, own)?;
         let secret = secrets::take(kind, &name, &mut fields, stored)?;
 
+        if let (Kind::Properties, Some(typed)) = (kind, fields["value"].as_str()) {
+            fields["value"] = kinds::property_value(&name, typed, own)?.into();
+        }
+
         let old = stored.map_or_else(
             || kinds::default_settings(kind),
             |stored| stored.settings.clone(),
         );
+        if kind == Kind::Rooms && self.prune {
+            keep_owners(&mut fields, &old);
+        }
         let settings = kinds::merged(kind, &name, &old, fields, own, self.prune)?;
         let step = Step {
             change: if stored.is_some() {
@@ -262,7 +290,7 @@ impl<'p> Planner<'p> {
                 .iter()
                 .flatten()
                 .any(|old| old.kind == reference.kind && old.name == reference.name);
-            if !is_stored || self.prune && self.is_listed(&reference) {
+            if !is_stored || self.prune && self.cluster.has(reference.kind, &reference.name) {
                 self.references.push((reference, item, step.label()));
             }
         }
@@ -275,14 +303,7 @@ impl<'p> Planner<'p> {
         Ok(())
     }
 
-    pub(super) fn is_listed(&self, reference: &Reference) -> bool {
-        let items = self.cluster.items(reference.kind);
-        items
-            .binary_search_by(|item| item.name.cmp(&reference.name))
-            .is_ok()
-    }
-
-    /// Checks the references to the kinds in the manifest. The cluster checks the others in a dry run.
+    /// Checks the references to the kinds that could be read. The cluster checks the others in a dry run.
     fn check_references(&mut self, declared_names: &BTreeMap<Kind, BTreeSet<String>>) {
         let deletions = self
             .plan
@@ -290,30 +311,39 @@ impl<'p> Planner<'p> {
             .iter()
             .filter(|step| step.change == Change::Delete);
         let deleted = BTreeSet::from_iter(deletions.map(|step| (step.kind, step.name.as_str())));
+        let declared = |kind| declared_names.get(&kind).into_iter().flatten();
+        let is_declared = |kind, name: &str| {
+            declared_names
+                .get(&kind)
+                .is_some_and(|names| names.contains(name))
+        };
+
+        // A rule can name a temporary room, and a bookmark the room of a component or another server.
+        let may_be_unlisted = |reference: &Reference| {
+            let service = kinds::service_of(&reference.name, &self.cluster.domain);
+            let is_own = service.is_some_and(|service| {
+                is_declared(Kind::Services, &service) || self.cluster.has(Kind::Services, &service)
+            });
+            let is_of_bookmark = reference.path.is_empty();
+            reference.kind == Kind::Rooms && !(is_of_bookmark && is_own)
+        };
 
         for (reference, item, label) in &self.references {
-            let Some(declared) = declared_names
-                .get(&reference.kind)
-                .filter(|names| !names.contains(&reference.name))
-            else {
+            let Reference { kind, name, .. } = reference;
+            if is_declared(*kind, name) || !self.cluster.sections.contains_key(kind) {
                 continue;
-            };
-            let target = format!("{} {:?}", kinds::noun(reference.kind), reference.name);
+            }
 
-            let problem = if deleted.contains(&(reference.kind, reference.name.as_str())) {
+            let target = format!("{} {name:?}", kinds::noun(*kind));
+            let problem = if deleted.contains(&(*kind, name.as_str())) {
                 format!("it needs the {target}, which --prune would delete")
-            } else if self.is_listed(reference) || reference.kind == Kind::Rooms {
-                // A room can also be temporary, or belong to a component or another server.
+            } else if self.cluster.has(*kind, name) || may_be_unlisted(reference) {
                 continue;
             } else {
-                let stored = self
-                    .cluster
-                    .items(reference.kind)
-                    .iter()
-                    .map(|item| &item.name);
+                let stored = self.cluster.items(*kind).iter().map(|item| &item.name);
                 format!(
                     "there is no {target}{}",
-                    did_you_mean(&reference.name, declared.iter().chain(stored))
+                    did_you_mean(name, declared(*kind).chain(stored))
                 )
             };
             self.errors.push(format!(
@@ -327,8 +357,40 @@ impl<'p> Planner<'p> {
 fn is_prunable(kind: Kind, item: &ManifestItem) -> bool {
     match kind {
         Kind::Services => false,
-        Kind::Properties => !item.has_secret && !NEVER_PRUNED.contains(&item.name.as_str()),
+        Kind::Properties => {
+            !item.has_secret
+                && !NEVER_PRUNED
+                    .iter()
+                    .any(|prefix| item.name.starts_with(prefix))
+        }
         _ => !item.from_directory,
+    }
+}
+
+/// A room needs an owner, and gets one if its declaration names none. Pruning must not remove that one.
+fn keep_owners(fields: &mut Value, old: &Value) {
+    let objects = [RoomDocument::USERS, RoomDocument::GROUPS].map(Option::unwrap_or_default);
+    let owners = |room: &Value, object: &str| {
+        let entries = room[object].as_object().into_iter().flatten();
+        Vec::from_iter(
+            entries
+                .filter(|(_, value)| *value == "owner")
+                .map(|(name, _)| name.clone()),
+        )
+    };
+    if objects
+        .iter()
+        .any(|object| !owners(fields, object).is_empty())
+    {
+        return;
+    }
+
+    for object in objects {
+        if let Some(Value::Object(entries)) = fields.get_mut(object) {
+            for name in owners(old, object) {
+                entries.entry(name).or_insert("owner".into());
+            }
+        }
     }
 }
 

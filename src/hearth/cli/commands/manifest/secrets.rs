@@ -89,9 +89,11 @@ pub(super) fn take(
             ..
         }) => *digest == secret_digest(name, &secret),
         Some(_) if has_secret => {
-            return Err(invalid(
-                "cannot be compared with these credentials; unset its variable, or use an administrator's",
+            let noun = kinds::noun(kind);
+            warn(&format!(
+                "the secret of the {noun} {name} cannot be compared with these credentials, so it counts as changed"
             ));
+            false
         }
         Some(plain) => plain.settings[field] == *secret,
         None => false,

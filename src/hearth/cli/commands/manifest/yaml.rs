@@ -160,6 +160,14 @@ impl<'t, I: Iterator<Item = Result<(Event<'t>, Span), ScanError>>> Builder<I> {
             let (event, span) = self
                 .next_child()?
                 .ok_or_else(|| SyntaxError::at(line, "the value is missing"))?;
+
+            // YAML reads it as null, but it is what remains when the last entry is commented out.
+            if is_empty(&event, span) {
+                let message = format!(
+                    "{key:?} has no value; write {{}} or [] for no entries, or null to remove it"
+                );
+                return Err(SyntaxError::at(line, message));
+            }
             let value = self.node(event, span)?;
 
             if key == "<<" && matches!(style, ScalarStyle::Plain { .. }) {
@@ -263,6 +271,14 @@ impl Node {
     }
 }
 
+/// The parser reports an omitted value as a plain scalar that takes no space in the file.
+fn is_empty(event: &Event, span: Span) -> bool {
+    let is_plain = |(_, style)| matches!(style, ScalarStyle::Plain { .. });
+    event
+        .scalar()
+        .is_some_and(|scalar| is_plain(scalar) && (scalar.0.is_empty() || span.is_empty()))
+}
+
 fn boolean(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" => Some(true),
@@ -312,6 +328,28 @@ mod tests {
         assert_eq!(
             read("a: 1\nb: 2\na: 3", &Value::Null),
             Err(r#"3: "a" occurs twice"#.into())
+        );
+    }
+
+    #[test]
+    fn an_omitted_value_is_an_error_but_null_is_not() {
+        for text in [
+            "a:\n# b: c\nd: e",
+            "a:",
+            "a: # none",
+            "{a: , d: e}",
+            "{a}",
+            "a: &x\nd: e",
+        ] {
+            assert!(
+                read(text, &Value::Null)
+                    .is_err_and(|error| error.starts_with(r#"1: "a" has no value"#)),
+                "{text}"
+            );
+        }
+        assert_eq!(
+            read("a: null\nb: ~\nc: ''", &Value::Null),
+            Ok(json!({"a": null, "b": null, "c": ""}))
         );
     }
 
