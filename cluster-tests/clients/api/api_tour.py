@@ -450,6 +450,7 @@ def patches(own):
     own("PATCH /users/{username}", "bob", json={"name": "Bob", "email": None, "properties": {"shift": None, "desk": "7"}})
     own("PATCH /groups/{groupName}", "Crew", json={"members": {"eve": "admin", "fay": None}, "sharedWithGroups": {"Once": True}})
     own("PATCH /rooms/{roomName}", "tea", json={"affiliations": {"eve": "member", "fay": None}, "groupAffiliations": {"Once": "member"}})
+    assert own("PATCH /groups/{groupName}", "Crew", json={"members": {"nobody": None}}).headers["warning"]
     own("GET /rooms/{roomName}", "tea")
     own("PATCH /bookmarks/{room}", "tea", json={"users": {"bob": True}}, headers={"If-None-Match": "*"})
     own("PATCH /keys/{name}", "plain", json={"expires": FUTURE, "rate": {"requests": 5}})

@@ -97,6 +97,7 @@ EXCEPTIONS = [
     Excepted("hearth config check", "--xmpp-cert, --xmpp-key", NEVER_ACCEPTED, "each requires the other"),
     Excepted("PUT /groups/{groupName}", "name", NEVER_ACCEPTED, "it must repeat the name in the path"),
     Excepted("hearth room edit", "--room-name", NEVER_ACCEPTED, "it must repeat the argument"),
+    Excepted("PATCH /keys/{name}", "rate", NEVER_ACCEPTED, "a new limit needs `requests`, with which its fields are tried"),
     Excepted("PUT /keys/{name}", "name, account, jwt", NEVER_ACCEPTED, "they cannot be changed, and are accepted so that a key can be sent back"),
     Excepted("POST /communication-rules", "id", NEVER_ACCEPTED, "the server assigns it; the schema is shared with the `PUT` of all rules"),
     Excepted(

@@ -33,6 +33,7 @@ def test_every_input_of_the_api_has_an_effect_or_is_named_in_an_error_or_a_warni
     report.check(results, is_own=lambda subject: not subject.startswith("hearth "))
 
 
+@pytest.mark.smoke
 def test_a_filter_or_a_sort_order_on_a_field_that_the_key_cannot_read_gets_403(world):
     lists = [
         (base, one) for base in (HEARTH, OPENFIRE) for one in operations(world.send("GET", f"{base}/openapi.json").body) if "?filter" in one.inputs

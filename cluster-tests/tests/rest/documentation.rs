@@ -138,12 +138,14 @@ impl Request {
 
     /// Containers are created before their contents, then everything is read, then deleted in
     /// reverse order.
-    fn sort_key(&self) -> (u8, isize, bool) {
+    fn sort_key(&self) -> (u8, isize, u8) {
         let depth = self.path.matches('/').count().cast_signed();
         match self.method.as_str() {
-            "GET" => (1, depth, false),
-            "DELETE" => (2, -depth, false),
-            method => (0, depth, method == "POST"),
+            "GET" => (1, depth, 0),
+            "DELETE" => (2, -depth, 0),
+            "PUT" => (0, depth, 0),
+            "POST" => (0, depth, 1),
+            _ => (0, depth, 2),
         }
     }
 

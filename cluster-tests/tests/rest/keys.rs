@@ -47,6 +47,7 @@ struct Endpoint {
 fn example_path(template: &str) -> String {
     let segments = template.split('/').map(|segment| match segment {
         "{affiliation}" => "members",
+        "{kind}" => "groups",
         segment if segment.starts_with('{') => "nobody",
         segment => segment,
     });
@@ -108,6 +109,8 @@ fn every_endpoint_needs_its_scope() {
         "/jobs",
         "/jobs/nobody",
         "/jobs/nobody/failures",
+        // Its scope depends on the kind, as `test_manifest.py` checks.
+        "/manifest/groups",
         // No scope is enough for this one.
         "/certificate",
     ];

@@ -349,7 +349,7 @@ fn the_openapi_documents_are_equal() {
     );
     for line in [
         "openapi: \"3.0.3\"",
-        "  title: \"Openfire REST API\"",
+        "  title: Openfire REST API",
         "  \"/restapi/v1/users\":",
         "  \"/restapi/v1/userservice\":",
     ] {

@@ -97,6 +97,8 @@ const TOUR: &[(&str, &str, &str)] = &[
         "{\n  \"locked\": true\n}\n",
     ),
     ("user unlock mia tobias", "", ""),
+    ("group create Drivers", "", ""),
+    ("group create Night_Shift", "", ""),
     ("user join mia Drivers Night_Shift", "", ""),
     ("user leave mia Drivers", "", ""),
     ("user groups mia", "", "GROUP\nNight Shift\n"),

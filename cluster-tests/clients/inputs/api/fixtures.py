@@ -40,6 +40,7 @@ ARCHIVE = Fixture(samples={"?text": ["served", "morning"]})
 SEARCH = Fixture(states.search_cursor, forms=beside("criteria.participants", "criteria.rooms"), samples={"limit": [1], "after": ["$cursor"]})
 GROUP = Fixture(states.group, forms=({"shared": True}, {"shared": True, "sharedWithEverybody": True}))
 KEY_FORMS = ({"account": SAMPLE, "scopes": ["chat:write"]},)
+RATE_FORM = {"scopes": ["users:read"], "rate": {}, "rate.requests": SAMPLE}
 WEBHOOK = Fixture(states.webhook, states.new_webhooks, forms=beside("types"), samples={"after": ["$changes", "$messages"]}, volatile=DELIVERY)
 
 # By operation, or by path for all the writes to it that have no entry of their own.
@@ -95,6 +96,7 @@ FIXTURES: dict[str, Fixture] = {
         states.without("/keys"), "/keys/sample", base={"name": SAMPLE}, forms=KEY_FORMS, samples={"scopes": [["chat:read"], ["chat:write"]]}
     ),
     "/keys/{name}": Fixture(states.key, "/keys", base={"addresses": SAMPLE}, volatile=("used",)),
+    "PATCH /keys/{name}": Fixture(states.key, "/keys", base={"addresses": SAMPLE}, forms=(RATE_FORM,), volatile=("used",)),
     "/keys/{name}/rotate": Fixture(states.key),
     "/keys/{name}/takeover": Fixture(lambda world: states.key(world) | {"name": "issued"}),
     "GET /keys/self": Fixture(base={"Authorization": "Bearer $key"}),

@@ -110,8 +110,10 @@ def no_new_groups(world: World) -> None:
 
 
 def room(world: World) -> dict:
-    world.openfire(f"DELETE /chatrooms/{SCRATCH}", may_fail=True)
-    world.openfire("POST /chatrooms", {"roomName": SCRATCH, "persistent": True})
+    """A room in each service."""
+    for service in ("games", "conference"):
+        world.openfire(f"DELETE /chatrooms/{SCRATCH}?servicename={service}", may_fail=True)
+        world.openfire(f"POST /chatrooms?servicename={service}", {"roomName": SCRATCH, "persistent": True})
     return {"roomName": SCRATCH}
 
 
