@@ -158,6 +158,10 @@ def test_an_error_names_its_line_and_changes_nothing(company):
         "rooms:\n  board:\n    affiliations:\n#      eve: outcast\n": ':5: "affiliations" has no value',
         'rules:\n  - {action: deny, from: "group:First", to: "user:nobody"}\n': ":4: rule group:First to user:nobody: the node returned 404",
         "bookmarks:\n  bord: {groups: {First: true}}\n": ':4: bookmark bord: there is no room "bord"; did you mean "board"?',
+        "rooms:\n  new: {affiliations: {admin: member}, groupAffiliations: {First: member}}\n": ":4: room new: affiliations would leave the room without",
+        f'services: {{new: {{}}}}\nrules: [{{action: deny, from: guests, to: "user:typo@new.{DOMAIN}"}}]\n': f":4: rule guests to user:typo@new.{DOMAIN}: there is no room",
+        f'rooms: {{new: {{}}}}\nrules: [{{action: deny, from: "user:new@conference.{DOMAIN}", to: anyone}}]\n': ":4: rule user:new@",
+        f'services: {{new: {{}}}}\nrules: [{{action: deny, from: "domain:new.{DOMAIN}", to: anyone}}]\n': ":4: rule domain:new.",
         "properties:\n  lamp: off\n  xmpp.domain: other.example\n": ":5: property xmpp.domain: ",
     }.items():
         result = manifest(company, "apply", "groups:\n  First: {}\n" + text)
@@ -237,3 +241,9 @@ def test_a_placeholder_for_a_property_that_is_no_secret_gets_a_warning_and_is_wr
     assert "is not a secret" in applied.stderr and "amber" not in applied.stdout
     assert manifest(node, "diff", text, environment=environment).returncode == 0
     assert manifest(node, "diff", text, environment={"LAMP": "green"}).returncode == 8
+
+
+def test_an_export_omits_a_bookmark_whose_last_group_is_gone(company):
+    manifest(company, "apply", "groups: {Gone: {}}\nrooms: {hall: {}}\nbookmarks: {hall: {groups: {Gone: true}}}\n", check=True)
+    assert company.api("DELETE", "/groups/Gone").ok
+    assert "hall" not in export(company, "--only=bookmarks")

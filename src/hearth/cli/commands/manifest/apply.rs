@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use ureq::http::header;
 
 use super::plan::{Change, Plan, Step};
-use super::{kinds, report, secrets};
+use super::{kinds, report, rules, secrets};
 use crate::cli::client::{ApiRequest, ApiResponse, Client};
 use crate::cli::failure::{is_error, status_of};
 use crate::cli::output::sanitize;
@@ -116,11 +116,11 @@ fn validate(client: &Client, plan: &Plan) -> Result<(), Failure> {
     // The rules are one request, so a stand-in for each new party lets the cluster check all the others.
     let mut rules = plan.rules.clone();
     for rule in &mut rules {
-        for side in new_items(Kind::Rules, "", rule)
-            .into_iter()
-            .flat_map(|party| party.path)
-        {
-            rule[side] = "anyone".into();
+        for side in ["from", "to"] {
+            let party = rule[side].as_str().unwrap_or_default();
+            if let Some(existing) = rules::stand_in(party, &created, &plan.domain) {
+                rule[side] = existing.into();
+            }
         }
     }
     let writes = writes(plan, &rules)?;

@@ -13,7 +13,9 @@ pub(super) fn yaml(cluster: &Cluster) -> String {
     let mut variables = HashSet::new();
 
     let sections = cluster.sections.iter().map(|(&kind, items)| {
-        let own = items.iter().filter(|item| !item.from_directory);
+        let own = items
+            .iter()
+            .filter(|item| !item.from_directory && !is_for_nobody(kind, item));
         let section = match kind {
             Kind::Rules => Value::from_iter(own.map(|rule| rule.settings.clone())),
             _ => Value::from_iter(
@@ -23,6 +25,15 @@ pub(super) fn yaml(cluster: &Cluster) -> String {
         hearth_rest::yaml::write(&json!({ kind.name(): section }))
     });
     Vec::from_iter(sections).join("\n")
+}
+
+/// A bookmark outlives its last group or user, but could not be created like that.
+fn is_for_nobody(kind: Kind, ManifestItem { settings, .. }: &ManifestItem) -> bool {
+    let is_empty = |field| settings[field] == json!({});
+    kind == Kind::Bookmarks
+        && settings["everyone"] == false
+        && is_empty("groups")
+        && is_empty("users")
 }
 
 fn declaration(kind: Kind, item: &ManifestItem, variables: &mut HashSet<String>) -> Value {

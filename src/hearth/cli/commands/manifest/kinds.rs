@@ -149,8 +149,7 @@ pub(super) fn merged(
 pub(super) fn referenced_kinds(kind: Kind) -> &'static [Kind] {
     match kind {
         Kind::Rooms => &[Kind::Groups, Kind::Services],
-        Kind::Bookmarks => &[Kind::Groups, Kind::Services, Kind::Rooms],
-        Kind::Rules => &[Kind::Groups],
+        Kind::Bookmarks | Kind::Rules => &[Kind::Groups, Kind::Services, Kind::Rooms],
         _ => &[],
     }
 }

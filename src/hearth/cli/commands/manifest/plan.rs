@@ -6,7 +6,8 @@ use std::fmt;
 use hearth_base::jid::Domain;
 use hearth_service::Invalid;
 use hearth_service::manifest::{Kind, ManifestItem};
-use hearth_service::patch::{Difference, Document, RoomDocument, differences};
+use hearth_service::patch::{Difference, differences};
+use hearth_service::properties;
 use hearth_service::suggestion::did_you_mean;
 use serde_json::Value;
 
@@ -14,6 +15,7 @@ use super::cluster::Cluster;
 use super::kinds::{self, Reference};
 use super::source::{Declared, Manifest};
 use super::{report, rules, secrets};
+use crate::cli::failure::warn;
 use crate::cli::output::sanitize;
 use crate::cli::{Failure, Status};
 
@@ -26,6 +28,9 @@ const NEVER_PRUNED: [&str; 6] = [
     "plugin.userservice.",
     "provider.",
 ];
+
+/// The fields of a room that can name its owners.
+const AFFILIATIONS: [&str; 2] = ["affiliations", "groupAffiliations"];
 
 pub(super) struct Plan {
     pub domain: Domain,
@@ -281,6 +286,11 @@ impl<'p> Planner<'p> {
             secret,
         };
         check_step(&step, stored)?;
+        if let (Kind::Properties, None, Some(text)) =
+            (kind, stored, properties::warning(&step.name))
+        {
+            warn(&format!("{}: {text}", item.location(&[])));
+        }
 
         // A reference that is stored already can be to a deleted group, whose ban lasts.
         let before =
@@ -318,14 +328,16 @@ impl<'p> Planner<'p> {
                 .is_some_and(|names| names.contains(name))
         };
 
-        // A rule can name a temporary room, and a bookmark the room of a component or another server.
+        // A room can belong to a component or another server. That of a rule can also be temporary, if its service exists.
         let may_be_unlisted = |reference: &Reference| {
-            let service = kinds::service_of(&reference.name, &self.cluster.domain);
-            let is_own = service.is_some_and(|service| {
-                is_declared(Kind::Services, &service) || self.cluster.has(Kind::Services, &service)
-            });
-            let is_of_bookmark = reference.path.is_empty();
-            reference.kind == Kind::Rooms && !(is_of_bookmark && is_own)
+            let service =
+                kinds::service_of(&reference.name, &self.cluster.domain).unwrap_or_default();
+            let is_of_rule = !reference.path.is_empty();
+            match self.cluster.has(Kind::Services, &service) {
+                _ if reference.kind != Kind::Rooms => false,
+                true => is_of_rule,
+                false => !is_declared(Kind::Services, &service),
+            }
         };
 
         for (reference, item, label) in &self.references {
@@ -367,25 +379,26 @@ fn is_prunable(kind: Kind, item: &ManifestItem) -> bool {
     }
 }
 
+fn owners<'r>(room: &'r Value, object: &str) -> impl Iterator<Item = &'r String> + use<'r> {
+    let entries = room[object].as_object().into_iter().flatten();
+    entries
+        .filter(|(_, value)| *value == "owner")
+        .map(|(name, _)| name)
+}
+
+fn has_owner(room: &Value) -> bool {
+    AFFILIATIONS
+        .iter()
+        .any(|object| owners(room, object).next().is_some())
+}
+
 /// A room needs an owner, and gets one if its declaration names none. Pruning must not remove that one.
 fn keep_owners(fields: &mut Value, old: &Value) {
-    let objects = [RoomDocument::USERS, RoomDocument::GROUPS].map(Option::unwrap_or_default);
-    let owners = |room: &Value, object: &str| {
-        let entries = room[object].as_object().into_iter().flatten();
-        Vec::from_iter(
-            entries
-                .filter(|(_, value)| *value == "owner")
-                .map(|(name, _)| name.clone()),
-        )
-    };
-    if objects
-        .iter()
-        .any(|object| !owners(fields, object).is_empty())
-    {
+    if has_owner(fields) {
         return;
     }
 
-    for object in objects {
+    for object in AFFILIATIONS {
         if let Some(Value::Object(entries)) = fields.get_mut(object) {
             for name in owners(old, object) {
                 entries.entry(name).or_insert("owner".into());
@@ -400,6 +413,15 @@ fn check_step(step: &Step, stored: Option<&ManifestItem>) -> Result<(), Invalid>
         return Err(Invalid::field(
             ["persistent"],
             "cannot be false, because a manifest has only persistent rooms",
+        ));
+    }
+
+    // A dry run would not get this far if the room needs a new group or service. A new room gets `admin` as its owner.
+    let gets_owner = stored.is_none() && step.settings["affiliations"].get("admin").is_none();
+    if step.kind == Kind::Rooms && !gets_owner && !has_owner(&step.settings) {
+        return Err(Invalid::field(
+            ["affiliations"],
+            "would leave the room without an owner",
         ));
     }
 

@@ -2,8 +2,9 @@
 //!
 //! The rules are an ordered list without names, so a rule is identified by its two parties.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
+use hearth_base::jid::Domain;
 use hearth_service::Invalid;
 use hearth_service::manifest::Kind;
 use hearth_service::patch::{Difference, differences};
@@ -136,4 +137,29 @@ fn add_steps(planner: &mut Planner, list: &[Planned], stored: &[&Value]) {
             });
         }
     }
+}
+
+/// An existing party of the same sort, in place of one that is among the `created` items.
+pub(super) fn stand_in(
+    party: &str,
+    created: &BTreeSet<(Kind, &str)>,
+    own: &Domain,
+) -> Option<String> {
+    let (kind, name) = match party.split_once(':')? {
+        ("group", name) => (Kind::Groups, name),
+        ("user", jid) if jid.contains('@') => (Kind::Rooms, jid),
+        ("domain", domain) => (
+            Kind::Services,
+            domain.strip_suffix(own.as_str())?.strip_suffix('.')?,
+        ),
+        _ => return None,
+    };
+
+    let name = kinds::canonical_name(kind, name, own).ok()?;
+    created
+        .contains(&(kind, name.as_str()))
+        .then(|| match kind {
+            Kind::Groups => "anyone".to_owned(),
+            _ => format!("domain:conference.{own}"),
+        })
 }

@@ -164,7 +164,7 @@ impl<'t, I: Iterator<Item = Result<(Event<'t>, Span), ScanError>>> Builder<I> {
             // YAML reads it as null, but it is what remains when the last entry is commented out.
             if is_empty(&event, span) {
                 let message = format!(
-                    "{key:?} has no value; write {{}} or [] for no entries, or null to remove it"
+                    "{key:?} has no value; write {{}} or [] for no entries, or null to remove a value"
                 );
                 return Err(SyntaxError::at(line, message));
             }
