@@ -20,7 +20,7 @@
 //! A node that lost its log or its identity could vote twice in one term, so either both must be
 //! present or neither.
 
-use std::fs::{self, DirBuilder, OpenOptions, Permissions, TryLockError};
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions, TryLockError};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -174,6 +174,9 @@ impl DataDir {
         for part in [LOG_DIR, SNAPSHOTS_DIR, INDEX_DIR, FILES_DIR] {
             create_private_dir(&dir.join(part)).map_err(disk)?;
         }
+        if saved.is_none() {
+            sync_with_ancestors(dir).map_err(disk)?;
+        }
         let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)).map_err(disk)?;
         let read = |reader: &dyn TableReader| RecoveredLog::read(reader, CacheLimits::default());
         let (mut engine, mut log) = engine
@@ -236,6 +239,17 @@ pub(super) fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
         Err(TryLockError::WouldBlock) => Err(OpenError::InUse(dir.to_owned())),
         Err(TryLockError::Error(error)) => Err(OpenError::disk(dir, error)),
     }
+}
+
+/// Makes the entries of a new directory durable, and the path to it.
+pub(crate) fn sync_with_ancestors(dir: &Path) -> io::Result<()> {
+    File::open(dir)?.sync_all()?;
+
+    // One that cannot be opened or synced, as on a read-only root, was not created by this process.
+    for ancestor in dir.canonicalize()?.ancestors().skip(1) {
+        let _ = File::open(ancestor).and_then(|ancestor| ancestor.sync_all());
+    }
+    Ok(())
 }
 
 /// Creates a directory that only this user can read, because it will hold secrets.

@@ -74,7 +74,7 @@ pub use address::MemberAddress;
 pub use data_dir::OpenError;
 pub use election_hints::ElectionHints;
 pub use entry_info::EntryInfo;
-pub use hearth_store::engine::{Engine, report_sled_panic};
+pub use hearth_store::engine::{Engine, init_recovery_trials, report_sled_panic};
 pub use hearth_store::segments::Damage;
 pub use identity::Identity;
 pub use known_gaps::suspect_at_start;

@@ -12,3 +12,5 @@ impl SeededRng {
         (z ^ (z >> 31)) % bound
     }
 }
+
+pub use hearth_fsync::OBSERVER as SYNC_OBSERVER;

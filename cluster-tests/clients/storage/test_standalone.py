@@ -147,7 +147,7 @@ def test_recover_lists_damaged_messages_and_keeps_the_others(node):
         assert archive(other) == archive(node) and not finding(other, "damage")
 
 
-@pytest.mark.parametrize("part", ["entry", "log", "manifest", "log/conf", "log/snap.*", "node.json"])
+@pytest.mark.parametrize("part", ["entry", "log", "manifest", "log/snap.*", "node.json"])
 def test_recover_saves_the_snapshot_and_the_readable_beginning_of_the_log(node, part):
     old = fill(node, 10)
     compact(node)

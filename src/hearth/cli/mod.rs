@@ -198,6 +198,8 @@ fn command() -> clap::Command {
 
 /// Runs the command line of this process.
 pub fn run() -> ExitCode {
+    hearth_raft::init_recovery_trials();
+
     if let Some(commit) = option_env!("HEARTH_BUILD_COMMIT") {
         version::set_commit(commit);
     }

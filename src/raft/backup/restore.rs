@@ -24,7 +24,7 @@ use uuid::Uuid;
 
 use super::{BackupError, Record};
 use crate::BOOTSTRAP_NODE_ID;
-use crate::data_dir::{DataDir, OpenError};
+use crate::data_dir::{DataDir, OpenError, sync_with_ancestors};
 use crate::identity::{self, Identity};
 use crate::log_store::META_IDENTITY;
 use crate::storage::needs_segments;
@@ -265,16 +265,17 @@ fn chown_recursive(path: &Path, user: u32, group: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Moves everything out of the staging directory, the identity file last.
+/// Moves everything out of the staging directory. The rename of the identity file commits the restore.
 fn publish(dir: &Path, staging: &Path) -> io::Result<()> {
-    let mut paths = contents(staging)?;
-    paths.sort_by_key(|path| path.ends_with(identity::IDENTITY_FILE));
-    for path in paths {
-        if let Some(name) = path.file_name() {
-            fs::rename(&path, dir.join(name))?;
-        }
+    let identity = staging.join(identity::IDENTITY_FILE);
+    for path in contents(staging)?.iter().filter(|path| **path != identity) {
+        fs::rename(path, dir.join(path.file_name().unwrap_or_default()))?;
     }
+    sync_with_ancestors(dir)?;
+
+    fs::rename(identity, dir.join(identity::IDENTITY_FILE))?;
     File::open(dir)?.sync_all()?;
+
     fs::remove_dir(staging)?;
     File::open(dir)?.sync_all()
 }

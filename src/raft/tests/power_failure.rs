@@ -1,11 +1,12 @@
-//! Simulates power failures of the sled engine, and checks the bounds on its unsynced writes.
+//! Simulates power failures of the sled engine.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::sync::Arc;
+use std::path::PathBuf;
 
 use hearth_base::sync::Mutex;
-use hearth_store::engine::{Keyspace, LogEngine, Op, Order, SledEngine};
-use hearth_store::testing::SeededRng;
+use hearth_store::engine::{Keyspace, LogEngine, Op, SledEngine};
+use hearth_store::testing::{SYNC_OBSERVER, SeededRng};
 
 use super::sled::{CACHE, copy, everything, put, write};
 
@@ -108,6 +109,16 @@ impl SyncInterval {
     }
 }
 
+/// The content of each observed file at each of its syncs.
+static SYNCED: Mutex<BTreeMap<PathBuf, Vec<Vec<u8>>>> = Mutex::new(BTreeMap::new());
+
+fn record_sync(descriptor: i32) {
+    let path = fs::read_link(format!("/proc/self/fd/{descriptor}")).unwrap();
+    if let Some(contents) = SYNCED.lock().get_mut(&path) {
+        contents.push(fs::read(path).unwrap());
+    }
+}
+
 /// Writes batches and simulates power failures between syncs. Only whole batches may survive,
 /// including all that were durable.
 fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Vec<Op>) {
@@ -116,9 +127,12 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
     let mut engine = SledEngine::open(&store, CACHE).unwrap();
     let mut rng = SeededRng(seed);
     let file = |name: &str| fs::read(store.join(name)).unwrap();
-    let synced_files = Arc::new(Mutex::new(vec![file("db")]));
-    let (files, db) = (Arc::clone(&synced_files), store.join("db"));
-    engine.on_sync(move |_| files.lock().push(fs::read(&db).unwrap()));
+    let db = store.join("db").canonicalize().unwrap();
+
+    engine.disable_defragmentation();
+    SYNC_OBSERVER.get_or_init(|| record_sync);
+    SYNCED.lock().insert(db.clone(), vec![file("db")]);
+
     for _ in 0..rounds {
         let synced = file("synced");
         let mut states = vec![everything(&*engine.reader())];
@@ -127,7 +141,12 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
             states.push(everything(&*engine.reader()));
         }
         engine.sync().unwrap();
-        let mut files = std::mem::take(&mut *synced_files.lock());
+
+        let files = {
+            let mut all = SYNCED.lock();
+            let newest = Vec::from_iter(all[&db].last().cloned());
+            all.insert(db.clone(), newest).unwrap()
+        };
         let interval = |pair: &[Vec<u8>]| SyncInterval::new(pair[0].clone(), pair[1].clone());
         let intervals: Vec<SyncInterval> = files.windows(2).map(interval).collect();
         let mut cuts = Vec::new();
@@ -152,8 +171,8 @@ fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut SeededRng) -> Ve
             );
             fs::remove_dir_all(&left).unwrap();
         }
-        synced_files.lock().extend(files.pop());
     }
+    SYNCED.lock().remove(&db);
 }
 
 #[test]
@@ -201,63 +220,4 @@ fn a_power_cut_between_deletions_and_appends_leaves_the_store_intact() {
         end += 1;
         vec![put(Keyspace::Log, end - 1, vec![1; size])]
     });
-}
-
-/// sled splits and merges leaves during lookups, and nothing would sync what a reader writes.
-#[test]
-fn reading_after_a_large_update_writes_nothing() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
-    let position = Arc::new(Mutex::new(0));
-    let recorded = Arc::clone(&position);
-    engine.on_sync(move |length| *recorded.lock() = length);
-    let (space, mut rng) = (Keyspace::Archive, SeededRng(5));
-    write(&mut engine, vec![put(space, 9, "last")]);
-    for round in 0..12 {
-        let size = usize::try_from(rng.below(2_000_000)).unwrap();
-        write(&mut engine, vec![put(space, rng.below(3), vec![3; size])]);
-        engine.sync().unwrap();
-        let before = *position.lock();
-        everything(&*engine.reader());
-        engine.sync().unwrap();
-        assert_eq!(*position.lock(), before, "round {round}");
-    }
-}
-
-/// If it wrote more, a power failure could destroy older segments too.
-#[test]
-fn sled_never_writes_two_segments_between_syncs() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
-    let max = Arc::new(Mutex::new(0));
-    let (recorded, mut last) = (Arc::clone(&max), 0);
-    engine.on_sync(move |length| {
-        let mut max = recorded.lock();
-        *max = (length - last).max(*max);
-        last = length;
-    });
-    // Single entries, small groups, and one near the limit for proposals.
-    for (count, batch_size, size) in [
-        (1000, 1, 300),
-        (100, 10, 300),
-        (200, 4, 3000),
-        (1, 1, 31 << 20),
-    ] {
-        for _ in 0..count {
-            let next = engine
-                .reader()
-                .range(Keyspace::Log, 0..u64::MAX, Order::Descending, 1);
-            let next = next.unwrap().first().map_or(1, |(key, _)| key + 1);
-            let entries = next..next + batch_size;
-            write(
-                &mut engine,
-                entries
-                    .map(|key| put(Keyspace::Log, key, vec![1; size]))
-                    .collect(),
-            );
-        }
-    }
-    engine.sync().unwrap();
-    let max = *max.lock();
-    assert!((200_000..1 << 20).contains(&max), "{max} bytes");
 }

@@ -229,10 +229,6 @@ impl LogEngine for DiskEngine {
         self.sled.probe()
     }
 
-    fn bytes_until_sync(&self) -> usize {
-        self.sled.bytes_until_sync()
-    }
-
     fn reader(&self) -> Arc<dyn TableReader> {
         Arc::new(Arc::clone(&self.disk))
     }

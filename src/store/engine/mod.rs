@@ -20,7 +20,9 @@ pub use self::disk::Disk;
 use self::disk::DiskEngine;
 #[cfg(any(test, feature = "testing"))]
 pub use self::memory::MemoryDisk;
-pub use self::sled::{LogIntegrity, SledEngine, catch_sled_panic, report_sled_panic};
+pub use self::sled::{
+    LogIntegrity, SledEngine, catch_sled_panic, init_recovery_trials, report_sled_panic,
+};
 
 /// The engine to open.
 #[derive(Clone, Debug)]
@@ -216,7 +218,7 @@ pub trait LogEngine: Send + 'static {
     }
 
     /// Applies a batch atomically, even across a crash. Readers see it immediately, but it is
-    /// durable only after [`LogEngine::sync`]. A large batch performs syncs of its own.
+    /// durable only after [`LogEngine::sync`].
     ///
     /// # Errors
     /// The disk failed.
@@ -234,11 +236,6 @@ pub trait LogEngine: Send + 'static {
     /// The disk failed.
     fn probe(&mut self) -> io::Result<()> {
         Ok(())
-    }
-
-    /// How many bytes the next batch can have without needing a sync of its own.
-    fn bytes_until_sync(&self) -> usize {
-        usize::MAX
     }
 
     /// A reader for any thread.
@@ -263,10 +260,6 @@ impl LogEngine for Box<dyn LogEngine> {
 
     fn probe(&mut self) -> io::Result<()> {
         (**self).probe()
-    }
-
-    fn bytes_until_sync(&self) -> usize {
-        (**self).bytes_until_sync()
     }
 
     fn reader(&self) -> Arc<dyn TableReader> {

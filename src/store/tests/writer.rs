@@ -1,7 +1,6 @@
 //! The writer's guarantees: group commit, ordering, and that the first error is final.
 
 use std::io;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
 use bytes::Bytes;
@@ -26,48 +25,6 @@ impl<E: LogEngine> LogEngine for Gated<E> {
         let _ = self.begun.send(());
         let _ = self.permission.recv();
         self.engine.sync()
-    }
-
-    fn bytes_until_sync(&self) -> usize {
-        self.engine.bytes_until_sync()
-    }
-
-    fn reader(&self) -> Arc<dyn TableReader> {
-        self.engine.reader()
-    }
-
-    fn close(&mut self) {
-        self.engine.close();
-    }
-}
-
-/// An engine that allows few bytes between two syncs. Records the largest batch.
-struct Bounded<E> {
-    engine: E,
-    unsynced: usize,
-    largest: Arc<AtomicUsize>,
-}
-
-const BOUND: usize = 10_000;
-
-impl<E: LogEngine> LogEngine for Bounded<E> {
-    fn write(&mut self, batch: Batch) -> io::Result<()> {
-        let bytes = batch.ops.iter().map(Op::size).sum::<usize>();
-        if self.unsynced + bytes > BOUND {
-            self.sync()?;
-        }
-        self.unsynced += bytes;
-        self.largest.fetch_max(bytes, Ordering::Relaxed);
-        self.engine.write(batch)
-    }
-
-    fn sync(&mut self) -> io::Result<()> {
-        self.unsynced = 0;
-        self.engine.sync()
-    }
-
-    fn bytes_until_sync(&self) -> usize {
-        BOUND.saturating_sub(self.unsynced)
     }
 
     fn reader(&self) -> Arc<dyn TableReader> {
@@ -149,60 +106,6 @@ async fn only_a_durable_job_causes_a_sync() {
     assert_eq!((disk.syncs(), disk.unsynced()), (0, 1));
     writer.barrier().await.unwrap();
     assert_eq!((disk.syncs(), disk.unsynced()), (1, 0));
-}
-
-#[tokio::test]
-async fn a_batch_fits_into_the_unsynced_budget_of_the_engine() {
-    let (disk, largest) = (MemoryDisk::new(), Arc::<AtomicUsize>::default());
-    let bounded = Bounded {
-        engine: disk.open().unwrap(),
-        unsynced: 0,
-        largest: Arc::clone(&largest),
-    };
-    let (begun, has_begun) = mpsc::channel();
-    let (permit, permission) = mpsc::channel();
-    let writer = Writer::start(Gated {
-        engine: bounded,
-        begun,
-        permission,
-    })
-    .unwrap();
-    let large = |key| Op::Put {
-        space: Keyspace::Log,
-        key,
-        value: vec![1; 1000].into(),
-    };
-    writer
-        .submit(Job {
-            ops: vec![put(0)],
-            durable: true,
-            ..Job::default()
-        })
-        .await
-        .unwrap();
-    has_begun.recv().unwrap();
-    for key in 1..100 {
-        writer
-            .submit(Job {
-                ops: vec![large(key)],
-                durable: key > 50,
-                ..Job::default()
-            })
-            .await
-            .unwrap();
-    }
-    drop(permit);
-    writer.barrier().await.unwrap();
-    assert!(
-        (11..=30).contains(&disk.writes()),
-        "{} batches for 99 times 1 KB",
-        disk.writes()
-    );
-    let largest = largest.load(Ordering::Relaxed);
-    assert!(
-        (BOUND / 2..=BOUND).contains(&largest),
-        "a batch of {largest} bytes"
-    );
 }
 
 #[tokio::test]

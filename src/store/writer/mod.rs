@@ -247,10 +247,7 @@ struct WriterThread<E> {
 
 impl<E: LogEngine> WriterThread<E> {
     fn run(mut self) {
-        while let Some(jobs) = self
-            .queue
-            .take(self.engine.bytes_until_sync(), PROBE_INTERVAL)
-        {
+        while let Some(jobs) = self.queue.take(PROBE_INTERVAL) {
             self.delay.begin();
             let has_synced = jobs.is_empty() || jobs.iter().any(|queued| queued.job.durable);
             match jobs.is_empty() {

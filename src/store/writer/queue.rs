@@ -58,10 +58,10 @@ impl State {
         self.urgent_jobs > 0 || self.bytes >= LINGER_BYTES || self.closed
     }
 
-    /// The next batch: the oldest jobs with up to `max_bytes`, or a single larger one.
-    fn take(&mut self, max_bytes: usize) -> Vec<QueuedJob> {
+    /// The next batch: the oldest jobs with up to [`BATCH_BYTES`], or a single larger one.
+    fn take(&mut self) -> Vec<QueuedJob> {
         let mut taken = Vec::new();
-        let mut left = max_bytes.min(BATCH_BYTES);
+        let mut left = BATCH_BYTES;
         while let Some(next) = self.jobs.front()
             && (taken.is_empty() || next.bytes <= left)
             && let Some(queued) = self.jobs.pop_front()
@@ -112,14 +112,14 @@ impl Queue {
         self.release(state, true);
     }
 
-    /// Waits for the next batch of up to `max_bytes`, or a single larger job. It is empty after `max_idle`
+    /// Waits for the next batch. It is empty after `max_idle`
     /// without a job, and `None` once the queue is closed and empty.
-    pub(crate) fn take(&self, max_bytes: usize, max_idle: Duration) -> Option<Vec<QueuedJob>> {
+    pub(crate) fn take(&self, max_idle: Duration) -> Option<Vec<QueuedJob>> {
         let mut state = self.state();
         let mut until = Instant::now() + LINGER;
         loop {
             if state.is_due() {
-                let taken = state.take(max_bytes);
+                let taken = state.take();
                 return (!taken.is_empty()).then_some(taken);
             }
             let left = until.saturating_duration_since(Instant::now());
@@ -136,7 +136,7 @@ impl Queue {
                 }
                 until = Instant::now() + LINGER;
             } else {
-                return Some(state.take(max_bytes));
+                return Some(state.take());
             }
             state.thread = ThreadState::Running;
         }
@@ -214,27 +214,26 @@ mod tests {
 
     #[test]
     fn a_batch_keeps_the_order_and_its_bound() {
-        for (max_bytes, bound) in [(usize::MAX, BATCH_BYTES), (1000, 1000)] {
-            let queue = Queue::default();
-            let size = |n: usize| bound / 2 - 1 + n;
-            (0..4).for_each(|n| assert!(queue.push(queued(n == 3, size(n)))));
-            assert!(queue.push(queued(true, 2 * bound)));
-            let batch = || {
-                queue
-                    .take(max_bytes, Duration::MAX)
-                    .map(|batch| batch.iter().map(|queued| queued.bytes).collect())
-            };
-            let sizes: Vec<Vec<usize>> = std::iter::from_fn(batch).take(4).collect();
-            assert_eq!(
-                sizes,
-                [
-                    vec![size(0), size(1)],
-                    vec![size(2)],
-                    vec![size(3)],
-                    vec![2 * bound]
-                ]
-            );
-        }
+        let queue = Queue::default();
+        let size = |n: usize| BATCH_BYTES / 2 - 1 + n;
+        (0..4).for_each(|n| assert!(queue.push(queued(n == 3, size(n)))));
+        assert!(queue.push(queued(true, 2 * BATCH_BYTES)));
+
+        let batch = || {
+            queue
+                .take(Duration::MAX)
+                .map(|batch| batch.iter().map(|queued| queued.bytes).collect())
+        };
+        let sizes: Vec<Vec<usize>> = std::iter::from_fn(batch).take(4).collect();
+        assert_eq!(
+            sizes,
+            [
+                vec![size(0), size(1)],
+                vec![size(2)],
+                vec![size(3)],
+                vec![2 * BATCH_BYTES]
+            ]
+        );
     }
 
     #[test]
@@ -243,11 +242,8 @@ mod tests {
         queue.push(queued(false, 10));
         queue.close();
         assert!(!queue.push(queued(true, 10)));
-        assert_eq!(
-            queue.take(1000, Duration::MAX).map(|batch| batch.len()),
-            Some(1)
-        );
-        assert!(queue.take(1000, Duration::MAX).is_none());
+        assert_eq!(queue.take(Duration::MAX).map(|batch| batch.len()), Some(1));
+        assert!(queue.take(Duration::MAX).is_none());
     }
 
     #[test]
@@ -255,10 +251,7 @@ mod tests {
         let queue = Queue::default();
         queue.push(queued(false, 10));
         let begin = Instant::now();
-        assert_eq!(
-            queue.take(1000, Duration::MAX).map(|batch| batch.len()),
-            Some(1)
-        );
+        assert_eq!(queue.take(Duration::MAX).map(|batch| batch.len()), Some(1));
         assert!(begin.elapsed() >= LINGER);
     }
 }

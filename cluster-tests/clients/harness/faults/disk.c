@@ -32,6 +32,8 @@ __attribute__((constructor)) static void attach(int count, char **arguments) {
         if (strcmp(arguments[i], "--data-dir") == 0) root = arguments[i + 1];
     const char *configured = getenv("FAULT_DISK_ROOT");
     if (configured && *configured) root = configured;
+    /* For the child process that tries the recovery of the log. */
+    else setenv("FAULT_DISK_ROOT", root, 1);
     control = map_control("FAULT_DISK", sizeof *control);
 }
 

@@ -8,6 +8,7 @@ use std::io;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::last_entry::LastEntry;
 use super::record::{self, MAX_RECORD, Record};
 use super::to_io_error;
 use crate::engine::{Keyspace, damaged};
@@ -30,6 +31,9 @@ pub(super) struct CommitRecord {
     pub ends: KeyspaceEnds,
     /// The records of [`Keyspace::Meta`].
     pub meta: BTreeMap<u64, Bytes>,
+    /// Stored after the other fields. Releases up to 0.5 ignore it there, and omit it when they write, so it is never stale.
+    #[serde(skip)]
+    pub last_entry: Option<LastEntry>,
 }
 
 impl CommitRecord {
@@ -42,7 +46,7 @@ impl CommitRecord {
             return Err(damaged("the commit record has the wrong kind"));
         };
         match bytes.split_first() {
-            Some((&FORMAT, bytes)) => postcard::from_bytes(bytes).map_err(damaged),
+            Some((&FORMAT, bytes)) => Self::decode(bytes).map_err(damaged),
             Some((format, _)) => Err(damaged(format_args!(
                 "commit record format {format} is not known to this release"
             ))),
@@ -50,12 +54,21 @@ impl CommitRecord {
         }
     }
 
+    fn decode(bytes: &[u8]) -> postcard::Result<Self> {
+        let (mut commit, rest): (Self, _) = postcard::take_from_bytes(bytes)?;
+        if !rest.is_empty() {
+            commit.last_entry = postcard::from_bytes(rest)?;
+        }
+        Ok(commit)
+    }
+
     /// Returns its key and its encoding.
     ///
     /// # Errors
     /// [`Keyspace::Meta`] holds more than fits into a record.
     pub(crate) fn encode(&self) -> io::Result<(&'static [u8], Vec<u8>)> {
-        let body = postcard::to_extend(self, vec![FORMAT]).map_err(io::Error::other)?;
+        let body = postcard::to_extend(&(self, self.last_entry), vec![FORMAT])
+            .map_err(io::Error::other)?;
         if body.len() > MAX_RECORD {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,

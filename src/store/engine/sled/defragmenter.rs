@@ -1,10 +1,9 @@
 //! Online defragmentation, which bounds the space amplification of sled's file.
 //!
 //! sled reuses a segment of its file only after it has moved all pages out of it. It moves too few,
-//! so under regular purges the file grows without bound. sled's background thread would move more,
-//! but it writes without the syncs that [`SyncedDb`](super::synced_db::SyncedDb) needs.
+//! so under regular purges the file grows without bound.
 //!
-//! Instead, a thread measures the live records whenever the file has grown by a third, or much
+//! A thread therefore measures the live records whenever the file has grown by a third, or much
 //! has been deleted. If most of the file is unused, it copies them to a new file while the writer continues. The writer then
 //! adds its latest changes to that [`Replacement`] and switches to it.
 //!
@@ -24,9 +23,8 @@ use tokio::sync::oneshot;
 
 use super::opening::free_bytes;
 use super::reader::record_before;
-use super::record::record_key;
+use super::record::{record_key, stored_size};
 use super::replacement::{self, Replacement};
-use super::synced_db::stored_size;
 use super::{bounded_reads, commit_record};
 use crate::engine::Keyspace;
 

@@ -9,7 +9,8 @@
 
 use sled::{MAX_MSG_HEADER_LEN, SEG_HEADER_LEN, Serialize};
 
-use super::synced_db::SEGMENT;
+/// The size of a segment of sled's file, in bytes.
+pub(super) const SEGMENT: i64 = 512 * 1024;
 
 /// The kind of the message that fills the rest of a segment.
 const PADDING: u8 = 2;

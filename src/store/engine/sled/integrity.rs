@@ -15,9 +15,8 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use arc_swap::ArcSwapOption;
 use rustix::fs::{Advice, AtFlags, CWD, StatxFlags, fadvise, statx};
 
-use super::file_format::intact_range;
-use super::replacement::page_tables;
-use super::synced_db::SEGMENT;
+use super::file_format::{SEGMENT, intact_range};
+use super::switch::page_tables;
 use crate::engine::damaged;
 
 /// Whether `path` still names the file with this inode.

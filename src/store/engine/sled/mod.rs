@@ -2,16 +2,15 @@
 //!
 //! sled alone does not provide the guarantees of [`LogEngine`]. This module adds what is missing:
 //!
-//! - *Sync.* sled's `flush` does not call `fsync`. [`SyncedDb`] calls `fdatasync` after it, and as
-//!   often as sled's recovery requires.
+//! - *Sync.* sled's own sync is not durable on Linux. [`hearth_fsync`] replaces it.
 //! - *Atomic batches.* sled writes its file in order, so a crash can only truncate it. The last
 //!   record of every batch is its [`CommitRecord`]. If that is on disk, the whole batch is.
 //!   [`SledEngine::open`] deletes the records of a batch without one.
 //! - *Corruption detection.* sled silently truncates a tail that it cannot read.
 //!   [`DurableWatermark`] counts the synced batches in a separate file. A store that has fewer
-//!   batches is rejected.
+//!   batches is rejected, and so is one without the [`LastEntry`] that its commit record names.
 //! - *Safe startup.* sled's recovery can destroy what it cannot read. [`mod@opening`] gives it a copy,
-//!   and [`panics`] reports its panics as damage.
+//!   [`trial`] limits its time and memory, [`panics`] reports its panics as damage, and [`switch`] installs the result.
 //! - *Checks while it is open.* A sync first writes deleted files again, and [`LogIntegrity`] finds damaged ones.
 //! - *Bounded memory.* sled's iterators overrun its cache limit. All scans go through [`bounded_reads`].
 //! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
@@ -28,13 +27,16 @@ mod commit_record;
 mod defragmenter;
 mod file_format;
 mod integrity;
+mod last_entry;
+mod open_db;
 mod opening;
 mod page_cache;
 mod panics;
 mod reader;
 mod record;
 mod replacement;
-mod synced_db;
+mod switch;
+mod trial;
 mod watermark;
 mod write_set;
 
@@ -53,12 +55,15 @@ use self::defragmenter::Defragmenter;
 pub(super) use self::defragmenter::{DefragmentationRequests, Request};
 use self::integrity::Expected;
 pub use self::integrity::LogIntegrity;
+use self::last_entry::LastEntry;
+use self::open_db::OpenDb;
 use self::opening::StoreCopy;
 use self::page_cache::PageCacheCharge;
 pub use self::panics::{catch_sled_panic, report_sled_panic};
 use self::reader::SledReader;
 use self::replacement::Replacement;
-use self::synced_db::SyncedDb;
+use self::trial::TrialError;
+pub use self::trial::init_recovery_trials;
 use self::watermark::DurableWatermark;
 use self::write_set::{RecordChanges, WriteSet};
 use super::{Batch, Keyspace, LogEngine, Op, TableReader, damaged};
@@ -73,7 +78,7 @@ type SharedDb = Arc<ArcSwapOption<::sled::Db>>;
 /// A [`LogEngine`] on top of sled.
 pub struct SledEngine {
     dir: PathBuf,
-    db: SyncedDb,
+    db: OpenDb,
     integrity: Arc<LogIntegrity>,
     watermark: DurableWatermark,
     /// The commit record of the newest batch.
@@ -117,9 +122,13 @@ impl SledEngine {
         }
         let copy = opening::prepare(dir, !is_new)?;
         let opened = copy.as_ref().map_or(dir, |copy| &copy.dir);
+        if !is_new {
+            trial::run(opened)?;
+        }
+
         let db = open_sled(opened, cache_bytes)?;
         let file = sync_files(opened, &db, is_new)?;
-        let commit = CommitRecord::read(&db)?;
+        let mut commit = CommitRecord::read(&db)?;
         let watermark = match watermark {
             Some(watermark) => watermark,
             None if db.is_empty() => DurableWatermark::create(dir)?,
@@ -136,9 +145,15 @@ impl SledEngine {
                 watermark.batches()
             )));
         }
-        let mut db = SyncedDb::new(db, file);
-        let expected = Expected::of_recovered(opened, db.synced_end())?;
-        delete_uncommitted(&mut db, &commit)?;
+        let db = OpenDb::new(db, file);
+        let expected = Expected::of_recovered(opened, db.synced_end()?)?;
+        delete_uncommitted(&db, &commit)?;
+
+        let last_entry = LastEntry::read(&SledReader::new(db.shared(), Arc::default()), u64::MAX)?;
+        if let Some(expected) = std::mem::replace(&mut commit.last_entry, last_entry) {
+            expected.check(last_entry)?;
+        }
+
         Ok(Self {
             dir: dir.to_owned(),
             integrity: LogIntegrity::new(dir, expected),
@@ -170,10 +185,20 @@ impl SledEngine {
                 "the disk has no room for a copy of the log",
             )
         };
-        let copy = opening::prepare(dir, true)?.ok_or_else(no_room)?;
-        if !uses_page_table {
-            copy.keep_only_main_file()?;
+        let new_copy = || -> io::Result<StoreCopy> {
+            let copy = opening::prepare(dir, true)?.ok_or_else(no_room)?;
+            if !uses_page_table {
+                copy.keep_only_main_file()?;
+            }
+            Ok(copy)
+        };
+
+        // After any other failure, the records before it can be saved.
+        if let Err(TrialError::Exceeded(error)) = trial::run(&new_copy()?.dir) {
+            return Err(error);
         }
+
+        let copy = new_copy()?;
         let db = ArcSwapOption::from_pointee(open_sled(&copy.dir, cache_bytes)?);
         read(&SledReader::new(Arc::new(db), Arc::default()))
     }
@@ -196,11 +221,8 @@ impl SledEngine {
         Arc::clone(&self.integrity)
     }
 
-    /// Calls `hook` after each sync, with the length of everything sled has written so far. Also
-    /// disables defragmentation.
     #[cfg(any(test, feature = "testing"))]
-    pub fn on_sync(&mut self, hook: impl FnMut(i64) + Send + 'static) {
-        self.db.on_sync = Some(Box::new(hook));
+    pub fn disable_defragmentation(&mut self) {
         self.defragmenter.due_at = u64::MAX;
     }
 
@@ -215,7 +237,7 @@ impl SledEngine {
                 for (key, record) in records {
                     self.db.insert(&key, record)?;
                 }
-                self.db.overwrite(commit_key, commit)?;
+                self.db.insert(commit_key, commit)?;
             }
             RecordChanges::Update(mut records) => {
                 records.insert(commit_key.to_vec(), Some(commit));
@@ -248,7 +270,7 @@ impl SledEngine {
         self.db.replace(db, file);
         self.integrity
             .set_expected(Some(Expected::of_new(&self.dir)?));
-        self.integrity.set_synced_end(self.db.synced_end());
+        self.integrity.set_synced_end(self.db.synced_end()?);
         self.defragmenter.answer(&Ok(()));
         Ok(())
     }
@@ -307,8 +329,9 @@ impl LogEngine for SledEngine {
         if std::mem::replace(&mut self.is_active, true) {
             return Ok(());
         }
+
+        self.db.verify_sync()?;
         if let Some(copy) = self.copy.take() {
-            self.db.sync()?;
             copy.install()?;
         }
         self.watermark.set(self.commit.batch)
@@ -317,6 +340,10 @@ impl LogEngine for SledEngine {
     fn write(&mut self, batch: Batch) -> io::Result<()> {
         self.activate()?;
         self.defragment()?;
+
+        let reader = SledReader::new(self.db.shared(), Arc::clone(&self.layout));
+        self.commit.last_entry = LastEntry::after(self.commit.last_entry, &batch.ops, &reader)?;
+
         let db = self.db.db()?;
         let CommitRecord { meta, ends, .. } = &mut self.commit;
         let mut writes = WriteSet::new(&db, ends);
@@ -352,7 +379,7 @@ impl LogEngine for SledEngine {
     fn sync(&mut self) -> io::Result<()> {
         self.activate()?;
         self.db.sync()?;
-        self.integrity.set_synced_end(self.db.synced_end());
+        self.integrity.set_synced_end(self.db.synced_end()?);
         self.restore_if_deleted()?;
         self.watermark.set(self.commit.batch)
     }
@@ -364,10 +391,6 @@ impl LogEngine for SledEngine {
         self.restore_if_deleted()?;
         self.watermark.set(self.watermark.batches())?;
         self.watermark.sync()
-    }
-
-    fn bytes_until_sync(&self) -> usize {
-        self.db.bytes_until_sync()
     }
 
     fn reader(&self) -> Arc<dyn TableReader> {
@@ -430,7 +453,7 @@ fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
 }
 
 /// Deletes what an unfinished batch appended.
-fn delete_uncommitted(db: &mut SyncedDb, commit: &CommitRecord) -> io::Result<()> {
+fn delete_uncommitted(db: &OpenDb, commit: &CommitRecord) -> io::Result<()> {
     let stored = db.db()?;
     for space in Keyspace::ALL {
         let uncommitted = record::key_range(space, commit.end_of(space)..u64::MAX);

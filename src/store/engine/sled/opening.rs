@@ -9,7 +9,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use super::{in_use, replacement};
+use super::{in_use, replacement, switch};
 
 /// The subdirectory for the copy.
 const COPY_DIR: &str = "recovered";
@@ -40,8 +40,10 @@ impl StoreCopy {
             dir: original.join(COPY_DIR),
         };
         fs::create_dir(&copy.dir)?;
-        let mut files = replacement::page_tables(original)?;
-        files.extend(["conf", "db"].map(|name| original.join(name)));
+
+        // sled writes its settings again, so damage to the old ones does not matter.
+        let mut files = switch::page_tables(original)?;
+        files.push(original.join("db"));
         for path in files {
             if let Some(name) = path.file_name()
                 && path.try_exists()?
@@ -63,16 +65,9 @@ impl StoreCopy {
         Ok(())
     }
 
-    /// Replaces the original with the copy, whose file must be synced.
+    /// Replaces the original with the copy.
     pub(super) fn install(self) -> io::Result<()> {
-        replacement::install(&self.original, &self.dir)?;
-        for path in replacement::page_tables(&self.dir)? {
-            if let Some(name) = path.file_name() {
-                File::open(&path)?.sync_all()?;
-                fs::rename(&path, self.original.join(name))?;
-            }
-        }
-        File::open(&self.original)?.sync_all()
+        switch::install(&self.original, &self.dir)
     }
 }
 
@@ -83,7 +78,7 @@ impl Drop for StoreCopy {
 }
 
 pub(super) fn delete_copy(dir: &Path) -> io::Result<()> {
-    replacement::delete_dir(&dir.join(COPY_DIR))
+    switch::delete_dir(&dir.join(COPY_DIR))
 }
 
 /// Writes the contents of a file to `target`, which may be that file itself, and syncs it.
@@ -121,8 +116,10 @@ fn copy_contents(path: &Path, target: &File) -> io::Result<()> {
 /// unchanged.
 pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCopy>> {
     if !has_store {
-        return require_space(dir, 0).map(|_| None);
+        require_space(dir, 0)?;
+        return delete_settings(dir).map(|()| None);
     }
+
     let path = dir.join("db");
     match File::open(&path)?.try_lock() {
         Ok(()) => {}
@@ -131,7 +128,9 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCop
     }
     delete_unfinished(dir)?;
     delete_copy(dir)?;
-    replacement::complete_or_roll_back(dir)?;
+    switch::finish(dir)?;
+    replacement::delete_unfinished(dir)?;
+
     let length = fs::metadata(&path)?.len();
     if require_space(dir, length)? >= length {
         if length >= LARGE_FILE {
@@ -146,12 +145,21 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCop
         mebibytes = length >> 20,
         "the disk has no room for a copy of the log, so it is recovered in place"
     );
+    delete_settings(dir)?;
     let file = OpenOptions::new().write(true).open(&path)?;
     #[cfg(target_os = "linux")]
     if is_copy_on_write(rustix::fs::fstatfs(&file)?.f_type.into()) {
         return drop_cached_pages(&file).map(|()| None);
     }
     copy_contents(&path, &file).map(|()| None)
+}
+
+/// sled does not sync its settings, and refuses a torn file. They are constants, which it writes again.
+fn delete_settings(dir: &Path) -> io::Result<()> {
+    match fs::remove_file(dir.join("conf")) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
 }
 
 /// Whether the file system of this type (statfs(2)) writes changes to new blocks. While a snapshot holds the old

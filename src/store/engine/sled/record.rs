@@ -228,6 +228,12 @@ fn checksum(key: &[u8], body: &[u8]) -> u32 {
     hasher.finalize()
 }
 
+/// The space that a record takes in sled's file, without write amplification.
+pub(super) fn stored_size(record: &[u8]) -> u64 {
+    const OVERHEAD: usize = 32;
+    (record.len() + OVERHEAD) as u64
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {

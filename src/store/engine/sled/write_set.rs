@@ -12,8 +12,7 @@ use bytes::Bytes;
 use super::bounded_reads;
 use super::commit_record::KeyspaceEnds;
 use super::reader::record_before;
-use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
-use super::synced_db::stored_size;
+use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record, stored_size};
 use crate::append_map::AppendMap;
 use crate::engine::Keyspace;
 
