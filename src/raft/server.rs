@@ -9,6 +9,7 @@ use hearth_actors::Replica;
 use hearth_state::Table;
 use hearth_store::engine;
 use hearth_store::tables::blocking;
+use hearth_transport::progress::{self, TRANSFER_DEADLINE};
 use hearth_transport::raft::raft_server::{Raft, RaftServer};
 use hearth_transport::raft::snapshot_part::Part;
 use hearth_transport::raft::{
@@ -19,6 +20,7 @@ use hearth_transport::{NodeName, Peer};
 use openraft::Snapshot;
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::timeout;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::codec;
@@ -160,8 +162,14 @@ impl<R: Replica> Raft for RaftService<R> {
         request: Request<FetchSnapshotRequest>,
     ) -> Result<Response<Chunks>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let chunks = node.stream_snapshot(request.get_ref().index).await;
-        chunks.map(Response::new).map_err(stopped)
+        let chunks = node
+            .stream_snapshot(request.get_ref().index)
+            .await
+            .map_err(stopped)?;
+        Ok(Response::new(Box::pin(progress::expect_reader(
+            chunks,
+            TRANSFER_DEADLINE,
+        ))))
     }
 
     async fn install_snapshot(
@@ -259,7 +267,10 @@ async fn receive<R: Replica>(
     let node = node.clone();
     let writing =
         tokio::task::spawn_blocking(move || write(&node, length, &meta, received, &check));
-    while let Some(part) = parts.message().await? {
+    while let Some(part) = timeout(TRANSFER_DEADLINE, parts.message())
+        .await
+        .map_err(|_| progress::stalled())??
+    {
         if forward.send(part).await.is_err() {
             break;
         }

@@ -7,6 +7,7 @@
 //! connections, resolver         HTTP/2 over mutual TLS; a caching DNS resolver
 //! credentials, names            node certificates, derived from the cluster's secret, and their
 //!                               names
+//! progress                      ends the streams of a peer that is alive, but stuck
 //! router                        routes a request to its gRPC service
 //! key_cache                     for tests: shares the key that is derived from that secret
 //! raft, cluster, files, relay   the generated messages and gRPC services
@@ -17,6 +18,7 @@ mod credentials;
 #[cfg(feature = "testing")]
 mod key_cache;
 mod names;
+pub mod progress;
 mod resolver;
 mod router;
 

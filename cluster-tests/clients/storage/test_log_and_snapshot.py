@@ -9,16 +9,18 @@ import subprocess
 
 import pytest
 
-from harness.cluster import start_cluster
+from harness.cluster import leader_and_follower, start_cluster
 from harness.faults.clock import Clock
+from harness.faults.disk import Disk, Operation
 from harness.faults.files import flip
 from harness.formats import RELEASE_0_4, RELEASED_FORMAT
 from harness.health import finding
+from harness.metrics import metric
 from harness.node import OLD, OLD_0_4, Node
 from harness.offline import succeeds
 from harness.process import crash, let_pass
 from harness.uploads import LISTENER, People, https, put
-from harness.waiting import eventually
+from harness.waiting import TIMEOUT, eventually
 from storage.support import add_reader, archive, compact, fill, flip_in_log, is_healthy, repairs
 
 
@@ -201,3 +203,48 @@ def test_a_stop_writes_a_deleted_snapshot_and_identity_again(node):
     (node.data / "node.json").unlink()
     node.restart()
     assert archive(node) == bodies and identity(node) == before
+
+
+def test_a_start_writes_damaged_settings_of_sled_again(node):
+    bodies = fill(node, 3)
+    node.halt()
+    flip(node.data / "log/conf")
+    node.resume()
+    assert archive(node) == bodies
+
+
+def test_a_start_ends_whichever_segment_of_a_purged_log_is_damaged(cleanup, tmp_path):
+    """sled skips the rest of an older segment after a bad checksum, and can then loop in its own tree."""
+    node = Node("[store]\nsnapshot_log_entries = 600\nkept_log_bytes = 100000\n").serving()
+    cleanup.callback(node.kill)
+    add_reader(node)
+    bodies = fill(node, 600, 8000)
+    eventually(lambda: metric(node, "hearth_raft_purged_index") > 500, "the purge")
+    bodies += fill(node, 20, 100)
+    node.halt()
+    stopped = shutil.copytree(node.data, tmp_path / "stopped")
+
+    segments = range(0, (stopped / "log/db").stat().st_size - 3000, 512 * 1024)
+    for offset in segments[-8:]:
+        shutil.rmtree(node.data)
+        shutil.copytree(stopped, node.data)
+        flip(node.data / "log/db", offset + 3000)
+
+        node._start()
+        assert node.told.wait(TIMEOUT), f"the start hangs after damage at {offset}"
+        assert archive(node) == bodies if node.url else "is damaged" in node.log[-1], node.log[-3:]
+        crash(node)
+
+
+def test_a_follower_whose_disk_hangs_does_not_keep_the_leader_from_purging(cleanup):
+    nodes = start_cluster(config="[store]\nsnapshot_log_entries = 20\nkept_log_bytes = 0\n", faults=lambda _: [Disk()])
+    for node in nodes:
+        cleanup.callback(node.kill)
+    leader, follower = leader_and_follower(nodes)
+    add_reader(leader)
+
+    with follower.faults[0].stall(Operation.SYNC):
+        bodies = fill(leader, 50, 100)
+        applied = metric(leader, "hearth_raft_applied_index")
+        eventually(lambda: bodies.extend(fill(leader, 1, 100)) or metric(leader, "hearth_raft_purged_index") > applied, "the purge")
+    has_recovered(follower, bodies)

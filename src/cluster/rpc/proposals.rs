@@ -4,6 +4,7 @@
 //! proposals therefore wait briefly for the previous batch, as in Nagle's algorithm.
 
 use std::collections::HashMap;
+use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use hearth_base::sync::Mutex;
 use hearth_base::telemetry::trace::{self, Phase, Propagated};
 use hearth_transport::cluster::cluster_client::ClusterClient;
 use hearth_transport::cluster::{Answer, Answers, Proposal, Proposals};
+use hearth_transport::progress;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
@@ -110,6 +112,12 @@ async fn exchange(
     responses: impl Stream<Item = Result<Answers, Status>> + Unpin,
 ) -> Result<(), Status> {
     let in_flight = InFlight::default();
+
+    // The leader answers in any order, so each wait allows for the largest proposal.
+    let longest = progress::response_deadline(super::client::MAX_MESSAGE_BYTES as u64);
+    let deadline = || (!in_flight.borrow().is_empty()).then_some(longest);
+    let responses = pin!(progress::expect_responses(responses, deadline));
+
     tokio::select! {
         sent = send_batches(queue, out, &in_flight) => sent,
         received = receive_answers(responses, &in_flight) => received,

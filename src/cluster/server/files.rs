@@ -10,6 +10,7 @@ use hearth_transport::files::{
     InventoryRequest, InventoryResponse, KeepRequest, KeepResponse, Piece, ReadRequest,
     TakeRequest, TakeResponse,
 };
+use hearth_transport::progress;
 use tonic::{Request, Response, Status};
 
 use super::for_member;
@@ -87,6 +88,8 @@ impl Files for FileService {
             Ok(bytes) => Ok(Piece { bytes }),
             Err(error) => Err(Status::internal(format!("the disk failed: {error}"))),
         };
-        Ok(Response::new(chunks.map(chunk).boxed()))
+        Ok(Response::new(
+            progress::expect_reader(chunks.map(chunk), progress::TRANSFER_DEADLINE).boxed(),
+        ))
     }
 }

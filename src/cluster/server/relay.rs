@@ -2,8 +2,10 @@
 
 use std::sync::{Arc, OnceLock};
 
+use hearth_transport::progress::{TRANSFER_DEADLINE, stalled};
 use hearth_transport::relay::relay_server::{Relay as Receives, RelayServer};
 use hearth_transport::relay::{Content, Delivered, Parcels};
+use tokio::time::timeout;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::for_member;
@@ -33,7 +35,10 @@ impl Receives for RelayService {
         while let Some(parcels) = incoming.message().await? {
             // Parcels for an earlier incarnation of this node are dropped.
             if cluster.announced().await == Some(parcels.incarnation) {
-                cluster.relay.accept(from, parcels).await;
+                // It waits for this node to apply the log, which a hung disk prevents.
+                let accepted =
+                    timeout(TRANSFER_DEADLINE, cluster.relay.accept(from, parcels)).await;
+                accepted.map_err(|_| stalled())?;
             }
         }
         Ok(Response::new(Delivered {}))

@@ -1,12 +1,16 @@
 //! A connection to another node, as openraft uses it.
 
+use std::collections::VecDeque;
 use std::future::{self, Future};
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
-use hearth_transport::raft::AppendRequest;
+use hearth_base::sync::Mutex;
+use hearth_transport::progress;
 use hearth_transport::raft::raft_client::RaftClient;
+use hearth_transport::raft::{AppendRequest, AppendResponse};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkV2};
@@ -17,7 +21,7 @@ use openraft::raft::{
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use tonic::transport::Channel;
-use tonic::{Code, Response, Status};
+use tonic::{Code, Response, Status, Streaming};
 
 use super::commit_delay::{MAX_DELAY, coalesce};
 use super::heartbeat::HeartbeatStream;
@@ -176,10 +180,16 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             let demand = target.channels.commit_demand.clone();
             let requests = coalesce(requests, target.node, demand, MAX_DELAY);
             let (outgoing, encode_error) = encode(stream::iter([first]).chain(requests));
+
+            // openraft purges no entry that is in flight, so a stream without progress must end.
+            let unanswered = Unanswered::default();
+            let outgoing = unanswered.count_requests(outgoing);
             let responses = target
                 .with_timeout(OPEN_STREAM_TIMEOUT, target.client().append(outgoing))
                 .await?
                 .into_inner();
+            let responses = unanswered.expect(responses);
+
             let responses = responses.map(|response| {
                 response
                     .and_then(convert::from_append_response)
@@ -243,6 +253,40 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
                 Err(_) => Err(Unreachable::from_string("the snapshot transfer timed out").into()),
             },
         }
+    }
+}
+
+/// The sizes of the requests of a stream that have no response yet, oldest first.
+#[derive(Clone, Default)]
+struct Unanswered(Arc<Mutex<VecDeque<u64>>>);
+
+impl Unanswered {
+    fn count_requests<S: Stream<Item = AppendRequest>>(
+        &self,
+        requests: S,
+    ) -> impl Stream<Item = AppendRequest> + use<S> {
+        let sizes = Arc::clone(&self.0);
+        requests.inspect(move |request| {
+            let bytes = request.entries.iter().map(|entry| entry.len() as u64);
+            sizes.lock().push_back(bytes.sum());
+        })
+    }
+
+    fn expect(
+        self,
+        responses: Streaming<AppendResponse>,
+    ) -> impl Stream<Item = Result<AppendResponse, Status>> {
+        let sizes = Arc::clone(&self.0);
+        let responses = responses.inspect(move |_| {
+            sizes.lock().pop_front();
+        });
+        progress::expect_responses(responses, move || {
+            self.0
+                .lock()
+                .front()
+                .copied()
+                .map(progress::response_deadline)
+        })
     }
 }
 

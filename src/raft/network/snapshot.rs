@@ -10,13 +10,17 @@ use hearth_state::messages::Erased;
 use hearth_store::checked::{CheckedTables, OnGap, Records};
 use hearth_store::engine::{Keyspace, damaged};
 use hearth_store::throttle::Throttle;
+use hearth_transport::progress::{TRANSFER_DEADLINE, stalled, transfer_time};
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
 use hearth_transport::raft::{
     LedgerEndsRequest, LedgerRecord, LedgerRecords, SnapshotHead, SnapshotPart,
 };
 use openraft::raft::SnapshotResponse;
+use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::SendTimeoutError;
+use tokio::time::{sleep, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::Channel;
@@ -43,9 +47,16 @@ struct PartSender {
 
 impl PartSender {
     fn send(&mut self, part: Part) -> io::Result<()> {
-        self.parts
-            .blocking_send(SnapshotPart { part: Some(part) })
-            .map_err(|_| io::Error::from(io::ErrorKind::BrokenPipe))?;
+        let sending = self
+            .parts
+            .send_timeout(SnapshotPart { part: Some(part) }, TRANSFER_DEADLINE);
+        Handle::current()
+            .block_on(sending)
+            .map_err(|error| match error {
+                SendTimeoutError::Timeout(_) => io::ErrorKind::TimedOut,
+                SendTimeoutError::Closed(_) => io::ErrorKind::BrokenPipe,
+            })?;
+
         self.throttle.pause();
         Ok(())
     }
@@ -61,7 +72,10 @@ pub(crate) async fn send(
     vote: Vote,
     snapshot: OpenraftSnapshot,
 ) -> Result<SnapshotResponse<TypeConfig>, Status> {
-    let ends = client.ledger_ends(LedgerEndsRequest {}).await?.into_inner();
+    let ends = timeout(TRANSFER_DEADLINE, client.ledger_ends(LedgerEndsRequest {})).await;
+    let ends = ends.map_err(|_| stalled())??.into_inner();
+
+    let installation_time = TRANSFER_DEADLINE + transfer_time(snapshot.snapshot.size());
     let (parts, outgoing) = mpsc::channel(QUEUE_CAPACITY);
     let send_parts = move || {
         let mut sender = PartSender {
@@ -99,17 +113,26 @@ pub(crate) async fn send(
         }
         sender.send(Part::End(true))
     };
-    let sending = tokio::task::spawn_blocking(send_parts);
-    let response = client.install_snapshot(ReceiverStream::new(outgoing)).await;
-    match sending.await {
-        Ok(Ok(())) | Err(_) => {}
-        Ok(Err(error)) if error.kind() == io::ErrorKind::BrokenPipe => {}
-        Ok(Err(error)) => {
-            return Err(Status::internal(format!(
-                "the snapshot cannot be read: {error}"
-            )));
+
+    // Ends only with the reason why the response is no longer worth waiting for.
+    let sending = async {
+        match tokio::task::spawn_blocking(send_parts).await {
+            Ok(Err(error)) if error.kind() == io::ErrorKind::TimedOut => stalled(),
+            Ok(Err(error)) if error.kind() != io::ErrorKind::BrokenPipe => {
+                Status::internal(format!("the snapshot cannot be read: {error}"))
+            }
+            _ => {
+                sleep(installation_time).await;
+                stalled()
+            }
         }
-    }
+    };
+
+    let response = tokio::select! {
+        biased;
+        failure = sending => Err(failure),
+        response = client.install_snapshot(ReceiverStream::new(outgoing)) => response,
+    };
     Ok(SnapshotResponse::new(convert::from_vote(
         response?.into_inner().vote,
     )?))
