@@ -103,6 +103,7 @@ NEEDS = {
         packages="samba samba-ad-provision samba-dsdb-modules samba-vfs-modules ldap-utils",
     ),
     "slapd": Need(("slapd", "ldapmodify"), ("/usr/lib/ldap",), packages="slapd ldap-utils"),
+    "strace": Need(("strace",), packages="strace"),
 }
 
 # The needs of the running test. None outside of pytest, as in the scripts of `tools`.

@@ -18,6 +18,7 @@ LONG_FILES = (
     "operations/test_incidents.py",
     "operations/test_manual.py",
     "operations/test_procedures.py",
+    "storage/test_crash_points.py",
     "storage/test_migration.py",
     "storage/test_random_faults.py",
     "storage/test_repair.py",
