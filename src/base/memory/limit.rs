@@ -30,10 +30,16 @@ fn of_system(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     let files = mounts
         .lines()
         .filter_map(|mount| limit_files(mount, &groups));
-    let limits = files
-        .flatten()
-        .filter_map(|path| read(&path)?.trim().parse::<u64>().ok());
+    let limits = files.flatten().filter_map(|path| limit_in(&read(&path)?));
     limits.chain(machine).min()
+}
+
+/// Most files have only the limit. In `memory.stat` it is one of many lines.
+fn limit_in(text: &str) -> Option<u64> {
+    let in_statistics = text
+        .lines()
+        .find_map(|line| line.strip_prefix("hierarchical_memory_limit "));
+    in_statistics.unwrap_or(text).trim().parse().ok()
 }
 
 /// The files that limit this process's memory, if a line of `mountinfo` is a cgroup hierarchy. See cgroups(7).
@@ -44,7 +50,10 @@ fn limit_files(mount: &str, groups: &str) -> Option<Vec<PathBuf>> {
     {
         // Above `memory.high`, the kernel throttles the process.
         ["cgroup2", ..] => ("", &["memory.max", "memory.high"]),
-        ["cgroup", _, options] if has(options, "memory") => ("memory", &["memory.limit_in_bytes"]),
+        // Only the statistics show the limit of an ancestor that the container has not mounted, such as an ECS task.
+        ["cgroup", _, options] if has(options, "memory") => {
+            ("memory", &["memory.limit_in_bytes", "memory.stat"])
+        }
         _ => return None,
     };
     let own = groups.lines().find_map(|line| {
@@ -76,6 +85,9 @@ mod tests {
                 "/proc/meminfo" => "MemTotal:        2048 kB\nMemFree: 1 kB\n",
                 "/proc/self/cgroup" => groups,
                 "/proc/self/mountinfo" => mounts,
+                path if path == limited && path.ends_with(".stat") => {
+                    "cache 5\nhierarchical_memory_limit 1000\nhierarchical_memsw_limit 7\n"
+                }
                 path if path == limited => "1000\n",
                 path if path.ends_with("limit_in_bytes") => "9223372036854771712\n",
                 _ => "max\n",
@@ -109,6 +121,11 @@ mod tests {
             let mounts = format!("30 22 0:26 {subtree} /cg ro - cgroup cgroup rw,blkio,memory\n");
             let file = format!("{group}/memory.limit_in_bytes");
             assert_eq!(found(&mounts, groups, &file), expected, "{subtree} {group}");
+            assert_eq!(
+                found(&mounts, groups, &format!("{group}/memory.stat")),
+                expected,
+                "{subtree} {group}"
+            );
         }
     }
 }
