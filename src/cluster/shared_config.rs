@@ -59,9 +59,9 @@ fn compared_values(config: &Config) -> Vec<(&'static str, String)> {
         values.push(("federation.allow", unordered(&federation.allow)));
         values.push(("federation.ca", federation.ca.is_some().to_string()));
     }
-    if let Some(url) = &notifications.webhook_url {
+    if let Some(urls) = &notifications.webhook_url {
         values.extend([
-            ("notifications.webhook_url", url.clone()),
+            ("notifications.webhook_url", unordered(urls.as_slice())),
             (
                 "notifications.webhook_format",
                 format!("{:?}", notifications.webhook_format).to_lowercase(),

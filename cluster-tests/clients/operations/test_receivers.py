@@ -21,6 +21,22 @@ def notifications(**webhook):
 
 
 @pytest.mark.needs("alertmanager")
+def test_every_listed_alertmanager_gets_the_alert_although_one_is_down(cleanup, tmp_path_factory):
+    down, *running = managers = [Alertmanager(tmp_path_factory.mktemp("alertmanager")) for _ in range(3)]
+    for manager in running:
+        manager.start()
+        cleanup.callback(manager.stop)
+    node = Node(notifications(format="alertmanager") + f"webhook_url = {json.dumps([manager.url for manager in managers])}").serving()
+    cleanup.callback(node.kill)
+
+    tested = run_cli(node, "cluster", "test-notification")
+    assert tested.returncode == 7 and "webhook 1" in tested.stdout + tested.stderr and down.address not in tested.stdout, tested
+
+    cli_output(node, "cluster", "drain")
+    eventually(lambda: all(manager.firing(check="drained") for manager in running), "both alerts")
+
+
+@pytest.mark.needs("alertmanager")
 def test_alertmanager_fires_for_as_long_as_the_incident_lasts(cleanup, tmp_path):
     manager = Alertmanager(tmp_path)
     manager.start()

@@ -20,12 +20,29 @@ pub enum WebhookFormat {
     Alertmanager,
 }
 
+/// One receiver, or all instances of an Alertmanager cluster.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(untagged, expecting = "a URL, or a list of URLs")]
+pub enum WebhookUrls {
+    One(String),
+    Several(Vec<String>),
+}
+
+impl WebhookUrls {
+    pub fn as_slice(&self) -> &[String] {
+        match self {
+            Self::One(url) => std::slice::from_ref(url),
+            Self::Several(urls) => urls,
+        }
+    }
+}
+
 /// It has no derived `Debug`, because the URLs and the header are credentials.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Notifications {
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub webhook_url: Option<String>,
+    pub webhook_url: Option<WebhookUrls>,
     pub webhook_format: WebhookFormat,
     /// The URL of an HTTP proxy, which may have a username and a password.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -79,16 +96,20 @@ impl Notifications {
                 && url.host().is_some_and(|host| !host.is_empty())
                 && has_port == url.port().is_some()
         };
-        if self
-            .webhook_url
-            .as_ref()
-            .is_some_and(|url| !url.parse().is_ok_and(is_http))
-        {
-            return Err((
-                "notifications.webhook_url",
-                "must be an http:// or https:// URL".to_owned(),
-            ));
+
+        if let Some(urls) = self.webhook_url.as_ref().map(WebhookUrls::as_slice) {
+            let invalid = |problem: &str| Err(("notifications.webhook_url", problem.to_owned()));
+            if urls.is_empty() || !urls.iter().all(|url| url.parse().is_ok_and(is_http)) {
+                return invalid("must be an http:// or https:// URL");
+            }
+            // A receiver that misses a notification gets it again only in this format.
+            if urls.len() > 1 && self.webhook_format != WebhookFormat::Alertmanager {
+                return invalid(
+                    "can list several URLs only with webhook_format = \"alertmanager\"",
+                );
+            }
         }
+
         // An unescaped `/`, `?` or `#` in the password would make the username the host.
         let is_proxy = |text: &String| {
             let is_origin = |url: Uri| url.path() == "/" && is_http(url);

@@ -178,18 +178,25 @@ impl Notifier {
     /// Sends one notification to each recipient, without retries.
     pub(super) async fn test(&self) -> Vec<Delivery> {
         let notification = Notification::new(&self.backend, Vec::new());
-        let webhook = async {
-            self.backend.config().notifications.webhook_url.as_ref()?;
-            let result = webhook::send(&self.backend, &notification).await;
-            Some(Delivery {
-                // The URL may be a secret.
-                recipient: "webhook".to_owned(),
-                error: result.err().map(Failure::text),
-            })
-        };
         let recipients = self.recipients();
-        let (webhook, messages) = tokio::join!(webhook, recipients.test(&notification));
-        webhook.into_iter().chain(messages).collect()
+        let (posts, messages) = tokio::join!(
+            webhook::send_to_each(&self.backend, &notification),
+            recipients.test(&notification)
+        );
+
+        // A URL may be a secret, so its position names it.
+        let has_several = posts.len() > 1;
+        let webhooks = posts
+            .into_iter()
+            .zip(1..)
+            .map(|(result, position)| Delivery {
+                recipient: match has_several {
+                    true => format!("webhook {position}"),
+                    false => "webhook".to_owned(),
+                },
+                error: result.err().map(Failure::text),
+            });
+        webhooks.chain(messages).collect()
     }
 }
 
