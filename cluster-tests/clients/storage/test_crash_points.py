@@ -4,20 +4,24 @@
 """
 
 import collections
+import contextlib
 import dataclasses
 import os
 import pathlib
 import random
 import re
 import shutil
+import time
+from collections.abc import Callable, Iterator
 
 import pytest
 
+from harness.cluster import start_cluster
 from harness.metrics import metric
 from harness.node import Node
 from harness.process import crash
 from harness.seeds import SEED
-from harness.waiting import TIMEOUT
+from harness.waiting import TIMEOUT, eventually
 from storage.crash_points.filesystem import Crash, Tree
 from storage.crash_points.replay import CrashPoint, Replay
 from storage.crash_points.trace import Trace
@@ -39,24 +43,30 @@ class Acknowledged:
     term: float
 
 
-@dataclasses.dataclass(frozen=True)
 class Recording:
-    node: Node
-    trace: Trace
-    promises: list[Acknowledged]
+    """The trace of a workload. It stops the node, which from then on serves to try states."""
 
-    def replay(self) -> Replay:
-        return Replay(self.node.data.parent)
+    def __init__(self, node: Node, trace: Trace, promises: list[Acknowledged]):
+        node.halt()
+        node.faults = []
+        self.node, self.trace, self.promises = node, trace, promises
+        self.root = node.data.parent
+
+        paths = [node.data, *node.data.rglob("*")]
+        self.files: Tree = {pathlib.PurePath(path.relative_to(self.root)): None if path.is_dir() else path.read_bytes() for path in paths}
+
+    def crash_points(self, replay: Replay) -> Iterator[CrashPoint]:
+        """Those after the first promise."""
+        return (point for point in replay.crash_points(self.trace.calls()) if point.position > self.promises[0].position)
 
     def promised_at(self, point: CrashPoint) -> Acknowledged:
         return [promise for promise in self.promises if promise.position < point.position][-1]
 
 
-@pytest.fixture(scope="module")
-def recording(tmp_path_factory):
+def standalone_node(trace: Trace, cleanup: contextlib.ExitStack) -> Recording:
     """A first start, purges, snapshots, a defragmentation and restarts. The sizes of the messages spread them over sled's segments."""
-    trace, chance = Trace(tmp_path_factory.mktemp("trace") / "calls"), random.Random(SEED)
-    node = Node(CONFIG, faults=[trace]).serving()
+    node, chance = Node(CONFIG, faults=[trace]).serving(), random.Random(SEED)
+    cleanup.callback(node.kill)
     promises = [Acknowledged(0, [], 0)]
     add_reader(node)
 
@@ -68,10 +78,41 @@ def recording(tmp_path_factory):
         if restart == RESTARTS // 2:
             compact(node)
         node.restart()
+    return Recording(node, trace, promises)
+
+
+def follower_that_installs_a_snapshot(trace: Trace, cleanup: contextlib.ExitStack) -> Recording:
+    """The other nodes keep running, so after each crash it must catch up, and must not take its data for damaged."""
+    node, *others = start_cluster(config=CONFIG, faults=lambda index: [trace] if index == 0 else [])
+    for one in (node, *others):
+        cleanup.callback(one.kill)
+    add_reader(node)
+    bodies, term = fill(node, 5), metric(node, "hearth_raft_term")
 
     node.halt()
-    yield Recording(node, trace, promises)
-    node.kill()
+    applied = max(metric(other, "hearth_raft_applied_index") for other in others)
+    while min(metric(other, "hearth_raft_purged_index") for other in others) <= applied + 10:
+        bodies += fill(others[0], 1)
+
+    promise = Acknowledged(trace.position(), bodies, term)
+    node.resume()
+    eventually(lambda: archive(node) == bodies, "the snapshot")
+    assert "receiving a snapshot" in "".join(node.log)
+    return Recording(node, trace, [promise])
+
+
+@pytest.fixture(scope="module", params=[standalone_node, follower_that_installs_a_snapshot], ids=lambda workload: workload.__name__)
+def recording(request, tmp_path_factory):
+    with contextlib.ExitStack() as cleanup:
+        yield request.param(Trace(tmp_path_factory.mktemp("trace") / "calls"), cleanup)
+
+
+def stored_messages(node: Node) -> list[str]:
+    """Waits while the node is catching up."""
+    deadline = time.monotonic() + TIMEOUT
+    while (bodies := archive(node)) is None and time.monotonic() < deadline:
+        time.sleep(0.05)
+    return bodies or []
 
 
 def fault_after(node: Node, tree: Tree, promised: Acknowledged) -> str | None:
@@ -83,52 +124,49 @@ def fault_after(node: Node, tree: Tree, promised: Acknowledged) -> str | None:
         else:
             (node.data.parent / path).write_bytes(content)
 
+    node._start()
     try:
-        node._start()
-        if not node.told.wait(TIMEOUT) or not node.url:
-            return f"it does not start: {''.join(node.log[-3:])}"
+        if not node.told.wait(TIMEOUT) or not node.url or any(node.data.glob("set-aside-*")):
+            return f"it does not start with its data: {''.join(node.log[-3:])}"
+        if promised.bodies and stored_messages(node)[: len(promised.bodies)] != promised.bodies:
+            return f"some of {len(promised.bodies)} acknowledged messages are lost"
         if (term := metric(node, "hearth_raft_term")) < promised.term:
             return f"its term is {term} instead of {promised.term}"
-        if promised.bodies and (archive(node) or [])[: len(promised.bodies)] != promised.bodies:
-            return f"some of {len(promised.bodies)} acknowledged messages are lost"
         return None
     finally:
         crash(node)
 
 
-def faults(recording: Recording, is_chosen) -> list[str]:
-    node, replay, found, tried = Node(CONFIG, start=False), recording.replay(), [], set()
+def faults(recording: Recording, is_chosen: Callable[[CrashPoint, Crash], bool]) -> list[str]:
+    replay, found, tried = Replay(recording.root), [], set()
 
-    for point in replay.crash_points(recording.trace.calls()):
+    for point in recording.crash_points(replay):
         for kind in Crash:
             if not (is_chosen(point, kind) and re.search(os.environ.get("HEARTH_CRASH_POINTS", ""), point.kind)):
                 continue
 
             tree, promised = replay.file_system.after(kind, random.Random(f"{SEED} {point}")), recording.promised_at(point)
             state = hash((frozenset(tree.items()), promised.position))
-            if state not in tried and (fault := fault_after(node, tree, promised)):
+            if state not in tried and (fault := fault_after(recording.node, tree, promised)):
                 found.append(f"after {kind.value} at {point.kind} (position {point.position}), {fault}")
             tried.add(state)
 
     print(f"{len(tried)} states")
-    node.folder.cleanup()
     return found
 
 
 def test_the_replay_of_the_trace_gives_the_files_of_the_node(recording):
-    replay = recording.replay()
-    kinds = {point.kind for point in replay.crash_points(recording.trace.calls())}
-    assert {"rename data/log/db", "rename data/snapshots/#-#-#.snapshot", "fdatasync data/log/copy/db"} <= kinds, kinds
+    replay = Replay(recording.root)
+    kinds = {point.kind for point in recording.crash_points(replay)}
+    assert {"rename data/log/db", "rename data/snapshots/#-#-#.snapshot", "fdatasync data/log/db"} <= kinds, kinds
 
-    data = recording.node.data
-    real = {pathlib.PurePath(path.relative_to(data.parent)): None if path.is_dir() else path.read_bytes() for path in [data, *data.rglob("*")]}
-    replayed = replay.file_system.after(Crash.KILL, random.Random())
+    real, replayed = recording.files, replay.file_system.after(Crash.KILL, random.Random())
     assert [path for path in real | replayed if real.get(path, 0) != replayed.get(path, 0)] == []
 
 
 def test_a_crash_at_one_point_of_each_kind_loses_nothing(recording):
     by_kind = collections.defaultdict(list)
-    for point in recording.replay().crash_points(recording.trace.calls()):
+    for point in recording.crash_points(Replay(recording.root)):
         by_kind[point.kind].append(point)
 
     chance = random.Random(SEED)
