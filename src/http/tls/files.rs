@@ -75,9 +75,9 @@ impl PemFiles {
     }
 
     pub(super) fn remove(&self) -> Result<(), CertificateError> {
-        for file in [&self.key, &self.cert] {
+        for file in [&self.cert, &self.key] {
             if file.exists() {
-                fs::remove_file(file).map_err(|error| write_failed(file, error))?;
+                fs::remove_file(file).and_then(|()| sync_parent(file)).map_err(|error| write_failed(file, error))?;
             }
         }
         Ok(())
@@ -176,5 +176,12 @@ fn write_private_file(file: &Path, text: &str) -> io::Result<()> {
         .open(&new)?;
     out.write_all(text.as_bytes())?;
     out.sync_all()?;
-    fs::rename(&new, file)
+
+    fs::rename(&new, file)?;
+    sync_parent(file)
+}
+
+/// A certificate without its key would fail the next start, so the changes of both files must reach the disk in order.
+fn sync_parent(file: &Path) -> io::Result<()> {
+    fs::File::open(file.with_file_name("."))?.sync_all()
 }
