@@ -11,11 +11,11 @@ import pathlib
 import random
 import re
 import shutil
-import time
 from collections.abc import Callable, Iterator
 
 import pytest
 
+from harness.chat_api import call
 from harness.cluster import start_cluster
 from harness.metrics import metric
 from harness.node import Node
@@ -109,10 +109,8 @@ def recording(request, tmp_path_factory):
 
 def stored_messages(node: Node) -> list[str]:
     """Waits while the node is catching up."""
-    deadline = time.monotonic() + TIMEOUT
-    while (bodies := archive(node)) is None and time.monotonic() < deadline:
-        time.sleep(0.05)
-    return bodies or []
+    eventually(lambda: call(node, "GET", "/users/reader/messages").status_code < 500, "a read")
+    return archive(node) or []
 
 
 def fault_after(node: Node, tree: Tree, promised: Acknowledged) -> str | None:
