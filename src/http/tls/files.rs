@@ -77,7 +77,9 @@ impl PemFiles {
     pub(super) fn remove(&self) -> Result<(), CertificateError> {
         for file in [&self.cert, &self.key] {
             if file.exists() {
-                fs::remove_file(file).and_then(|()| sync_parent(file)).map_err(|error| write_failed(file, error))?;
+                fs::remove_file(file)
+                    .and_then(|()| sync_parent(file))
+                    .map_err(|error| write_failed(file, error))?;
             }
         }
         Ok(())
