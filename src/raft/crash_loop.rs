@@ -4,9 +4,9 @@
 //! to apply in the file `applying`, and reads the file at the next start. The file is never synced:
 //! the page cache outlives the process.
 //!
-//! A node in a crash loop dies while it replays its log, or just after. So only the replayed entries are
-//! recorded, and after a crash the next [`TRACKED_AFTER_START`]. A running node pays nothing.
-//! Entries are applied in batches; those that are suspected are applied one at a time, so
+//! A node in a crash loop dies while it replays its log, or just after. So only the entries up to
+//! [`TRACKED_AFTER_START`] past the end of the log at startup are recorded, and a running node pays
+//! nothing. Entries are applied in batches; those that are suspected are applied one at a time, so
 //! that the next crash identifies a single entry.
 
 use std::fs::{self, File, OpenOptions};
@@ -102,10 +102,7 @@ impl ApplyTracker {
             file: file.ok(),
             previous,
             suspected_tail: has_crashed.then(|| log_end.saturating_sub(SUSPECTED_TAIL)..=log_end),
-            tracked_until: match has_crashed {
-                true => log_end.saturating_add(TRACKED_AFTER_START),
-                false => log_end,
-            },
+            tracked_until: log_end.saturating_add(TRACKED_AFTER_START),
             is_applying: AtomicBool::new(false),
         }
     }
@@ -226,14 +223,8 @@ mod tests {
         let tracker = Arc::new(ApplyTracker::open(dir.path(), 10));
         assert!(tracker.begin(1, 10).await);
         tracker.finish().await;
-        assert!(!tracker.begin(11, 11).await);
-
-        let after_crash = Arc::new(ApplyTracker::open(dir.path(), 10));
-        let last = 10 + TRACKED_AFTER_START;
-        assert!(after_crash.begin(last, last).await);
-        after_crash.finish().await;
-        assert!(!after_crash.begin(last + 1, last + 1).await);
-
+        let later = 11 + TRACKED_AFTER_START;
+        assert!(!tracker.begin(later, later).await);
         assert_eq!(Crash::read(dir.path()), None);
         tracker.close();
         assert!(!ApplyTracker::open(dir.path(), 10).is_suspect(10));
