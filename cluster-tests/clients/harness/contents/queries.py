@@ -43,11 +43,15 @@ def unread(run, node):
     return {path: got(node, path) for user in (*AWAY, "ann") for path in [f"/archive/messages/unread/{run.jid(user)}"]}
 
 
-def answers(run, node):
-    """What a node says of it, by question."""
-    # Nobody is inside a room until these sessions are over.
+def await_end_of_sessions(run, node):
+    """A session, and so its place in a room, can outlast its connection for a moment."""
     own = {run.jid(user) for user in PEOPLE}
     eventually(lambda: not own & set(re.findall('"sessionId":"([^/]*)', got(node, "/sessions")[1])), "the end of all sessions")
+
+
+def answers(run, node):
+    """What a node says of it, by question."""
+    await_end_of_sessions(run, node)
     run.nodes = itertools.repeat(node)
     found = {f"GET {path}": got(node, path) for path in paths(run)}
     for name, secret in run.secrets.items():
@@ -75,11 +79,14 @@ def arrivals(run, node):
                 came += client.collect("message")
             came = stanzas("".join(came + exchange(client)))
             found[f"{run.name(user)} finds"] = [text for text in came if text.startswith("<message") or "type='subscribe'" in text]
+        await_end_of_sessions(run, node)
         with asking(run, user) as client:
             client.send(f"<presence to='{run.room('tea')}/{user}'><x xmlns='{MUC}'/></presence>")
             came = exchange(client)
             if not any(stanza.error or stanza.matches("message", child="subject") for stanza in came):
                 came += client.collect("message", child="subject")
+            # The response to the ping can overtake the room's history.
+            came.sort(key=lambda stanza: stanza.matches("iq", id="ask"))
             found[f"{run.name(user)} enters"] = stanzas("".join(came))
     return found
 
