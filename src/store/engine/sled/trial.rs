@@ -107,7 +107,14 @@ fn child(dir: PathBuf, parent: &OsString) -> ! {
 
     // That is how sled reports most damage, but it also unwraps some errors of the system.
     std::panic::set_hook(Box::new(|info| {
-        let text = format!("sled {info}");
+        let place = info.location().map(|at| {
+            let file = at.file().rsplit('/').next().unwrap_or_default();
+            format!(" at {file}:{}", at.line())
+        });
+        let words = info.payload_as_str().unwrap_or_default().split_whitespace();
+        let message = Vec::from_iter(words).join(" ");
+
+        let text = format!("sled{}: {message}", place.unwrap_or_default());
         exit(
             if text.contains("Os { code") {
                 FAILED
