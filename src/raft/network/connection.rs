@@ -188,7 +188,7 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
                 .with_timeout(OPEN_STREAM_TIMEOUT, target.client().append(outgoing))
                 .await?
                 .into_inner();
-            let responses = unanswered.expect(responses);
+            let responses = unanswered.await_responses(responses);
 
             let responses = responses.map(|response| {
                 response
@@ -272,7 +272,7 @@ impl Unanswered {
         })
     }
 
-    fn expect(
+    fn await_responses(
         self,
         responses: Streaming<AppendResponse>,
     ) -> impl Stream<Item = Result<AppendResponse, Status>> {
