@@ -11,11 +11,13 @@ import pathlib
 import random
 import re
 import shutil
-from collections.abc import Callable, Iterator
+import subprocess
+from collections.abc import Callable, Iterator, Sequence, Set
 
 import pytest
 
 from harness.chat_api import call
+from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.metrics import metric
 from harness.node import Node
@@ -32,6 +34,7 @@ pytestmark = pytest.mark.needs("strace")
 # A snapshot and a purge after every few messages.
 CONFIG = "[store]\nsnapshot_log_entries = 8\nkept_log_bytes = 0\n"
 RESTARTS = 6
+SERVER_KINDS = frozenset({"rename data/log/db", "rename data/snapshots/#-#-#.snapshot", "fdatasync data/log/db"})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,12 +47,14 @@ class Acknowledged:
 
 
 class Recording:
-    """The trace of a workload. It stops the node, which from then on serves to try states."""
+    """The trace of a workload. It stops the node, which from then on serves to try states.
 
-    def __init__(self, node: Node, trace: Trace, promises: list[Acknowledged]):
+    `command` is an offline command that the operator runs again after a crash. `kinds` of points must be in the trace."""
+
+    def __init__(self, node: Node, trace: Trace, promises: list[Acknowledged], command: Sequence[object] = (), kinds: Set[str] = SERVER_KINDS):
         node.halt()
         node.faults = []
-        self.node, self.trace, self.promises = node, trace, promises
+        self.node, self.trace, self.promises, self.command, self.kinds = node, trace, promises, command, kinds
         self.root = node.data.parent
 
         paths = [node.data, *node.data.rglob("*")]
@@ -101,7 +106,46 @@ def follower_that_installs_a_snapshot(trace: Trace, cleanup: contextlib.ExitStac
     return Recording(node, trace, [promise])
 
 
-@pytest.fixture(scope="module", params=[standalone_node, follower_that_installs_a_snapshot], ids=lambda workload: workload.__name__)
+def run_traced(trace: Trace, *command: object) -> None:
+    subprocess.run([*trace.launcher, *map(str, command)], check=True, capture_output=True)
+
+
+def offline_command(node: Node, trace: Trace, bodies: list[str], command: list[object], kind: str) -> Recording:
+    promise = Acknowledged(trace.position(), bodies, 0)
+    run_traced(trace, os.environ["HEARTH_BIN"], *command, "--data-dir", node.data)
+    node.resume()
+    return Recording(node, trace, [promise], command, {kind})
+
+
+def recovery_of_a_damaged_log(trace: Trace, cleanup: contextlib.ExitStack) -> Recording:
+    """Only the watermark is lost, so every entry can be saved."""
+    node = Node(faults=[trace]).serving()
+    cleanup.callback(node.kill)
+    add_reader(node)
+    bodies = fill(node, 3)
+    compact(node)
+    bodies += fill(node, 3)
+    node.halt()
+
+    run_traced(trace, "rm", node.data / "log/synced")
+    run_traced(trace, "sync", node.data / "log")
+    return offline_command(node, trace, bodies, ["recover", "--yes"], "rename data/log/synced")
+
+
+def restore_of_a_backup(trace: Trace, cleanup: contextlib.ExitStack) -> Recording:
+    source, node = Node().serving(), Node(start=False, faults=[trace])
+    for one in (source, node):
+        cleanup.callback(one.kill)
+    add_reader(source)
+    bodies, backup = fill(source, 3), source.data.with_name("hearth.backup")
+    run_cli(source, "backup", backup, check=True)
+    return offline_command(node, trace, bodies, ["restore", backup], "rename data/node.json")
+
+
+WORKLOADS = [standalone_node, follower_that_installs_a_snapshot, recovery_of_a_damaged_log, restore_of_a_backup]
+
+
+@pytest.fixture(scope="module", params=WORKLOADS, ids=lambda workload: workload.__name__)
 def recording(request, tmp_path_factory):
     with contextlib.ExitStack() as cleanup:
         yield request.param(Trace(tmp_path_factory.mktemp("trace") / "calls"), cleanup)
@@ -113,8 +157,9 @@ def stored_messages(node: Node) -> list[str]:
     return archive(node) or []
 
 
-def fault_after(node: Node, tree: Tree, promised: Acknowledged) -> str | None:
+def fault_after(recording: Recording, tree: Tree, promised: Acknowledged) -> str | None:
     """Starts the node on this state."""
+    node = recording.node
     shutil.rmtree(node.data, ignore_errors=True)
     for path, content in sorted(tree.items()):
         if content is None:
@@ -122,9 +167,13 @@ def fault_after(node: Node, tree: Tree, promised: Acknowledged) -> str | None:
         else:
             (node.data.parent / path).write_bytes(content)
 
+    if recording.command:
+        run_cli(node, *recording.command, via="data-dir")  # it refuses if it had finished
+    set_aside = set(node.data.glob("set-aside-*")) if recording.command else set()
+
     node._start()
     try:
-        if not node.told.wait(TIMEOUT) or not node.url or any(node.data.glob("set-aside-*")):
+        if not node.told.wait(TIMEOUT) or not node.url or set(node.data.glob("set-aside-*")) != set_aside:
             return f"it does not start with its data: {''.join(node.log[-3:])}"
         if promised.bodies and stored_messages(node)[: len(promised.bodies)] != promised.bodies:
             return f"some of {len(promised.bodies)} acknowledged messages are lost"
@@ -145,7 +194,7 @@ def faults(recording: Recording, is_chosen: Callable[[CrashPoint, Crash], bool])
 
             tree, promised = replay.file_system.after(kind, random.Random(f"{SEED} {point}")), recording.promised_at(point)
             state = hash((frozenset(tree.items()), promised.position))
-            if state not in tried and (fault := fault_after(recording.node, tree, promised)):
+            if state not in tried and (fault := fault_after(recording, tree, promised)):
                 found.append(f"after {kind.value} at {point.kind} (position {point.position}), {fault}")
             tried.add(state)
 
@@ -156,7 +205,7 @@ def faults(recording: Recording, is_chosen: Callable[[CrashPoint, Crash], bool])
 def test_the_replay_of_the_trace_gives_the_files_of_the_node(recording):
     replay = Replay(recording.root)
     kinds = {point.kind for point in recording.crash_points(replay)}
-    assert {"rename data/log/db", "rename data/snapshots/#-#-#.snapshot", "fdatasync data/log/db"} <= kinds, kinds
+    assert recording.kinds <= kinds, kinds
 
     real, replayed = recording.files, replay.file_system.after(Crash.KILL, random.Random())
     assert [path for path in real | replayed if real.get(path, 0) != replayed.get(path, 0)] == []

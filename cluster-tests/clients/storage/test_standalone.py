@@ -4,6 +4,7 @@ import datetime
 import errno
 import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -175,6 +176,25 @@ def test_recover_saves_the_snapshot_and_the_readable_beginning_of_the_log(node, 
     saved += fill(node, 2)
     node.restart()
     assert archive(node) == saved and get(node, "/audit/verification")["intact"]
+
+
+@pytest.mark.needs("mount")
+def test_recover_replaces_a_log_that_has_a_volume_of_its_own(node, tmp_path):
+    bodies, log = fill(node, 3), node.data / "log"
+    node.halt()
+    (log / "synced").unlink()
+    damaged = (log / "db").read_bytes()
+    volume = shutil.move(log, tmp_path)
+    log.mkdir()
+    subprocess.run(["mount", "--bind", volume, log], check=True)
+    try:
+        succeeds(node, "recover", "--yes")
+        [aside] = node.data.glob("set-aside-*")
+        assert (aside / "log/db").read_bytes() == damaged
+        node.resume()
+        assert archive(node) == bodies
+    finally:
+        subprocess.run(["umount", "-l", log], check=True)
 
 
 def test_recover_deletes_the_records_of_lost_entries(node):

@@ -16,7 +16,6 @@ use hearth_store::engine::{
 use hearth_store::segments::{Damage, FlushScope, Segments, TABLES_DIR, unless_damaged};
 use hearth_store::tables::keyspace_of;
 use openraft::impls::BasicNode;
-use rustix::fs::{CWD, RenameFlags, renameat_with};
 
 use super::losses::find_damage;
 use super::rewind::snapshot_state;
@@ -28,6 +27,9 @@ use crate::log_store::{CacheLimits, META_IDENTITY, META_PURGED, META_RECOVERED, 
 use crate::snapshot::SnapshotStore;
 use crate::types::{Entry, LogId};
 use crate::{BOOTSTRAP_NODE_ID, codec, crash_loop, divergence_guard, known_gaps, set_aside};
+
+/// Where the new log is built, in the directory that is set aside.
+const NEW_LOG_DIR: &str = "salvaged";
 
 /// What a salvage saves, and what it does not.
 #[derive(Debug, Default)]
@@ -93,7 +95,7 @@ async fn run(
     };
     let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR))?;
     let snapshot = snapshots.newest().and_then(|one| one.meta.last_log_id);
-    let new_log = copy_log(&dir.join(LOG_DIR), &aside.join(LOG_DIR), snapshot)?;
+    let new_log = copy_log(&dir.join(LOG_DIR), &aside.join(NEW_LOG_DIR), snapshot)?;
     let log = || new_log.lock();
     let last = log().last.as_ref().map(|entry| entry.log_id).or(snapshot);
     let last = last
@@ -135,15 +137,13 @@ async fn run(
     if snapshot.is_none() {
         set_aside::move_path(&dir.join(SNAPSHOTS_DIR), &aside.join(SNAPSHOTS_DIR))?;
     }
-    fs::create_dir_all(dir.join(LOG_DIR))?;
-    renameat_with(
-        CWD,
-        aside.join(LOG_DIR),
-        CWD,
-        dir.join(LOG_DIR),
-        RenameFlags::EXCHANGE,
-    )?;
     File::open(dir)?.sync_all()?;
+
+    let salvaged = aside.join(NEW_LOG_DIR);
+    SledEngine::replace(&dir.join(LOG_DIR), &salvaged, &aside.join(LOG_DIR))?;
+    File::open(dir)?.sync_all()?;
+    fs::remove_dir_all(salvaged)?;
+
     crash_loop::Crash::clear(dir)?;
     divergence_guard::clear(dir)?;
     identity.write(dir).map(|()| salvage)

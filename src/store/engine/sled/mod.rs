@@ -116,11 +116,11 @@ impl SledEngine {
     pub(super) fn recover(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
         let is_new = !Self::exists(dir);
         std::fs::create_dir_all(dir)?;
-        let watermark = DurableWatermark::open(dir)?;
-        if is_new && watermark.is_some() {
+        if is_new && DurableWatermark::open(dir)?.is_some() {
             return Err(damaged("the log is gone, but its watermark file exists"));
         }
         let copy = opening::prepare(dir, !is_new)?;
+        let watermark = DurableWatermark::open(dir)?;
         let opened = copy.as_ref().map_or(dir, |copy| &copy.dir);
         if !is_new {
             trial::run(opened)?;
@@ -201,6 +201,14 @@ impl SledEngine {
         let copy = new_copy()?;
         let db = ArcSwapOption::from_pointee(open_sled(&copy.dir, cache_bytes)?);
         read(&SledReader::new(Arc::new(db), Arc::default()))
+    }
+
+    /// Atomically replaces the damaged store in `dir` with the closed one in `new`, and keeps its files in `aside`. Blocks.
+    ///
+    /// # Errors
+    /// The disk is full or failed.
+    pub fn replace(dir: &Path, new: &Path, aside: &Path) -> io::Result<()> {
+        opening::replace(dir, new, aside)
     }
 
     /// Deletes what a recovery that has panicked has left behind.

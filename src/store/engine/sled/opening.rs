@@ -81,6 +81,39 @@ pub(super) fn delete_copy(dir: &Path) -> io::Result<()> {
     switch::delete_dir(&dir.join(COPY_DIR))
 }
 
+/// Replaces the store in `dir`, whatever is left of it, with a copy of the closed store in `new`. A copy of the old files
+/// stays in `aside`. All three may be on different volumes.
+pub(super) fn replace(dir: &Path, new: &Path, aside: &Path) -> io::Result<()> {
+    fs::create_dir_all(dir)?;
+    copy_files(dir, aside)?;
+
+    // A start finishes a switch only in a directory that has a main file.
+    File::options()
+        .create(true)
+        .append(true)
+        .open(dir.join("db"))?;
+    delete_copy(dir)?;
+    switch::finish(dir)?;
+
+    let copy = dir.join(COPY_DIR);
+    copy_files(new, &copy)?;
+    switch::install(dir, &copy)
+}
+
+/// Copies the files of a directory to a new one, durably.
+fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir(to)?;
+    for file in fs::read_dir(from)? {
+        let file = file?;
+        if file.file_type()?.is_file() {
+            copy_contents(&file.path(), &File::create(to.join(file.file_name()))?)?;
+        }
+    }
+
+    File::open(to)?.sync_all()?;
+    File::open(to.join(".."))?.sync_all()
+}
+
 /// Writes the contents of a file to `target`, which may be that file itself, and syncs it.
 fn copy_contents(path: &Path, target: &File) -> io::Result<()> {
     let failed = |verb, error: io::Error| {

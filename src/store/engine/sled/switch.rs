@@ -10,6 +10,8 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::watermark;
+
 const COMMITTED_DIR: &str = "next";
 
 /// The name prefix of sled's page table snapshots.
@@ -57,12 +59,13 @@ fn move_files(paths: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
     sync(from)
 }
 
-/// The files that belong to the main file in `dir`: its page table, and sled's settings.
+/// The files that belong to the main file in `dir`: its page table, sled's settings, and the watermark of another log.
 fn companions(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths = page_tables(dir)?;
-    let settings = dir.join("conf");
-    if settings.try_exists()? {
-        paths.push(settings);
+    for path in [dir.join("conf"), dir.join(watermark::FILE)] {
+        if path.try_exists()? {
+            paths.push(path);
+        }
     }
     Ok(paths)
 }

@@ -16,7 +16,7 @@ use std::path::Path;
 use super::integrity::is_linked;
 use crate::engine::damaged;
 
-const FILE: &str = "synced";
+pub(super) const FILE: &str = "synced";
 const TEMP_FILE: &str = "synced.tmp";
 const MAGIC: [u8; 8] = *b"hearthS1";
 /// The distance between the slots, in bytes.
