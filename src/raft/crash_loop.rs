@@ -4,8 +4,8 @@
 //! to apply in the file `applying`, and reads the file at the next start. The file is never synced:
 //! the page cache outlives the process.
 //!
-//! A node in a crash loop dies while it replays its log, or just after. So only the entries up to
-//! [`TRACKED_AFTER_START`] past the end of the log at startup are recorded, and a running node pays
+//! A node in a crash loop dies while it replays its log, or just after. So only the replay is recorded,
+//! and after a crash also the next [`TRACKED_AFTER_CRASH`] entries. Otherwise a running node pays
 //! nothing. Entries are applied in batches; those that are suspected are applied one at a time, so
 //! that the next crash identifies a single entry.
 
@@ -27,7 +27,7 @@ const FILE: &str = "applying";
 
 /// An entry can be applied before it is on the local disk, so it may be missing from the log after
 /// the crash and arrive again from the leader.
-const TRACKED_AFTER_START: u64 = 4096;
+const TRACKED_AFTER_CRASH: u64 = 4096;
 
 /// After a crash, this many entries at the end of the log are suspects.
 const SUSPECTED_TAIL: u64 = 256;
@@ -102,7 +102,10 @@ impl ApplyTracker {
             file: file.ok(),
             previous,
             suspected_tail: has_crashed.then(|| log_end.saturating_sub(SUSPECTED_TAIL)..=log_end),
-            tracked_until: log_end.saturating_add(TRACKED_AFTER_START),
+            tracked_until: match has_crashed {
+                true => log_end.saturating_add(TRACKED_AFTER_CRASH),
+                false => log_end,
+            },
             is_applying: AtomicBool::new(false),
         }
     }
@@ -223,10 +226,20 @@ mod tests {
         let tracker = Arc::new(ApplyTracker::open(dir.path(), 10));
         assert!(tracker.begin(1, 10).await);
         tracker.finish().await;
-        let later = 11 + TRACKED_AFTER_START;
-        assert!(!tracker.begin(later, later).await);
+        assert!(!tracker.begin(11, 11).await);
         assert_eq!(Crash::read(dir.path()), None);
         tracker.close();
         assert!(!ApplyTracker::open(dir.path(), 10).is_suspect(10));
+    }
+
+    #[tokio::test]
+    async fn after_a_crash_the_entries_beyond_the_log_are_recorded_for_a_while() {
+        let dir = tempfile::tempdir().unwrap();
+        drop(ApplyTracker::open(dir.path(), 10));
+
+        let tracker = Arc::new(ApplyTracker::open(dir.path(), 10));
+        let last = 10 + TRACKED_AFTER_CRASH;
+        assert!(tracker.begin(last, last).await);
+        assert!(!tracker.begin(last + 1, last + 1).await);
     }
 }

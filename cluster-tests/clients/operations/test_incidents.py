@@ -21,6 +21,7 @@ from harness.metrics import is_leader
 from harness.network import Network
 from harness.node import Node, jid
 from harness.ports import free_ports
+from harness.process import crash
 from harness.rest import create_user, node_id
 from harness.servers.webhooks import Receiver
 from harness.waiting import eventually
@@ -217,6 +218,9 @@ def test_all_nodes_agree_when_all_links_of_one_fail_in_one_direction(cleanup, di
 
 def test_a_node_that_cannot_note_what_it_applies_still_reports_its_status(cleanup):
     first, second, _ = cluster(cleanup)
+    crash(second)  # only then does it note new entries
+    second.resume()
+    eventually(lambda: overview(first)["health"]["healthy"], "a healthy cluster")
     with second.disk.stall(Operation.WRITE, path="applying") as fault:
         create_user(first, "ann")
         eventually(lambda: fault.hits, "the write")

@@ -11,6 +11,7 @@ from harness.faults import Disk, Operation
 from harness.health import overview
 from harness.network import Network
 from harness.node import DOMAIN
+from harness.process import crash
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.client import Raw
@@ -156,6 +157,8 @@ def test_a_message_of_a_session_that_has_ended_is_not_acknowledged():
     try:
         first = leader(nodes)
         follower, disk = next(pair for pair in zip(nodes, disks, strict=True) if pair[0] is not first)
+        crash(follower)  # only then does it record each entry in the file `applying`
+        follower.resume()
         create_user(first, "bob")
         senders = [User(follower) for _ in range(10)]
         for sender in senders:
