@@ -55,7 +55,7 @@ pub(crate) fn measure_cluster(plan: &Plan, table: &mut Table) {
     let scratch = [scratch_dir(), scratch_dir()];
     let clusters = [
         BenchCluster::start(scratch[0].path()),
-        BenchCluster::with_binary(before, scratch[1].path(), 3),
+        BenchCluster::with_binary(&before, scratch[1].path(), 3),
     ];
     let followers = clusters
         .each_ref()

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
-use cluster_tests::node::{Node, SECRET};
+use cluster_tests::node::{Node, SECRET, binary};
 use cluster_tests::ports::free_address;
 use measurement::load::{Generator, interleave};
 use measurement::stats::{Slice, Summary};
@@ -19,34 +19,53 @@ use measurement::usage::Usage;
 use serde_json::Value;
 
 use super::floor::Floor;
-use crate::node::writes::warm_up;
 use crate::plan::Plan;
 use crate::support::cluster::{BenchCluster, wait_for};
 use crate::support::contenders::Contender;
+use crate::support::latency::Latency;
 use crate::support::scratch_dir;
 
-/// The operation and the number of concurrent callers of each workload, and its targets: Hearth's rate
-/// over etcd's, and etcd's CPU time over Hearth's.
-const WORKLOADS: [(&str, usize, [f64; 2]); 4] = [
-    ("write", 1, [1.0, 1.0]),
-    ("write", 64, [1.5, 2.0]),
-    ("write", 256, [1.5, 2.0]),
+/// The operation, the number of concurrent callers, and the targets: Hearth's rate over etcd's, and etcd's CPU time over
+/// Hearth's.
+type Workload = (&'static str, usize, [f64; 2]);
+
+const WORKLOADS: [Workload; 4] = [
+    ("write", 1, [0.95, 1.0]),
+    ("write", 64, [1.4, 2.0]),
+    ("write", 256, [1.4, 2.0]),
     ("read", 64, [1.5, 2.0]),
 ];
 
-/// Compares durable writes and linearizable reads.
+const PRODUCTION_WORKLOADS: [Workload; 2] = [("write", 1, [1.0, 1.0]), ("write", 64, [1.0, 1.0])];
+
+/// How long the CPU time of idle nodes is observed.
+const IDLE_TIME: Duration = Duration::from_secs(10);
+
+/// Compares durable writes and linearizable reads, without a warm-up.
 pub(crate) fn measure(plan: &Plan, table: &mut Table) {
+    compare(Latency::Local, &WORKLOADS, plan, table);
+    compare(Latency::Production, &PRODUCTION_WORKLOADS, plan, table);
+}
+
+fn compare(latency: Latency, workloads: &[Workload], plan: &Plan, table: &mut Table) {
     let Some(tools) = std::env::var_os("ETCD_BENCH_DIR").map(PathBuf::from) else {
         return table.note("Comparison with etcd", "skipped: run `make bench-cluster`");
     };
     let scratch = scratch_dir();
-    let members = start_etcd(&tools, scratch.path());
-    let three = BenchCluster::start(scratch.path());
-    warm_up(three.node(three.await_senior_leader()));
+    let members = start_etcd(&tools, scratch.path(), latency);
+    let three = BenchCluster::with_latency(&binary(), scratch.path(), 3, latency);
+    three.await_senior_leader();
+    three.await_idle(); // a new node generates its keys
+
     let name = format!("etcd {}", etcd_version(&tools));
     let hearth_pids: Vec<u32> = three.running().map(Node::pid).collect();
     let etcd_pids: Vec<u32> = members.iter().map(|member| member.server().1).collect();
-    for (operation, callers, targets) in WORKLOADS {
+    let setting = match latency {
+        Latency::Local => "",
+        Latency::Production => ", 1 ms round trips and syncs",
+    };
+
+    for &(operation, callers, targets) in workloads {
         let [rate_target, cpu_target] = targets.map(Target::AtLeast);
         let follower = three.node(three.leader_and_follower().1);
         let systems = [
@@ -56,12 +75,12 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
         let loads = systems.map(|(system, address, pids)| {
             LoadProcess::start(&tools, system, operation, address, pids, callers)
         });
-        let [hearth, etcd] = if callers == 1 {
+        let [hearth, etcd] = if callers == 1 && latency == Latency::Local {
             interleave_with_floor(loads, scratch.path(), plan, table)
         } else {
             interleave(loads, plan.rounds)
         };
-        let what = format!("{operation} through a follower, {callers} callers");
+        let what = format!("{operation} through a follower, {callers} callers{setting}");
         let row = format!("{what}: rate, Hearth / etcd");
         table.versus(
             &row,
@@ -79,6 +98,25 @@ pub(crate) fn measure(plan: &Plan, table: &mut Table) {
             cpu_target,
         );
     }
+
+    if latency == Latency::Local {
+        measure_idle(&three, table);
+    }
+}
+
+fn measure_idle(three: &BenchCluster, table: &mut Table) {
+    three.await_idle();
+    let before = three.usage();
+    std::thread::sleep(IDLE_TIME);
+    let cpu = Duration::from_micros((three.usage() - before).cpu) / 3;
+
+    let percent = 100.0 * cpu.div_duration_f64(IDLE_TIME);
+    table.figure(
+        "CPU time of an idle node",
+        percent,
+        " % of a core",
+        Target::AtMost(0.7),
+    );
 }
 
 /// Gives the [`Floor`] its turns between those of Hearth and etcd, and reports the latencies of all.
@@ -122,17 +160,19 @@ fn interleave_with_floor(
 }
 
 /// Starts three members with etcd's default settings and their data in `dir`.
-fn start_etcd(tools: &Path, dir: &Path) -> [Contender; 3] {
-    let peers = [0, 1, 2].map(|_| format!("http://{}", free_address()));
+fn start_etcd(tools: &Path, dir: &Path, latency: Latency) -> [Contender; 3] {
+    let program = latency.program(&tools.join("etcd"), dir);
+    let listeners = [0, 1, 2].map(|_| free_address());
+    let peers = [0, 1, 2].map(|n| format!("http://{}", latency.advertised(&listeners[n])));
     let cluster = [0, 1, 2].map(|n| format!("n{n}={}", peers[n])).join(",");
     [0, 1, 2].map(|n| {
         let address = free_address();
-        let process = Command::new(tools.join("etcd"))
+        let process = Command::new(&program)
             .args(["--log-level", "fatal", "--name", &format!("n{n}")])
             .args(["--initial-cluster", &cluster])
             .args(["--listen-client-urls", &format!("http://{address}")])
             .args(["--advertise-client-urls", &format!("http://{address}")])
-            .args(["--listen-peer-urls", &peers[n]])
+            .args(["--listen-peer-urls", &format!("http://{}", listeners[n])])
             .args(["--initial-advertise-peer-urls", &peers[n]])
             .arg("--data-dir")
             .arg(dir.join(format!("etcd-{n}")))

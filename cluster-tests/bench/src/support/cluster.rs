@@ -10,6 +10,8 @@ use cluster_tests::rest::Client;
 use measurement::usage::Usage;
 use serde_json::Value;
 
+use super::latency::Latency;
+
 /// How long the nodes may take to become a cluster.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 /// The cluster secret.
@@ -21,6 +23,8 @@ const VOTERS_MAX: usize = 5;
 pub(crate) struct BenchCluster {
     program: PathBuf,
     addresses: Vec<String>,
+    /// Where the peers reach each node.
+    advertised: Vec<String>,
     config: PathBuf,
     data: Vec<PathBuf>,
     /// The nodes; `None` where one has been killed.
@@ -50,12 +54,21 @@ impl BenchCluster {
 
     /// Starts `size` nodes with their data in `dir`. Leadership moves to the senior member quickly.
     pub(crate) fn with_size(dir: &Path, size: usize) -> Self {
-        Self::with_binary(binary(), dir, size)
+        Self::with_binary(&binary(), dir, size)
     }
 
     /// Like [`BenchCluster::with_size`], with this binary.
-    pub(crate) fn with_binary(program: PathBuf, dir: &Path, size: usize) -> Self {
-        let addresses = (0..size).map(|_| free_address()).collect();
+    pub(crate) fn with_binary(program: &Path, dir: &Path, size: usize) -> Self {
+        Self::with_latency(program, dir, size, Latency::Local)
+    }
+
+    /// Like [`BenchCluster::with_binary`], with this latency of the network and the disks.
+    pub(crate) fn with_latency(program: &Path, dir: &Path, size: usize, latency: Latency) -> Self {
+        let addresses: Vec<String> = (0..size).map(|_| free_address()).collect();
+        let advertised = addresses
+            .iter()
+            .map(|one| latency.advertised(one))
+            .collect();
         let config = dir.join("cluster.toml");
         std::fs::write(
             &config,
@@ -64,8 +77,9 @@ impl BenchCluster {
         .expect("a configuration file");
         let data = (0..size).map(|n| dir.join(format!("node{n}"))).collect();
         let mut cluster = Self {
-            program,
+            program: latency.program(program, dir),
             addresses,
+            advertised,
             config,
             data,
             nodes: Vec::new(),
@@ -96,7 +110,7 @@ impl BenchCluster {
 
     /// There are as many seeds as voters.
     fn seeds(&self) -> &[String] {
-        &self.addresses[..self.addresses.len().min(VOTERS_MAX)]
+        &self.advertised[..self.addresses.len().min(VOTERS_MAX)]
     }
 
     fn command(&self, n: usize) -> Command {
@@ -106,6 +120,8 @@ impl BenchCluster {
             &free_address(),
             "--cluster-listen",
             &self.addresses[n],
+            "--cluster-advertise",
+            &self.advertised[n],
             "--cluster-seeds",
             &self.seeds().join(","),
             "--cluster-bootstrap-expect",

@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod contenders;
+pub(crate) mod latency;
 pub(crate) mod xmpp;
 
 use std::path::PathBuf;
