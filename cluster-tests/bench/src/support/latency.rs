@@ -29,11 +29,10 @@ impl Latency {
             return program.to_owned();
         }
 
-        // etcd does not call libc, so a preloaded library could not delay it.
         let script = format!(
-            "#!/bin/sh\nexec strace --daemonize --follow-forks --seccomp-bpf --output=/dev/null --trace=fsync,fdatasync \
-             --inject=fsync,fdatasync:delay_exit={}us '{}' \"$@\"\n",
-            SYNC.as_micros(),
+            "#!/bin/sh\nexec python3 '{}/slow_sync.py' {} '{}' \"$@\"\n",
+            env!("CARGO_MANIFEST_DIR"),
+            SYNC.as_secs_f64(),
             program.display()
         );
         let path = dir.join(program.file_name().expect("a program has a name"));
