@@ -297,6 +297,18 @@ pub struct StatusResponse {
     /// The members that answer its pings. Releases before format 5 send none.
     #[prost(message, repeated, tag = "40")]
     pub round_trips: ::prost::alloc::vec::Vec<RoundTrip>,
+    /// Releases before 0.6 send none.
+    #[prost(message, optional, tag = "41")]
+    pub unchecked: ::core::option::Option<UncheckedList>,
+    /// Where its console is, if other machines can reach it. Releases before 0.6 send none.
+    #[prost(string, optional, tag = "42")]
+    pub console_url: ::core::option::Option<::prost::alloc::string::String>,
+}
+/// The health checks for which a node has no result yet.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UncheckedList {
+    #[prost(string, repeated, tag = "1")]
+    pub checks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// The median duration of the last pings.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -362,6 +374,16 @@ pub struct IncidentRecord {
     /// What operators are to be told, once it has lasted for the notification delay.
     #[prost(message, optional, tag = "7")]
     pub alarm: ::core::option::Option<HealthFinding>,
+    /// What it has in common with the records of other nodes, such as an unreachable zone. Releases before 0.6 send neither
+    /// this nor the following.
+    #[prost(string, optional, tag = "8")]
+    pub cause: ::core::option::Option<::prost::alloc::string::String>,
+    /// The name of the node that observed it.
+    #[prost(string, optional, tag = "9")]
+    pub observer: ::core::option::Option<::prost::alloc::string::String>,
+    /// Whether that node had no quorum.
+    #[prost(bool, tag = "10")]
+    pub is_unconfirmed: bool,
 }
 /// The last notification about an incident.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -393,6 +415,9 @@ pub struct HealthFinding {
     pub severity: u32,
     #[prost(string, tag = "3")]
     pub message: ::prost::alloc::string::String,
+    /// Whether the leader reports it for the whole cluster, although its check is usually about one node.
+    #[prost(bool, tag = "4")]
+    pub is_for_cluster: bool,
 }
 /// Times are in milliseconds since 1970.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -648,6 +673,7 @@ pub mod cluster_client {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
@@ -1193,6 +1219,7 @@ pub mod cluster_server {
         missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
+        clippy::double_must_use,
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with ClusterServer.

@@ -27,6 +27,7 @@
 //! monitor          watches the peers, records the history, and shares what operators have been told
 //! checksums        compares the state checksums of the nodes
 //! diagnostics      collects each node's part of a bug report
+//! quorum           whether there is a connected quorum without some nodes
 //! restart          decides whether a node can be spared, and which restarts next
 //! ```
 //!
@@ -49,6 +50,7 @@ mod local_node;
 pub mod membership;
 mod monitor;
 mod openraft_group;
+pub mod quorum;
 pub mod raft_group;
 mod rate_limit;
 mod read_index;

@@ -3,9 +3,10 @@
 //! Drains, the console and the CLI share this rule, because following two different ones could take two
 //! nodes down at once.
 
-use hearth_base::telemetry::health::{Check, Severity};
+use hearth_raft::NodeId;
 
 use crate::health_report::Verdict;
+use crate::quorum::{Voter, Voters};
 use crate::{MemberStatus, Overview};
 
 /// With fewer voters, the quorum needs all of them.
@@ -15,22 +16,12 @@ pub const TURNS_UNSUPPORTED: &str = "nodes cannot take turns before store format
 /// The maximum lag, in log entries, of a node that counts as caught up.
 pub const MAX_LAG: u64 = 1000;
 
-/// Whether a health finding says that its node answers, but could not stand in for another. Uploaded files that
-/// are lost (critical) do not come back by waiting.
-pub fn is_impairment(check: &str, severity: &str) -> bool {
-    let always = [
-        Check::DiskStall,
-        Check::Connectivity,
-        Check::ReplicationLag,
-        Check::ArchiveIndex,
-    ];
-    always.iter().any(|one| one.name() == check)
-        || check == Check::FileReplication.name() && severity == Severity::Degraded.name()
-}
-
 /// The state of a node that determines the restart order.
 #[derive(Clone, Debug)]
 pub struct Candidate {
+    pub id: NodeId,
+    /// The nodes that do not answer its calls.
+    pub unreachable: Vec<NodeId>,
     /// Its seniority rank; `None` while it is down.
     pub seniority: Option<u64>,
     pub voter: bool,
@@ -41,7 +32,7 @@ pub struct Candidate {
     pub in_maintenance: bool,
     /// How many log entries it has not applied yet.
     pub lag: u64,
-    /// Whether a finding about it [is an impairment](is_impairment).
+    /// Whether a finding about it says that it could not stand in for another node.
     pub is_impaired: bool,
 }
 
@@ -51,6 +42,8 @@ pub enum RestartBlocker {
     /// The cluster has only this many voters.
     TooFewVoters(usize),
     NoLeader,
+    /// The other voters do not all reach each other.
+    NoQuorumWithout(usize),
     /// The node at this index in the list has to come back or catch up first. The string describes
     /// its state.
     Node(usize, &'static str),
@@ -64,6 +57,9 @@ impl RestartBlocker {
                 "any restart causes downtime: a rolling restart needs {MIN_VOTERS} voters, and the cluster has {voters}"
             ),
             Self::NoLeader => "the cluster has no leader".to_owned(),
+            Self::NoQuorumWithout(at) => {
+                format!("without {}, too few voters reach each other", name(at))
+            }
             Self::Node(at, reason) => format!("{} {reason}", name(at)),
         }
     }
@@ -74,7 +70,8 @@ impl RestartBlocker {
 /// # Errors
 /// See [`RestartBlocker`].
 pub fn can_spare(nodes: &[Candidate], node: usize, has_leader: bool) -> Result<(), RestartBlocker> {
-    check(nodes, Some(node), has_leader)
+    check(nodes, Some(node), has_leader)?;
+    check_quorum_without(nodes, node)
 }
 
 /// The index of the longest-running node, if the cluster can spare any node.
@@ -83,10 +80,29 @@ pub fn can_spare(nodes: &[Candidate], node: usize, has_leader: bool) -> Result<(
 /// See [`RestartBlocker`].
 pub fn next(nodes: &[Candidate], has_leader: bool) -> Result<usize, RestartBlocker> {
     check(nodes, None, has_leader)?;
-    let longest = (0..nodes.len()).min_by_key(|at| nodes[*at].seniority);
-    longest.ok_or(RestartBlocker::TooFewVoters(0))
+
+    let running = (0..nodes.len()).filter(|at| !nodes[*at].is_dead_spare());
+    let longest = running.min_by_key(|at| nodes[*at].seniority);
+    let longest = longest.ok_or(RestartBlocker::TooFewVoters(0))?;
+    check_quorum_without(nodes, longest).map(|()| longest)
 }
 
+fn check_quorum_without(nodes: &[Candidate], at: usize) -> Result<(), RestartBlocker> {
+    let voter = |node: &Candidate| Voter {
+        id: node.id,
+        zone: None,
+        is_working: node.unready_reason().is_none(),
+        unreachable: node.unreachable.clone(),
+    };
+    let voters = Voters::from_iter(nodes.iter().filter(|node| node.voter).map(voter));
+
+    let has_quorum = voters.has_quorum_without(&[nodes[at].id]);
+    has_quorum
+        .then_some(())
+        .ok_or(RestartBlocker::NoQuorumWithout(at))
+}
+
+/// Nodes restart one at a time, even where the quorum could spare two, so that a bad release stops at the first.
 fn check(
     nodes: &[Candidate],
     except: Option<usize>,
@@ -103,6 +119,7 @@ fn check(
         });
         if let Some(reason) = maintenance.or(node.unready_reason())
             && Some(at) != except
+            && !node.is_dead_spare()
         {
             return Err(RestartBlocker::Node(at, reason));
         }
@@ -114,6 +131,12 @@ impl Candidate {
     /// One for each member, in the same order.
     pub fn all(overview: &Overview, verdict: &Verdict) -> Vec<Self> {
         let candidate = |member: &MemberStatus| Self {
+            id: member.id,
+            unreachable: member
+                .report
+                .as_ref()
+                .map(|own| own.unreachable.clone())
+                .unwrap_or_default(),
             seniority: member.seniority.map(|rank| rank as u64),
             voter: member.voter,
             reachable: member.report.is_some(),
@@ -123,6 +146,11 @@ impl Candidate {
             is_impaired: verdict.impairs(member.id),
         };
         overview.members.iter().map(candidate).collect()
+    }
+
+    /// Whether it is a learner that has failed. Waiting for it would protect nothing.
+    pub fn is_dead_spare(&self) -> bool {
+        !self.voter && !self.in_maintenance && !self.reachable
     }
 
     /// Why it could not stand in for another node.
@@ -149,6 +177,8 @@ mod tests {
 
     fn three() -> Vec<Candidate> {
         let node = |seniority| Candidate {
+            id: seniority,
+            unreachable: Vec::new(),
             seniority: Some(seniority),
             voter: true,
             reachable: true,
@@ -168,6 +198,33 @@ mod tests {
             next(&three()[..2], true),
             Err(RestartBlocker::TooFewVoters(2))
         );
+    }
+
+    #[test]
+    fn a_dead_spare_blocks_a_restart_only_during_its_own_turn() {
+        let mut nodes = three();
+        nodes.push(Candidate {
+            id: 4,
+            voter: false,
+            seniority: None,
+            reachable: false,
+            ..nodes[0].clone()
+        });
+        assert_eq!(next(&nodes, true), Ok(1));
+
+        nodes[3].in_maintenance = true;
+        assert_eq!(
+            next(&nodes, true),
+            Err(RestartBlocker::Node(3, "is in maintenance"))
+        );
+    }
+
+    #[test]
+    fn the_node_that_connects_the_others_cannot_be_spared() {
+        let mut nodes = three();
+        nodes[0].unreachable = vec![nodes[2].id];
+        assert_eq!(can_spare(&nodes, 0, true), Ok(()));
+        assert_eq!(next(&nodes, true), Err(RestartBlocker::NoQuorumWithout(1)));
     }
 
     #[test]

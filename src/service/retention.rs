@@ -103,7 +103,10 @@ impl RetentionManager {
                 kind,
                 applied: None,
             };
-            let worker = Worker::leader_only(name).every(RETENTION_INTERVAL);
+            let mut worker = Worker::leader_only(name).every(RETENTION_INTERVAL);
+            if kind == Kind::Archive {
+                worker = worker.checks(&[Check::PendingRetention]);
+            }
             self.backend.workers().spawn(worker, expiry);
         }
     }

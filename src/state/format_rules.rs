@@ -350,6 +350,8 @@ since! {
     guards_retention,
     /// An update that leaves an account or a room as it is keeps its modification time. The same credentials revoke nothing.
     ignores_unchanged_updates,
+    /// The state has the best failure tolerance that the cluster has had.
+    records_tolerance,
 }
 
 #[cfg(test)]

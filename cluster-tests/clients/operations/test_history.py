@@ -116,7 +116,7 @@ def test_the_history_survives_a_shutdown_a_crash_and_damage():
         node.restart()
         assert events(node, "restart")[1:] == ["Restarted after a crash or power loss", "Restarted after a clean shutdown"]
         node.halt()
-        with open(node.data / "metrics-history", "r+b") as file:
+        with open(node.data / "metrics-history-2", "r+b") as file:
             file.seek(20_000)  # among the unused slots for events
             file.write(b"garbage")
         node.resume()
@@ -130,8 +130,8 @@ def test_the_history_can_be_turned_off():
     nodes = start_cluster(config="[telemetry]\nhistory = false\n")
     try:
         assert [node["error"].count("turned off") for node in get(nodes[0]).json()["nodes"]] == [1, 1, 1]
-        eventually((nodes[0].data / "metrics-history").exists, "the record of the start")
-        assert b"Started version" in (nodes[0].data / "metrics-history").read_bytes()
+        eventually((nodes[0].data / "metrics-history-2").exists, "the record of the start")
+        assert b"Started version" in (nodes[0].data / "metrics-history-2").read_bytes()
     finally:
         for node in nodes:
             node.kill()

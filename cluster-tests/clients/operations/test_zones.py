@@ -5,8 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.cli import run_cli
 from harness.cluster import leader, start_cluster
-from harness.health import expect, overview
+from harness.health import expect, node_name, overview
 from harness.metrics import is_leader, metric
+from harness.network import Network
 from harness.node import Node
 from harness.waiting import eventually
 
@@ -55,3 +56,41 @@ def test_voters_and_the_leader_follow_the_zones():
     finally:
         for node in nodes:
             node.kill()
+
+
+def incidents(node):
+    return node.api("GET", "/cluster/incidents", own=True).json()["incidents"]
+
+
+def test_a_zone_that_is_cut_off_is_one_incident_and_its_removal_a_finding_until_it_is_accepted(cleanup):
+    network = Network()
+    nodes = start_cluster(5, network, lambda at: f'[cluster]\nzone = "{"aabbc"[at]}"\n')
+    for node in nodes:
+        cleanup.callback(node.kill)
+    first, lost = nodes[0], nodes[2:4]
+    eventually(lambda: overview(first)["toleratesZoneFailure"], "voters in every zone")
+    names = sorted(node_name(first, overview(node)["nodeId"]) for node in lost)
+    ids = [overview(node)["nodeId"] for node in lost]
+
+    links = [network.link(*pair) for one in (2, 3) for other in (0, 1, 4) for pair in ((one, other), (other, one))]
+    for link in links:
+        link.clear()
+    message = f"zone b is unreachable ({', '.join(names)})"
+    eventually(lambda: message in [one["message"] for one in incidents(first)], "the incident")
+    eventually(lambda: any(one["check"] == "quorum" for one in incidents(lost[0])), "the view of the other side")
+    assert "unreachable from here" in overview(lost[0])["health"]["summary"]
+
+    for link in links:
+        link.set()
+
+    def outages(node):
+        return [(one["message"], len(one["subjects"]), bool(one["endDate"])) for one in incidents(node) if one["check"] in ("members", "quorum")]
+
+    eventually(lambda: outages(first) == outages(lost[0]) == [(message, 2, True)], "one incident on both sides")
+
+    for node, member in zip(lost, ids, strict=True):
+        node.halt()
+        eventually(lambda member=member: first.api("DELETE", f"/cluster/nodes/{member}", own=True).ok, "the removal")
+    expect(first, "redundancy", "warning", "no longer tolerates the loss of any one zone")
+    run_cli(first, "cluster", "accept-tolerance", check=True)
+    expect(first, "redundancy", None)

@@ -18,6 +18,7 @@ use std::error::Error;
 use std::future::{Future, pending};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
@@ -26,6 +27,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::clock::Timestamp;
 use crate::sync::{Mutex, MutexGuard};
+use crate::telemetry::health::Check;
 
 /// How often a leader-only worker on a follower checks whether its node has been elected.
 const STANDBY_POLL: Duration = Duration::from_secs(1);
@@ -73,6 +75,11 @@ pub trait Task: Send + 'static {
     /// Called when the node of a leader-only worker has lost leadership. Drop what only the leader
     /// may hold, such as health findings.
     fn step_down(&mut self) {}
+
+    /// Whether the run that has just returned `next` has brought the worker's [checks](Worker::checks) up to date.
+    fn has_checked(&self, next: Next) -> bool {
+        next != Next::Skipped
+    }
 }
 
 impl<F, R> Task for F
@@ -92,6 +99,7 @@ trait DynTask: Send {
     fn run(&mut self) -> BoxFuture<'_, RunResult>;
     fn woken(&mut self) -> BoxFuture<'_, ()>;
     fn step_down(&mut self);
+    fn has_checked(&self, next: Next) -> bool;
 }
 
 impl<T: Task> DynTask for T {
@@ -105,6 +113,10 @@ impl<T: Task> DynTask for T {
 
     fn step_down(&mut self) {
         Task::step_down(self);
+    }
+
+    fn has_checked(&self, next: Next) -> bool {
+        Task::has_checked(self, next)
     }
 }
 
@@ -122,6 +134,7 @@ pub struct Worker {
     leader_only: bool,
     interval: Option<Duration>,
     initial_delay: Duration,
+    checks: &'static [Check],
 }
 
 impl Worker {
@@ -132,6 +145,7 @@ impl Worker {
             leader_only: false,
             interval: None,
             initial_delay: Duration::ZERO,
+            checks: &[],
         }
     }
 
@@ -153,6 +167,12 @@ impl Worker {
     /// Waits before the first run; for a leader-only worker, after each election.
     pub fn initial_delay(mut self, delay: Duration) -> Self {
         self.initial_delay = delay;
+        self
+    }
+
+    /// Names the health checks that it runs. They count as [unchecked](Workers::unchecked) until its first result.
+    pub fn checks(mut self, checks: &'static [Check]) -> Self {
+        self.checks = checks;
         self
     }
 
@@ -199,6 +219,9 @@ struct Registry {
     statuses: Vec<watch::Receiver<WorkerStatus>>,
     requests: Vec<(&'static str, mpsc::Sender<RunRequest>)>,
     tasks: Vec<JoinHandle<()>>,
+    /// For each worker, whether it has had a result since the start, or since its node was elected.
+    has_checked: Vec<(Worker, Arc<AtomicBool>)>,
+    is_complete: bool,
     is_shut_down: bool,
 }
 
@@ -223,6 +246,9 @@ impl Workers {
         let (requests, requested) = mpsc::channel(1);
         let runner = Runner::new(worker, Arc::clone(&self.is_leader), requested);
         registry.requests.push((worker.name, requests));
+        registry
+            .has_checked
+            .push((worker, Arc::clone(&runner.has_checked)));
         registry.statuses.push(runner.status.subscribe());
         registry.tasks.push(tokio::spawn(runner.run(task)));
     }
@@ -243,6 +269,27 @@ impl Workers {
                 return Ok(());
             }
         }
+    }
+
+    /// Records that the node has started all its workers.
+    pub fn mark_complete(&self) {
+        self.registry().is_complete = true;
+    }
+
+    /// The health checks for which this node, in this role, has no result yet.
+    pub fn unchecked(&self, is_leader: bool) -> Vec<Check> {
+        let registry = self.registry();
+        if !registry.is_complete || registry.is_shut_down {
+            return Check::ALL.to_vec();
+        }
+
+        let waiting = registry.has_checked.iter().filter(|(worker, has_checked)| {
+            (is_leader || !worker.leader_only) && !has_checked.load(Ordering::Acquire)
+        });
+        waiting
+            .flat_map(|(worker, _)| worker.checks)
+            .copied()
+            .collect()
     }
 
     /// Sorted by name.
@@ -292,6 +339,7 @@ struct Runner {
     backoff: Duration,
     /// Whether the current series of failures is in the log.
     is_logged: bool,
+    has_checked: Arc<AtomicBool>,
 }
 
 impl Runner {
@@ -309,6 +357,7 @@ impl Runner {
             request: None,
             backoff: MIN_BACKOFF,
             is_logged: false,
+            has_checked: Arc::default(),
         }
     }
 
@@ -330,6 +379,7 @@ impl Runner {
                     return;
                 }
             }
+            self.has_checked.store(false, Ordering::Release);
             task.step_down();
             self.end_failures();
         }
@@ -341,6 +391,9 @@ impl Runner {
         let result = task.run().await.map_err(|error| error.to_string());
         let scheduled = self.worker.interval.map(|interval| started + interval);
         self.record(&result);
+        if result.as_ref().is_ok_and(|next| task.has_checked(*next)) {
+            self.has_checked.store(true, Ordering::Release);
+        }
         if let Some(request) = self.request.take() {
             let _ = request.send(result.clone()); // its caller may have given up
         }

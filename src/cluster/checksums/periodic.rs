@@ -32,7 +32,7 @@ struct StateComparison {
 impl Cluster {
     /// Compares the members' states whenever this node leads.
     pub fn start_state_comparison(&self) {
-        let worker = Worker::leader_only("state-comparison");
+        let worker = Worker::leader_only("state-comparison").checks(&[Check::Divergence]);
         let task = StateComparison {
             cluster: self.clone(),
             diverged: BTreeSet::new(),

@@ -4,7 +4,6 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::{Check, Finding, Severity};
 
 use super::{Problem, Verdict};
-use crate::restart::is_impairment;
 use crate::status::MemberStatus;
 
 impl Verdict {
@@ -14,11 +13,9 @@ impl Verdict {
         (self.expected, self.problems) =
             problems.partition(|problem| is_expected(problem, members, now));
         for member in members {
-            let problem = self.drained(member, now).map(|finding| Problem {
-                finding,
-                node: Some((member.id, member.name.clone())),
-                named: Vec::new(),
-            });
+            let problem = self
+                .drained(member, now)
+                .map(|finding| Problem::of_node(member, finding));
             self.problems.extend(problem);
         }
         // Without a quorum, this node cannot tell whether the others serve.
@@ -61,8 +58,9 @@ fn is_expected(problem: &Problem, members: &[MemberStatus], now: Timestamp) -> b
         let maintenance = member.and_then(|member| member.maintenance);
         maintenance.is_some_and(|one| !one.is_overdue(now))
     };
-    let (finding, subjects) = (&problem.finding, problem.subjects());
-    is_impairment(&finding.check, finding.severity.name())
+    let finding = &problem.finding;
+    let subjects = problem.subjects();
+    problem.is_impairment()
         && !finding.is(Check::DiskStall)
         && !subjects.is_empty()
         && subjects.iter().all(|(id, _)| is_planned(*id))

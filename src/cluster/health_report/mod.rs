@@ -5,32 +5,34 @@
 //! follow from the statuses of all members.
 
 mod duplicates;
+mod links;
 mod maintenance;
+mod member;
+mod node_checks;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hearth_base::clock::{self, Timestamp};
-use hearth_base::telemetry::health::{Check, Finding, Severity, expires_soon};
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::{Check, Finding, Runner, Severity};
 use hearth_base::version;
 use hearth_raft::NodeId;
 
+use self::member::view;
+pub use self::member::{MemberView, Obstacle};
+pub use self::node_checks::disk_space;
+use self::node_checks::{catching_up, node_findings};
 use super::checksums::{Comparison, compare};
-use super::incidents::IncidentKey;
+use super::incidents::{IncidentKey, Observation};
+use super::quorum::{Voter, Voters};
 use super::raft_group::unnamed;
-use super::restart::{self, MAX_LAG};
+use super::restart::MAX_LAG;
 use super::status::zones::ZoneReport;
-use super::status::{MemberStatus, NodeReport, Overview};
+use super::status::{MemberStatus, Overview};
 
 /// A disk has stalled when a flush of the log takes this long.
 pub const STALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// A disk is low on space when less than this percentage is free.
-const DISK_LOW_PERCENT: u64 = 10;
-/// A disk is critically full when its free space is below both this percentage and this many bytes.
-const DISK_CRITICAL: (u64, u64) = (1, 1 << 30);
-/// The same for its inodes.
-const INODES_CRITICAL: (u64, u64) = (1, 1000);
 const NON_VOTING: &str = " (non-voting)";
 
 /// A finding and the node that it is about.
@@ -41,6 +43,8 @@ pub struct Problem {
     pub node: Option<(NodeId, String)>,
     /// The ids and names of the nodes that the message itself names.
     pub named: Vec<(NodeId, String)>,
+    /// The fault behind it. Problems with the same one are one incident.
+    pub cause: Option<String>,
 }
 
 impl Problem {
@@ -49,7 +53,22 @@ impl Problem {
             finding: Finding::new(check, severity, message),
             node: None,
             named: Vec::new(),
+            cause: None,
         }
+    }
+
+    fn of_node(member: &MemberStatus, finding: Finding) -> Self {
+        Self {
+            finding,
+            node: Some((member.id, member.name.clone())),
+            named: Vec::new(),
+            cause: None,
+        }
+    }
+
+    /// Whether it says that its node answers, but could not stand in for another.
+    fn is_impairment(&self) -> bool {
+        Check::named(&self.finding.check).is_some_and(|check| check.impairs(self.finding.severity))
     }
 
     fn naming(mut self, members: &[&MemberView]) -> Self {
@@ -90,72 +109,14 @@ pub struct Verdict {
     members: usize,
     reachable: usize,
     /// How many more voters can fail without losing the quorum.
-    tolerated_failures: usize,
-}
-
-/// A member's input to the quorum, membership, lag and divergence checks.
-#[derive(Clone, Debug)]
-pub struct MemberView {
-    pub id: NodeId,
-    pub name: String,
-    pub voter: bool,
-    pub reachable: bool,
-    pub in_maintenance: bool,
-    /// See [`MemberStatus::waiting`].
-    pub waiting: Option<String>,
-    /// How many log entries it has not applied yet.
-    pub lag: u64,
-    /// The checksum of its whole state, if one was requested.
-    pub checksum: Option<Vec<u8>>,
-    /// Why it stores no new entries, although it answers.
-    pub obstacle: Option<Obstacle>,
-}
-
-impl MemberView {
-    /// Whether it is absent, and planned maintenance does not explain that.
-    fn has_failed(&self) -> bool {
-        !self.reachable && (!self.in_maintenance || self.waiting.is_some())
-    }
-}
-
-/// Why a member that answers stores no new entries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
-    /// A flush takes this long.
-    StalledDisk(Duration),
-    NoLeader,
-    NotAcknowledging,
-}
-
-impl Obstacle {
-    fn check(self) -> Check {
-        match self {
-            Self::StalledDisk(_) => Check::DiskStall,
-            Self::NoLeader => Check::Connectivity,
-            Self::NotAcknowledging => Check::ReplicationLag,
-        }
-    }
-
-    fn describe(self, name: &str) -> String {
-        match self {
-            Self::StalledDisk(delay) => format!(
-                "the disk of {name} has stalled (a sync takes {} s or more)",
-                delay.as_secs()
-            ),
-            Self::NoLeader => format!("{name} has no contact with a leader"),
-            Self::NotAcknowledging => format!("{name} does not acknowledge new log entries"),
-        }
-    }
+    pub tolerated_failures: u8,
 }
 
 impl Verdict {
     /// Runs all checks. `has_quorum` is false if the queried node knows that it has none.
     pub fn of(overview: &Overview, has_quorum: bool, now: Timestamp) -> Self {
         let members = &overview.members;
-        let views: Vec<MemberView> = members
-            .iter()
-            .map(|member| view(member, overview))
-            .collect();
+        let views = MemberView::all(overview);
         let in_contact = members
             .iter()
             .flat_map(|member| &member.report)
@@ -173,7 +134,6 @@ impl Verdict {
         {
             *problem = problem.clone().naming(&own);
         }
-        verdict.problems.extend(cut_links(members, &views));
         let mut versions = BTreeSet::new();
         for member in members {
             let Some(report) = &member.report else {
@@ -181,13 +141,11 @@ impl Verdict {
             };
             versions.insert(version::without_commit(&report.version));
             let findings = node_findings(report, now).chain(catching_up(member, report));
-            let problems = findings.map(|finding| Problem {
-                finding,
-                node: Some((member.id, member.name.clone())),
-                named: Vec::new(),
-            });
-            verdict.problems.extend(problems);
+            verdict
+                .problems
+                .extend(findings.map(|finding| Problem::of_node(member, finding)));
         }
+        verdict.check_links(&views);
         verdict.merge_duplicates();
         if overview.is_out_of_space() {
             let message =
@@ -219,102 +177,163 @@ impl Verdict {
 
     /// Runs only the checks of quorum, progress, members, lag and checksums.
     pub fn of_replication(members: &[MemberView], has_quorum: bool) -> Self {
-        let matching = |matches: fn(&MemberView) -> bool| {
-            members
-                .iter()
-                .filter(|member| matches(member))
-                .collect::<Vec<_>>()
-        };
-        let voters = matching(|member| member.voter).len();
-        let lost_voters = matching(|member| member.voter && !member.reachable);
-        let writing =
-            matching(|member| member.voter && member.reachable && member.obstacle.is_none());
-        let current = writing
-            .iter()
-            .filter(|member| member.lag <= MAX_LAG)
-            .count();
-        let (up, quorum) = (voters - lost_voters.len(), voters / 2 + 1);
         let mut verdict = Self {
-            problems: Vec::new(),
-            zones: None,
-            expected: Vec::new(),
             individual: members.iter().filter_map(individual_message).collect(),
             members: members.len(),
-            reachable: matching(|member| member.reachable).len(),
-            tolerated_failures: current.saturating_sub(quorum),
+            reachable: matching(members, |member| member.reachable).len(),
+            tolerated_failures: MemberView::voters(members).tolerated_failures(),
+            ..Self::default()
         };
-        let mut add = |check, severity, message: String, named: &[&MemberView]| {
-            verdict
-                .problems
-                .push(Problem::of_cluster(check, severity, message).naming(named));
-        };
+
         // A node without a quorum cannot tell whether the others are down or it is partitioned.
-        if up < quorum {
-            let mut message = format!("no quorum, this node reaches {up} of {voters} voters");
-            let waiting = matching(|member| !member.reachable && member.waiting.is_some());
-            if !waiting.is_empty() {
-                message = format!("{message}; {}", describe_absent(&waiting, ""));
-            }
-            add(Check::Quorum, Severity::Critical, message, &[]);
+        if !is_quorum(members, |member| member.reachable) {
+            verdict.problems.push(lost_quorum(members));
             return verdict;
         }
+
         // Without a leader, only a stalled disk is a cause and not a consequence.
-        let is_cause =
-            |obstacle: &Obstacle| has_quorum || matches!(obstacle, Obstacle::StalledDisk(_));
-        let obstacles: Vec<_> = members
-            .iter()
-            .filter_map(|member| Some((member, member.obstacle.filter(is_cause)?)))
-            .collect();
-        let of_voters = obstacles.iter().filter(|(member, _)| member.voter);
-        let mut causes: Vec<_> = of_voters
-            .map(|(member, obstacle)| obstacle.describe(&member.name))
-            .collect();
-        if up - causes.len() < quorum {
-            causes.extend((!lost_voters.is_empty()).then(|| describe_absent(&lost_voters, "")));
-            let message = format!("writes cannot be committed: {}", causes.join("; "));
-            add(Check::Progress, Severity::Critical, message, &[]);
-        } else if !has_quorum {
-            let message = "no quorum, this node has no contact with a leader".to_owned();
-            add(Check::Quorum, Severity::Critical, message, &[]);
-        }
+        let obstacle_of = |member: &MemberView| {
+            let is_cause =
+                |obstacle: &Obstacle| has_quorum || matches!(obstacle, Obstacle::StalledDisk(_));
+            member.obstacle.filter(is_cause)
+        };
+        verdict.check_progress(members, obstacle_of, has_quorum);
+
         let checksums = members.iter().map(|member| member.checksum.as_ref());
         if matches!(compare(checksums), Comparison::Different(_)) {
-            let message = "the nodes have diverged, their state checksums differ".to_owned();
-            add(Check::Divergence, Severity::Critical, message, &[]);
+            let message = "the nodes have diverged, their state checksums differ";
+            verdict.add(Check::Divergence, Severity::Critical, message, &[]);
         }
-        let of_lost_voter = match writing.len() <= quorum {
-            true => Severity::Critical,
-            false => Severity::Degraded,
-        };
-        let failed_voters = matching(|member| member.voter && member.has_failed());
-        if !failed_voters.is_empty() {
-            let message = describe_absent(&failed_voters, "");
-            add(Check::Members, of_lost_voter, message, &failed_voters);
+
+        verdict.check_members(members);
+        for member in members {
+            if let Some(obstacle) = obstacle_of(member) {
+                let severity = match obstacle {
+                    _ if !member.voter => Severity::Warning,
+                    Obstacle::StalledDisk(_) => verdict.severity_of_loss(&[member]),
+                    _ => Severity::Degraded,
+                };
+                verdict.add(
+                    obstacle.check(),
+                    severity,
+                    obstacle.describe(&member.name),
+                    &[member],
+                );
+            }
         }
-        for (member, obstacle) in obstacles {
-            let severity = match (member.voter, obstacle) {
-                (false, _) => Severity::Warning,
-                (true, Obstacle::StalledDisk(_)) => of_lost_voter,
-                (true, _) => Severity::Degraded,
-            };
-            add(
-                obstacle.check(),
-                severity,
-                obstacle.describe(&member.name),
-                &[member],
+
+        let lagging = matching(members, |member| member.lag > MAX_LAG);
+        if !lagging.is_empty() && members.len() > 1 {
+            verdict.add(
+                Check::ReplicationLag,
+                Severity::Degraded,
+                describe_lagging(&lagging),
+                &lagging,
             );
         }
-        let lost_learners = matching(|member| !member.voter && member.has_failed());
-        if !lost_learners.is_empty() {
-            let message = describe_absent(&lost_learners, NON_VOTING);
-            add(Check::Members, Severity::Warning, message, &lost_learners);
-        }
-        let lagging = matching(|member| member.lag > MAX_LAG);
-        if !lagging.is_empty() && members.len() > 1 {
-            let message = describe_lagging(&lagging);
-            add(Check::ReplicationLag, Severity::Degraded, message, &lagging);
-        }
         verdict.sorted()
+    }
+
+    fn add(
+        &mut self,
+        check: Check,
+        severity: Severity,
+        message: impl AsRef<str>,
+        named: &[&MemberView],
+    ) {
+        self.problems
+            .push(Problem::of_cluster(check, severity, message).naming(named));
+    }
+
+    fn check_progress(
+        &mut self,
+        members: &[MemberView],
+        obstacle_of: impl Fn(&MemberView) -> Option<Obstacle>,
+        has_quorum: bool,
+    ) {
+        if !is_quorum(members, |member| {
+            member.reachable && obstacle_of(member).is_none()
+        }) {
+            let voters = members.iter().filter(|member| member.voter);
+            let mut causes = Vec::from_iter(
+                voters.filter_map(|one| Some(obstacle_of(one)?.describe(&one.name))),
+            );
+            let lost = matching(members, |member| member.voter && !member.reachable);
+            causes.extend((!lost.is_empty()).then(|| describe_absent(&lost, "")));
+
+            let message = format!("writes cannot be committed: {}", causes.join("; "));
+            self.add(Check::Progress, Severity::Critical, message, &[]);
+        } else if !has_quorum {
+            let message = "no quorum, this node has no contact with a leader";
+            self.add(Check::Quorum, Severity::Critical, message, &[]);
+        }
+    }
+
+    /// One problem for each lost zone, one for the other failed voters, and one for the other failed learners.
+    fn check_members(&mut self, members: &[MemberView]) {
+        let mut failed = matching(members, MemberView::has_failed);
+
+        for zone in BTreeSet::from_iter(members.iter().filter_map(|member| member.zone.as_deref()))
+        {
+            let is_inside = |member: &MemberView| member.zone.as_deref() == Some(zone);
+            let inside = matching(members, is_inside);
+            if !inside
+                .iter()
+                .all(|member| member.has_failed() && member.waiting.is_none())
+            {
+                continue;
+            }
+
+            let message = match inside[..] {
+                [only] => format!("{} is unreachable (all of zone {zone})", only.name),
+                _ => format!("zone {zone} is unreachable ({})", sorted_names(&inside)),
+            };
+            let problem =
+                Problem::of_cluster(Check::Members, self.severity_of_loss(&inside), &message);
+            self.problems.push(Problem {
+                cause: Some(message),
+                ..problem.naming(&inside)
+            });
+            failed.retain(|member| !is_inside(member));
+        }
+
+        let (voters, learners): (Vec<_>, Vec<_>) =
+            failed.into_iter().partition(|member| member.voter);
+        for (lost, suffix) in [(voters, ""), (learners, NON_VOTING)] {
+            if !lost.is_empty() {
+                self.add(
+                    Check::Members,
+                    self.severity_of_loss(&lost),
+                    describe_absent(&lost, suffix),
+                    &lost,
+                );
+            }
+        }
+    }
+
+    fn severity_of_loss(&self, lost: &[&MemberView]) -> Severity {
+        match self.tolerated_failures {
+            _ if lost.iter().all(|member| !member.voter) => Severity::Warning,
+            0 => Severity::Critical,
+            _ => Severity::Degraded,
+        }
+    }
+
+    /// Keeps what a leader has found until its successor has a result of its own.
+    #[must_use]
+    pub fn with_unchecked(mut self, overview: &Overview, previous: &Self) -> Self {
+        for problem in &previous.problems {
+            let Some(check) = Check::named(&problem.finding.check) else {
+                continue;
+            };
+
+            let is_from_leader = problem.node.is_some()
+                && (check.runner() == Runner::Leader || problem.finding.is_for_cluster);
+            if is_from_leader && !overview.has_checked(check) && !self.has(check) {
+                self.problems.push(problem.clone());
+            }
+        }
+        self.sorted()
     }
 
     /// Adds a component of the queried node that has stopped making progress.
@@ -344,13 +363,13 @@ impl Verdict {
     pub fn impairs(&self, node: NodeId) -> bool {
         let mut problems = self.problems.iter().chain(&self.expected);
         problems.any(|problem| {
-            restart::is_impairment(&problem.finding.check, problem.finding.severity.name())
-                && problem.subjects().iter().any(|(id, _)| *id == node)
+            let mut nodes = problem.node.iter().chain(&problem.named);
+            problem.is_impairment() && nodes.any(|(id, _)| *id == node)
         })
     }
 
-    /// The severity and the message of the worst problem for each check and node.
-    pub fn incidents(&self) -> BTreeMap<IncidentKey, (Severity, String)> {
+    /// The worst problem for each check and node.
+    pub fn incidents(&self) -> BTreeMap<IncidentKey, Observation> {
         let mut incidents = BTreeMap::new();
         for problem in &self.problems {
             let nodes: Vec<_> = problem
@@ -376,11 +395,13 @@ impl Verdict {
                 let own = self
                     .individual
                     .get(&key)
-                    .filter(|_| problem.named.len() > 1);
+                    .filter(|_| problem.named.len() > 1 && problem.cause.is_none());
                 let message = own.unwrap_or(&message);
-                incidents
-                    .entry(key)
-                    .or_insert_with(|| (problem.finding.severity, message.clone()));
+                incidents.entry(key).or_insert_with(|| Observation {
+                    severity: problem.finding.severity,
+                    message: message.clone(),
+                    cause: problem.cause.clone(),
+                });
             }
         }
         incidents
@@ -428,6 +449,54 @@ impl Verdict {
     }
 }
 
+fn matching(members: &[MemberView], matches: impl Fn(&MemberView) -> bool) -> Vec<&MemberView> {
+    members.iter().filter(|member| matches(member)).collect()
+}
+
+/// Whether the voters that match would be a quorum if all their links worked.
+fn is_quorum(members: &[MemberView], matches: impl Fn(&MemberView) -> bool) -> bool {
+    let voters = members.iter().filter(|member| member.voter);
+    let voters = voters.map(|member| Voter {
+        is_working: matches(member),
+        ..Voter::healthy(member.id, None)
+    });
+    Voters::from_iter(voters).has_quorum_without(&[])
+}
+
+fn lost_quorum(members: &[MemberView]) -> Problem {
+    let voters = matching(members, |member| member.voter).len();
+    let up = matching(members, |member| member.voter && member.reachable).len();
+    let (waiting, silent): (Vec<_>, Vec<_>) = matching(members, |member| !member.reachable)
+        .into_iter()
+        .partition(|member| member.waiting.is_some());
+
+    let mut details = format!("{up} of {voters} voters");
+    if !waiting.is_empty() {
+        details = format!("{details}; {}", describe_absent(&waiting, ""));
+    }
+    let silent = (!silent.is_empty())
+        .then(|| format!("; {}", describe_nodes(&silent, "unreachable from here")));
+    let message = format!(
+        "no quorum, this node reaches {details}{}",
+        silent.unwrap_or_default()
+    );
+
+    // The nodes on this side of a partition each have this finding, and are one incident.
+    let together = matching(members, |member| member.reachable);
+    let cause = (together.len() > 1)
+        .then(|| format!("no quorum, {} reach {details}", sorted_names(&together)));
+    Problem {
+        cause,
+        ..Problem::of_cluster(Check::Quorum, Severity::Critical, message)
+    }
+}
+
+/// The same text on every node, whatever the order of seniority.
+fn sorted_names(members: &[&MemberView]) -> String {
+    let names = BTreeSet::from_iter(members.iter().map(|member| member.name.as_str()));
+    Vec::from_iter(names).join(", ")
+}
+
 fn individual_message(member: &MemberView) -> Option<(IncidentKey, String)> {
     let (check, message) = if member.has_failed() {
         let suffix = if member.voter { "" } else { NON_VOTING };
@@ -461,171 +530,6 @@ fn describe_nodes(members: &[&MemberView], what: &str) -> String {
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let verb = if names.len() == 1 { "is" } else { "are" };
     format!("{} {verb} {what}", names.join(", "))
-}
-
-/// Whether after the failure of any voter, another one still reaches enough voters to lead.
-fn links_tolerate_a_failure(members: &[MemberStatus]) -> bool {
-    let voters = || members.iter().filter(|member| member.voter);
-    voters().all(|failed| {
-        let left = || voters().filter(|one| one.id != failed.id && one.report.is_some());
-        left().flat_map(|one| &one.report).any(|leader| {
-            let reached = left().filter(|one| !leader.unreachable.contains(&one.id));
-            reached.count() * 2 > voters().count()
-        })
-    })
-}
-
-/// The pairs of members that run, but of which one does not get answers from the other.
-fn cut_links(members: &[MemberStatus], views: &[MemberView]) -> Vec<Problem> {
-    let misses = |from: &MemberStatus, to: &MemberStatus| {
-        to.report.is_some()
-            && from
-                .report
-                .as_ref()
-                .is_some_and(|report| report.unreachable.contains(&to.id))
-    };
-    let mut problems = Vec::new();
-    for (one, one_view) in members.iter().zip(views) {
-        let others = members.iter().zip(views);
-        for (other, other_view) in others.filter(|(other, _)| misses(one, other)) {
-            let message = match misses(other, one) {
-                true if other.id < one.id => continue,
-                true => format!("{} and {} cannot reach each other", one.name, other.name),
-                false => format!("{} cannot reach {}", one.name, other.name),
-            };
-            // The pings of a node that has just restarted have not succeeded yet.
-            let subject = if other_view.in_maintenance {
-                other_view
-            } else {
-                one_view
-            };
-            let severity = match one.voter && other.voter && !links_tolerate_a_failure(members) {
-                true => Severity::Critical,
-                false => Severity::Degraded,
-            };
-            problems.push(
-                Problem::of_cluster(Check::Connectivity, severity, message).naming(&[subject]),
-            );
-        }
-    }
-    problems
-}
-
-fn obstacle(member: &MemberStatus, overview: &Overview) -> Option<Obstacle> {
-    let report = member.report.as_ref()?;
-    let leaders = overview.members.iter().flat_map(|other| &other.report);
-    let mut leaders = leaders.filter(|other| other.in_contact == Some(true));
-    if report.is_stalled() {
-        Some(Obstacle::StalledDisk(report.flush_delay))
-    } else if report.in_contact == Some(false) {
-        Some(Obstacle::NoLeader)
-    } else {
-        // A larger lag has a finding of its own.
-        let is_late = report.lag <= MAX_LAG
-            && leaders.any(|leader| leader.not_acknowledging.contains(&member.id));
-        is_late.then_some(Obstacle::NotAcknowledging)
-    }
-}
-
-fn view(member: &MemberStatus, overview: &Overview) -> MemberView {
-    let report = member.report.as_ref();
-    let checksum = report.and_then(|report| report.checksum.as_ref());
-    MemberView {
-        id: member.id,
-        obstacle: obstacle(member, overview),
-        name: member.name.clone(),
-        voter: member.voter,
-        reachable: report.is_some(),
-        in_maintenance: member.maintenance.is_some(),
-        waiting: member.waiting.clone(),
-        lag: report.map_or(0, |report| report.lag),
-        checksum: checksum.map(|(_, checksum)| checksum.to_vec()),
-    }
-}
-
-/// The findings that a node reports itself, plus those derived from its status.
-fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Finding> {
-    let failing = report.workers.iter().filter_map(move |worker| {
-        let (name, error) = (&worker.name, worker.persistent_error(now)?);
-        // A dedicated health check may have reported the same error.
-        if report
-            .findings
-            .iter()
-            .any(|own| own.message.ends_with(error))
-        {
-            return None;
-        }
-        let since = worker.failing_since?.to_stamp();
-        let message = format!("background task {name} has been failing since {since}: {error}");
-        Some(Finding::new(Check::Workers, Severity::Warning, message))
-    });
-    let reported = report.findings.iter().cloned();
-    reported
-        .chain(disk_space(report))
-        .chain(disk_inodes(report))
-        .chain(clock_skew(report))
-        .chain(certificate_of_older_release(report, now))
-        .chain(failing)
-}
-
-/// A node that was declared down serves nothing until it has caught up, however few entries it lacks.
-/// A larger lag is reported for every node.
-fn catching_up(member: &MemberStatus, report: &NodeReport) -> Option<Finding> {
-    let is_catching_up =
-        member.incarnation.is_none() && !report.draining && (1..=MAX_LAG).contains(&report.lag);
-    let message = "catching up with the cluster, and not serving yet";
-    is_catching_up.then(|| Finding::new(Check::ReplicationLag, Severity::Degraded, message))
-}
-
-/// The free percentage of a disk's bytes or inodes and the severity, if they are low.
-fn shortage([free, total]: [u64; 2], critical: (u64, u64)) -> Option<(u64, Severity)> {
-    let percent = u128::from(free) * 100;
-    let percent = u64::try_from(percent.checked_div(total.into())?).ok()?;
-    let severity = match percent < critical.0 && free < critical.1 {
-        true => Severity::Critical,
-        false => Severity::Warning,
-    };
-    (percent < DISK_LOW_PERCENT).then_some((percent, severity))
-}
-
-fn disk_inodes(report: &NodeReport) -> Option<Finding> {
-    let (percent, severity) = shortage(report.inodes, INODES_CRITICAL)?;
-    let message = format!(
-        "the disk is low on inodes, {percent}% ({}) free; a node stops when it cannot create files",
-        report.inodes[0]
-    );
-    Some(Finding::new(Check::DiskSpace, severity, message))
-}
-
-/// The finding about a node's disk, if it is low on space.
-pub fn disk_space(report: &NodeReport) -> Option<Finding> {
-    let (percent, severity) = shortage(report.disk, DISK_CRITICAL)?;
-    let mebibytes = report.disk[0] >> 20;
-    let message = format!(
-        "low disk space, {percent}% ({mebibytes} MiB) free; a node stops when its disk is full"
-    );
-    Some(Finding::new(Check::DiskSpace, severity, message))
-}
-
-fn clock_skew(report: &NodeReport) -> Option<Finding> {
-    let ahead = Some(report.clock_ahead).filter(|ahead| clock::is_skewed(*ahead))?;
-    let seconds = ahead.saturating_abs() / 1000;
-    let side = if ahead > 0 { "ahead of" } else { "behind" };
-    let message = format!("the clock is {seconds} s {side} the cluster; synchronize it with NTP");
-    Some(Finding::new(Check::Clock, Severity::Warning, message))
-}
-
-/// Releases without workers report no findings, but they send the expiry time.
-fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<Finding> {
-    let end = report
-        .certificate_expiry
-        .filter(|_| report.workers.is_empty())?;
-    let (severity, verb) = match end <= now {
-        true => (Severity::Critical, "expired"),
-        false => (Severity::Warning, "expires"),
-    };
-    let message = format!("the XMPP certificate {verb} at {}", end.to_stamp());
-    expires_soon(None, end, now).then(|| Finding::new(Check::Certificate, severity, message))
 }
 
 /// The host, the address and the id of a node.

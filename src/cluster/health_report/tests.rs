@@ -5,6 +5,7 @@ use hearth_base::worker::WorkerStatus;
 use uuid::Uuid;
 
 use super::*;
+use crate::status::NodeReport;
 
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
@@ -23,6 +24,7 @@ pub(crate) fn overview(count: u64, change: Change) -> Overview {
     let member = |id: u64| MemberStatus {
         waiting: None,
         maintenance: None,
+        console_url: None,
         id,
         uuid: Uuid::nil(),
         address: None,
@@ -98,7 +100,7 @@ fn the_headline_names_the_worst_problem_and_the_failure_tolerance() {
     );
     assert_eq!(
         headline(2, |all| all[1].report = None),
-        "Critical: no quorum, this node reaches 1 of 2 voters."
+        "Critical: no quorum, this node reaches 1 of 2 voters; n2 is unreachable from here."
     );
 }
 
@@ -129,7 +131,7 @@ fn only_voters_that_store_entries_count_as_redundancy() {
 
 #[test]
 fn a_link_that_fails_in_one_direction_is_named() {
-    let verdict = verdict(3, |all| second(all).unreachable = vec![3]);
+    let verdict = verdict(5, |all| second(all).unreachable = vec![3]);
     assert_eq!(verdict.headline(), "Degraded: n2 cannot reach n3.");
 }
 
@@ -148,7 +150,8 @@ fn broken_links_are_critical_if_the_quorum_depends_on_one_node() {
         second(all).unreachable = vec![3];
         all[2].report.as_mut().unwrap().unreachable = vec![2];
     };
-    assert_eq!(severity(3, one_way), Some(Severity::Degraded));
+    // Without n1, only n3 could be elected, and not if n2 has the longer log.
+    assert_eq!(severity(3, one_way), Some(Severity::Critical));
     assert_eq!(severity(5, both_ways), Some(Severity::Degraded));
     assert_eq!(severity(3, both_ways), Some(Severity::Critical));
 }

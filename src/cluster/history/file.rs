@@ -16,9 +16,12 @@ use hearth_base::telemetry::metrics::process;
 
 use super::store::{Record, SLOTS};
 
-pub(super) const FILE_NAME: &str = "metrics-history";
-/// Room for 16 series.
-pub(super) const SLOT_BYTES: usize = 208;
+pub(super) const FILE_NAME: &str = "metrics-history-2";
+/// Room for 18 series.
+pub(super) const SLOT_BYTES: usize = 232;
+/// The file of releases before 0.6. It is read until the new one exists, and stays for a rollback.
+const OLD_FILE_NAME: &str = "metrics-history";
+const OLD_SLOT_BYTES: usize = 208;
 const CHECKSUM_BYTES: usize = 4;
 /// The longest text of an event that fits into a slot.
 const MAX_TEXT_BYTES: usize = 170;
@@ -54,7 +57,7 @@ impl HistoryFile {
         let (condition, records, damage) = match read(&dir.join(FILE_NAME)) {
             Ok(bytes) => {
                 let slots = bytes.chunks(SLOT_BYTES).take(SLOTS);
-                let records: Vec<_> = slots.map(decode).collect();
+                let records: Vec<_> = slots.map(|slot| decode(slot, SLOT_BYTES)).collect();
                 match SLOTS - records.iter().flatten().count() {
                     0 if bytes.len() == FILE_BYTES => (Condition::Intact, records, None),
                     lost => {
@@ -66,7 +69,10 @@ impl HistoryFile {
                 }
             }
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                (Condition::Incomplete, Vec::new(), None)
+                let old = read(&dir.join(OLD_FILE_NAME)).unwrap_or_default();
+                let slots = old.chunks(OLD_SLOT_BYTES).take(SLOTS);
+                let records = slots.map(|slot| decode(slot, OLD_SLOT_BYTES)).collect();
+                (Condition::Incomplete, records, None)
             }
             Err(error) => {
                 let damage = format!(
@@ -163,9 +169,9 @@ fn encode(record: &Record) -> [u8; SLOT_BYTES] {
     slot
 }
 
-fn decode(slot: &[u8]) -> Option<Record> {
+fn decode(slot: &[u8], length: usize) -> Option<Record> {
     let (checksum, content) = slot.split_first_chunk::<CHECKSUM_BYTES>()?;
-    if slot.len() != SLOT_BYTES || crc32fast::hash(content) != u32::from_le_bytes(*checksum) {
+    if slot.len() != length || crc32fast::hash(content) != u32::from_le_bytes(*checksum) {
         return None;
     }
     postcard::from_bytes(content).ok()

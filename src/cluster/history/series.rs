@@ -76,6 +76,8 @@ series! {
     DiskFree "disk_free" Bytes "Free disk space",
     RequestLatencyP99 "request_latency_p99" Seconds "API request latency, 99th percentile",
     FsyncTimeP99 "fsync_time_p99" Seconds "Log fsync time, 99th percentile",
+    LeaderChanges "leader_changes" Count "Leader changes since the node started",
+    RoundTrip "round_trip" Seconds "Round trip to the farthest node",
 }
 
 impl Series {

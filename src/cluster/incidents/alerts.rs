@@ -2,7 +2,7 @@
 //!
 //! Nothing is queued. Any node can derive the same alerts, also after a restart.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hearth_base::clock::{DAY, Timestamp};
 use hearth_base::telemetry::health::{Check, Severity};
@@ -72,10 +72,20 @@ impl Records {
     /// The alerts that are due, at most one for each key.
     pub fn pending(&self, medium: Medium, tracker: &Tracker, round: &Round<'_>) -> Vec<Alert> {
         let mut due = BTreeMap::new();
+        let mut causes = BTreeSet::new();
         for record in &self.all {
-            let alarm = self.unannounced_alarm(medium, record, round);
-            due.extend(alarm.map(|alert| (alert.key.clone(), alert)));
+            if let Some(alert) = self.unannounced_alarm(medium, record, round)
+                && !self.is_covered(medium, record, alert.severity)
+                && record
+                    .origin
+                    .cause
+                    .as_ref()
+                    .is_none_or(|cause| causes.insert(cause))
+            {
+                due.insert(alert.key.clone(), alert);
+            }
         }
+
         for mut alert in self.firing(medium, &round.overview.members) {
             let last = self.of(&alert.key).next();
             if last.is_none_or(|one| one.phase == Phase::Closed)
@@ -145,7 +155,47 @@ impl Records {
             last.is_none_or(|last| last.time < record.start) && round.time < end.later(DAY)
         });
         let is_due = is_news && previous < Some(alarm.0) && (round.is_wanted)(&record.key, alarm.0);
-        is_due.then(|| Alert::of(record, alarm.clone()))
+        if !is_due {
+            return None;
+        }
+
+        // The other nodes with the same cause may have recovered since the alarm was raised.
+        let current = round.verdict.incidents().remove(&record.key);
+        let message = match current.filter(|_| record.origin.cause.is_some()) {
+            Some(current) => current.cause.unwrap_or(current.message),
+            None => record.origin.cause.as_ref().unwrap_or(&alarm.1).clone(),
+        };
+        Some(Alert::of(record, (alarm.0, message)))
+    }
+
+    /// Whether the alarm of another record already tells operators about this fault.
+    fn is_covered(&self, medium: Medium, record: &Record, severity: Severity) -> bool {
+        if self.is_minority_view(record) {
+            return true;
+        }
+        // The record that has announced a cause also announces that it got worse.
+        let last = self.announcement(medium, &record.key);
+        if record.origin.cause.is_none() || last.is_some_and(|last| last.alarm.is_some()) {
+            return false;
+        }
+
+        let same_cause = self
+            .all
+            .iter()
+            .filter(|other| other.key != record.key && other.origin.cause == record.origin.cause);
+        same_cause
+            .filter(|other| other.overlaps(record))
+            .any(|other| {
+                let is_announced = self.announced_at(medium, &other.key) >= Some(other.start);
+                let is_as_severe = other
+                    .alarm
+                    .as_ref()
+                    .is_some_and(|(own, _)| *own >= severity);
+                // A record that outlasts the announced one needs an alarm of its own.
+                is_announced
+                    && is_as_severe
+                    && (other.phase != Phase::Closed || record.end().is_some())
+            })
     }
 
     /// A node that was removed while it was unreachable may have announced its loss of the quorum. No other node

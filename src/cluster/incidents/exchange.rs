@@ -4,7 +4,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;
 use hearth_transport::cluster as wire;
 
-use super::records::{Announcement, Phase, Record, Records};
+use super::records::{Announcement, Origin, Phase, Record, Records};
 use super::{IncidentKey, Medium};
 
 impl Records {
@@ -60,6 +60,7 @@ fn encode(record: &Record) -> wire::IncidentRecord {
         check: record.key.check.clone(),
         severity: *severity as u32,
         message: message.clone(),
+        is_for_cluster: false,
     };
     wire::IncidentRecord {
         finding: Some(finding(&record.worst)),
@@ -69,6 +70,9 @@ fn encode(record: &Record) -> wire::IncidentRecord {
         changed: record.changed.0,
         phase: record.phase as u32,
         alarm: record.alarm.as_ref().map(finding),
+        cause: record.origin.cause.clone(),
+        observer: record.origin.observer.clone(),
+        is_unconfirmed: record.origin.is_unconfirmed,
     }
 }
 
@@ -87,5 +91,10 @@ fn decode(record: wire::IncidentRecord) -> Option<Record> {
         },
         worst: finding(worst),
         alarm: record.alarm.map(finding),
+        origin: Origin {
+            observer: record.observer,
+            is_unconfirmed: record.is_unconfirmed,
+            cause: record.cause,
+        },
     })
 }

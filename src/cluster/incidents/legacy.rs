@@ -104,6 +104,7 @@ fn parse(event: &Event, nodes: &[NodeHistory]) -> Option<Incident> {
         subjects: named.map(subject).collect(),
         severity: severity.or_else(|| Check::named(check).map(Check::usual_severity))?,
         message: message.to_owned(),
+        observer: None,
         start: event.time,
         end,
     })

@@ -6,15 +6,13 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_raft::NodeId;
 
-use super::records::{Record, Records};
+use super::records::{FLAP_WINDOW, Record, Records};
 use super::{IncidentKey, describe};
 use crate::health_report::Problem;
 use crate::history::Event;
 
-/// The longest pause between two nodes of one rolling restart.
-const MAX_MAINTENANCE_GAP: Duration = Duration::from_secs(300);
-/// How long a returning node may need to reconnect and catch up.
-const RETURN_TIME: Duration = Duration::from_secs(15);
+/// How long a failure may take to show in full, or a returning node to reconnect and catch up.
+const TRANSITION_TIME: Duration = Duration::from_secs(15);
 
 /// A node, with the name that it had when the incident began.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,11 +24,13 @@ pub struct Subject {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incident {
     pub check: String,
-    /// Empty if it is about the whole cluster. Only maintenance can have several.
+    /// Empty if it is about the whole cluster. Maintenance and a shared cause can have several.
     pub subjects: Vec<Subject>,
     /// The highest one.
     pub severity: Severity,
     pub message: String,
+    /// The name of the node that observed it.
+    pub observer: Option<String>,
     pub start: Timestamp,
     pub end: Option<Timestamp>,
 }
@@ -49,9 +49,12 @@ impl Incident {
     pub fn is_open_for(&self, problem: &Problem) -> bool {
         let nodes = problem.subjects();
         let is_shared = |subject: &Subject| nodes.iter().any(|(id, _)| *id == subject.id);
+        let has_same_subject =
+            self.subjects.iter().any(is_shared) || self.subjects.is_empty() && nodes.is_empty();
+
         self.end.is_none()
-            && self.check == problem.finding.check
-            && (self.subjects.iter().any(is_shared) || self.subjects.is_empty() && nodes.is_empty())
+            && (self.check == problem.finding.check && has_same_subject
+                || problem.cause.as_ref() == Some(&self.message))
     }
 
     pub(crate) fn overlaps(&self, start: Timestamp, end: Timestamp) -> bool {
@@ -82,56 +85,116 @@ impl Incident {
             check: record.key.check.clone(),
             subjects: Vec::from_iter(subject.map(|(id, name)| Subject { id, name })),
             severity: record.worst.0,
-            message: record.worst.1.clone(),
+            message: record
+                .origin
+                .cause
+                .as_ref()
+                .unwrap_or(&record.worst.1)
+                .clone(),
+            observer: record.origin.observer.clone(),
             start: record.start,
             end: record.end(),
         }
     }
 
-    fn continue_maintenance(&mut self, mut next: Self) {
+    fn extend(&mut self, mut next: Self) {
         next.subjects
             .retain(|new| self.subjects.iter().all(|old| old.id != new.id));
         self.subjects.extend(next.subjects);
         self.end = self.end.zip(next.end).map(|(one, other)| one.max(other));
+
         if next.severity > self.severity {
-            (self.severity, self.message) = (next.severity, next.message);
-        } else if self.severity == Severity::Warning {
+            self.severity = next.severity;
+            self.message = next.message;
+        } else if self.is_maintenance() && self.severity == Severity::Warning {
             let names: Vec<_> = self.subjects.iter().map(|one| one.name.as_str()).collect();
             self.message = format!("planned maintenance of {}", names.join(", "));
         }
     }
 }
 
+/// What the records of one incident have in common.
+#[derive(PartialEq)]
+enum Thread<'r> {
+    Maintenance,
+    Cause(&'r str),
+    Outage(&'r IncidentKey),
+}
+
+impl Record {
+    /// `None` if it is an incident by itself.
+    fn thread(&self) -> Option<Thread<'_>> {
+        match &self.origin.cause {
+            _ if self.key.is(Check::Drained) => Some(Thread::Maintenance),
+            Some(cause) => Some(Thread::Cause(cause)),
+            None => self.key.is_outage().then_some(Thread::Outage(&self.key)),
+        }
+    }
+}
+
 impl Records {
-    /// Whether a record only shows how a node came back from an absence, which has its own.
-    fn is_part_of_return(&self, record: &Record) -> bool {
-        let is_absence = |one: &&Record| one.key.is(Check::Members) || one.key.is(Check::Drained);
-        let mut returns = self.all.iter().filter(is_absence).filter_map(Record::end);
-        (record.key.is(Check::Connectivity) || record.key.is(Check::ReplicationLag))
-            && record.alarm.is_none()
-            && record.end().is_some_and(|end| {
-                returns.any(|at| {
-                    at.earlier(RETURN_TIME) <= record.start && end <= at.later(RETURN_TIME)
-                })
-            })
+    /// Whether a record only shows how a greater fault began or ended. The checks notice its effects a few seconds apart.
+    fn is_transition(&self, record: &Record) -> bool {
+        let is_minor = record.key.is(Check::Connectivity) || record.key.is(Check::ReplicationLag);
+        let Some(end) = record.end().filter(|_| is_minor && record.alarm.is_none()) else {
+            return false;
+        };
+
+        // Of two brief records about links, the longer one stays.
+        let is_greater = |other: &&Record| {
+            let is_longer = other
+                .end()
+                .is_none_or(|own| own.0 - other.start.0 > end.0 - record.start.0);
+            other.key.is(Check::Members)
+                || other.key.is(Check::Drained)
+                || other.origin.cause.is_some() && is_longer
+        };
+        let greater = self
+            .all
+            .iter()
+            .filter(is_greater)
+            .filter(|other| other.thread() != record.thread());
+        let mut edges = greater
+            .flat_map(|other| [Some(other.start), other.end()])
+            .flatten();
+        edges.any(|at| {
+            at.earlier(TRANSITION_TIME) <= record.start && end <= at.later(TRANSITION_TIME)
+        })
     }
 
-    /// Oldest first. The maintenance of one node after another is a single entry.
+    /// Whether a node lacked a quorum only because it was cut off from one, which has recorded its absence.
+    pub(super) fn is_minority_view(&self, record: &Record) -> bool {
+        let absence = IncidentKey::new(Check::Members, record.key.node);
+        record.key.is(Check::Quorum)
+            && self
+                .of(&absence)
+                .any(|one| one.overlaps(record) && one.start <= record.start.later(TRANSITION_TIME))
+    }
+
+    /// Oldest first. One entry covers all records with the same cause, an outage that flaps, or a rolling restart.
     pub(crate) fn list(&self) -> Vec<Incident> {
-        let records = self.all.iter().filter(|one| !self.is_part_of_return(one));
-        let mut all: Vec<_> = records.map(Incident::of).collect();
-        all.sort_by_key(|one| one.start);
-        let mut listed: Vec<Incident> = Vec::new();
-        for next in all {
-            if next.is_maintenance()
-                && let Some(last) = listed.iter_mut().rfind(|one| one.is_maintenance())
-                && last.overlaps(next.start.earlier(MAX_MAINTENANCE_GAP), next.start)
-            {
-                last.continue_maintenance(next);
-            } else {
-                listed.push(next);
+        let shown = self
+            .all
+            .iter()
+            .filter(|one| !self.is_transition(one) && !self.is_minority_view(one));
+        let mut records = Vec::from_iter(shown);
+        records.sort_by_key(|one| one.start);
+
+        let mut listed: Vec<(Option<Thread<'_>>, Incident)> = Vec::new();
+        for record in records {
+            let thread = record.thread();
+            let earlier = listed
+                .iter_mut()
+                .rfind(|(other, _)| thread.is_some() && *other == thread);
+            match earlier {
+                Some((_, last))
+                    if last.overlaps(record.start.earlier(FLAP_WINDOW), record.start) =>
+                {
+                    last.extend(Incident::of(record))
+                }
+                _ => listed.push((thread, Incident::of(record))),
             }
         }
-        listed
+        listed.into_iter().map(|(_, incident)| incident).collect()
     }
 }

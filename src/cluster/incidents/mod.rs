@@ -24,7 +24,7 @@ mod store;
 mod tests;
 mod tracker;
 
-use hearth_base::telemetry::health::{Check, Severity};
+use hearth_base::telemetry::health::{Check, Impact, Severity};
 use hearth_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -34,17 +34,20 @@ pub use self::records::Records;
 pub use self::store::IncidentStore;
 pub use self::tracker::{Round, Tracker};
 
-/// The checks that fail together when a node, a disk or a link does. They follow directly from the statuses.
-const OUTAGE_CHECKS: [Check; 8] = [
-    Check::Quorum,
-    Check::Progress,
-    Check::Members,
-    Check::Connectivity,
-    Check::DiskStall,
-    Check::ReplicationLag,
-    Check::Readiness,
-    Check::Drained,
-];
+/// What a round of health checks has found for one key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Observation {
+    pub severity: Severity,
+    pub message: String,
+    /// See [`Problem::cause`](crate::health_report::Problem::cause).
+    pub cause: Option<String>,
+}
+
+impl Observation {
+    fn finding(&self) -> (Severity, String) {
+        (self.severity, self.message.clone())
+    }
+}
 
 /// A check and its subject. At most one incident with a given key is open.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -68,9 +71,11 @@ impl IncidentKey {
         }
     }
 
-    /// Incidents with the same cause are announced together.
-    pub fn cause(&self) -> &str {
-        match self.is_outage() || self.is(Check::FileReplication) {
+    /// Incidents of the same group are announced together.
+    pub fn group(&self) -> &str {
+        let follows_outage =
+            Check::named(&self.check).is_some_and(|check| check.impact() == Impact::Fetching);
+        match self.is_outage() || follows_outage {
             true => "outage",
             false => &self.check,
         }
@@ -81,7 +86,7 @@ impl IncidentKey {
     }
 
     fn is_outage(&self) -> bool {
-        OUTAGE_CHECKS.iter().any(|check| self.is(*check))
+        Check::named(&self.check).is_some_and(Check::is_outage)
     }
 }
 

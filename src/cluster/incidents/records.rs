@@ -3,20 +3,23 @@
 //! The order of the fields and variants in this file is the format of the file `incidents`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::Severity;
 use hearth_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{IncidentKey, Medium};
+use super::{IncidentKey, Medium, Observation};
 
 /// The limit for the records, and again for the announcements.
 pub(super) const MAX_BYTES: usize = 120 << 10;
 /// Their names fit into the rest of the file.
 pub(super) const MAX_UNHEARD: usize = 32;
 /// More than the encoded size of an entry without its texts.
-const ENTRY_BYTES: usize = 56;
+const ENTRY_BYTES: usize = 60;
+/// An outage that returns within this time is flapping.
+pub(super) const FLAP_WINDOW: Duration = Duration::from_secs(300);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Phase {
@@ -39,9 +42,43 @@ pub(super) struct Record {
     pub worst: (Severity, String),
     /// What operators are to be told, once it has lasted for the notification delay.
     pub alarm: Option<(Severity, String)>,
+    /// Releases before 0.6 do not have it, so it is left out of the digest, and stored after all records.
+    #[serde(skip)]
+    pub origin: Origin,
+}
+
+/// Who has observed an incident, and what is behind it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Origin {
+    pub observer: Option<String>,
+    /// Whether it is an outage that only a node without a quorum has seen.
+    pub is_unconfirmed: bool,
+    /// See [`Observation::cause`].
+    pub cause: Option<String>,
 }
 
 impl Record {
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
+        self.end().is_none_or(|end| other.start <= end)
+            && other.end().is_none_or(|end| self.start <= end)
+    }
+
+    /// Takes in another view of the same incident. That of a node with a quorum wins.
+    fn merge_view(&mut self, worst: &(Severity, String), origin: &Origin) {
+        if self.origin.is_unconfirmed && !origin.is_unconfirmed {
+            self.worst.clone_from(worst);
+            self.origin.clone_from(origin);
+        } else if self.origin.is_unconfirmed == origin.is_unconfirmed {
+            self.worst = (&self.worst).max(worst).clone();
+            self.origin.cause = self.origin.cause.take().max(origin.cause.clone());
+            self.origin.observer = self
+                .origin
+                .observer
+                .take()
+                .or_else(|| origin.observer.clone());
+        }
+    }
+
     pub(super) fn end(&self) -> Option<Timestamp> {
         (self.phase != Phase::Open).then_some(self.changed)
     }
@@ -59,7 +96,7 @@ impl Record {
         if is_same {
             (self.changed, self.phase) =
                 (self.changed, self.phase).max((later.changed, later.phase));
-            self.worst = (&self.worst).max(&later.worst).clone();
+            self.merge_view(&later.worst, &later.origin);
             self.alarm = self.alarm.take().max(later.alarm.clone());
         }
         is_same
@@ -68,7 +105,9 @@ impl Record {
     fn bytes(&self) -> usize {
         let alarm = self.alarm.as_ref().map_or(0, |(_, message)| message.len());
         let name = self.node_name.as_ref().map_or(0, String::len);
-        ENTRY_BYTES + self.key.check.len() + name + self.worst.1.len() + alarm
+        let origin = self.origin.observer.iter().chain(&self.origin.cause);
+        let origin: usize = origin.map(String::len).sum();
+        ENTRY_BYTES + self.key.check.len() + name + self.worst.1.len() + alarm + origin
     }
 }
 
@@ -101,6 +140,14 @@ impl Records {
         all.find(|one| one.key == *key && one.phase != Phase::Closed)
     }
 
+    /// Whether the newest record of an outage began soon after the one before it had ended.
+    pub(super) fn is_flapping(&self, key: &IncidentKey) -> bool {
+        let mut records = self.of(key);
+        let pair = records.next().zip(records.next());
+        key.is_outage()
+            && pair.is_some_and(|(last, before)| last.start <= before.changed.later(FLAP_WINDOW))
+    }
+
     pub(super) fn announcement(&self, medium: Medium, key: &IncidentKey) -> Option<&Announcement> {
         self.announced.get(&(medium, key.clone()))
     }
@@ -110,16 +157,26 @@ impl Records {
         &mut self,
         key: &IncidentKey,
         node_name: Option<String>,
-        finding: &(Severity, String),
+        observation: &Observation,
+        mut origin: Origin,
         now: Timestamp,
     ) {
+        origin.cause.clone_from(&observation.cause);
+
         if let Some(record) = self.unclosed(key) {
             record.enter(Phase::Open, now);
-            if finding.0 > record.worst.0 {
-                record.worst = finding.clone();
+            // A message may have figures that keep changing. The first one of each severity stays.
+            if observation.severity > record.worst.0
+                || record.origin.is_unconfirmed && !origin.is_unconfirmed
+            {
+                record.merge_view(&observation.finding(), &origin);
+            }
+            if origin.cause.is_some() && origin.is_unconfirmed == record.origin.is_unconfirmed {
+                record.origin.cause = origin.cause;
             }
             return;
         }
+
         let told = Medium::ALL.map(|medium| self.announcement(medium, key));
         let times = told.into_iter().flatten().map(|last| last.time);
         let start = after(times.chain(self.of(key).map(|one| one.changed)).max(), now);
@@ -129,8 +186,9 @@ impl Records {
             node_name,
             changed: start,
             phase: Phase::Open,
-            worst: finding.clone(),
+            worst: observation.finding(),
             alarm: None,
+            origin,
         }]);
     }
 

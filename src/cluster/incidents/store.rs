@@ -2,7 +2,8 @@
 //!
 //! The file has two slots of a fixed size, each with a CRC-32, a sequence number and all records. They are
 //! overwritten in turn, so a torn write leaves the previous version, and a full disk can still be recorded.
-//! The layout has no version. A release that changes it must use another file name.
+//! The layout has no version. A release may append to the content, because older ones ignore the rest. For any other
+//! change it must use another file name.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read};
@@ -17,7 +18,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::IncidentKey;
-use super::records::{MAX_BYTES, Records};
+use super::records::{MAX_BYTES, Origin, Records};
 use crate::Cluster;
 use crate::health_report::Verdict;
 
@@ -112,14 +113,26 @@ fn read(path: &Path) -> io::Result<(u64, Records)> {
         let (checksum, rest) = slot.split_first_chunk::<CHECKSUM_BYTES>()?;
         let content: &[u8] = postcard::from_bytes(rest).ok()?;
         let is_intact = crc32fast::hash(content).to_le_bytes() == *checksum;
-        is_intact.then(|| postcard::from_bytes::<(u64, Records)>(content).ok())?
+        is_intact.then(|| decode(content))?
     });
     let newest = intact.max_by_key(|(sequence, _)| *sequence);
     newest.ok_or_else(|| io::Error::other("the file is damaged"))
 }
 
+fn decode(content: &[u8]) -> Option<(u64, Records)> {
+    let ((sequence, mut records), rest): ((u64, Records), _) =
+        postcard::take_from_bytes(content).ok()?;
+
+    let origins: Vec<Origin> = postcard::from_bytes(rest).unwrap_or_default();
+    for (record, origin) in records.all.iter_mut().zip(origins) {
+        record.origin = origin;
+    }
+    Some((sequence, records))
+}
+
 fn write(dir: &Path, version: &(u64, Records)) -> io::Result<()> {
-    let content = postcard::to_stdvec(version).map_err(io::Error::other)?;
+    let origins = Vec::from_iter(version.1.all.iter().map(|record| &record.origin));
+    let content = postcard::to_stdvec(&(version, origins)).map_err(io::Error::other)?;
     let checksum = crc32fast::hash(&content).to_le_bytes();
     let slot = postcard::to_stdvec(&(checksum, content)).map_err(io::Error::other)?;
     let path = dir.join(FILE_NAME);

@@ -3,15 +3,15 @@
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
-use hearth_base::telemetry::health::Finding;
+use hearth_base::telemetry::health::{Finding, Runner, Subject as About};
 use hearth_transport::cluster::{Announcement, StatusResponse};
 
-use super::records::Phase;
+use super::records::{Origin, Phase};
 use super::*;
 use crate::health_report::Verdict;
 use crate::health_report::tests::overview;
 use crate::history::{Event, NodeHistory, Recording};
-use crate::status::{MemberStatus, NodeReport};
+use crate::status::{MemberStatus, NodeReport, Overview};
 
 const ROUND: Duration = Duration::from_secs(5);
 const DELAY: Duration = Duration::from_secs(10);
@@ -47,7 +47,11 @@ impl Node {
 
     /// Returns what it delivers in so many rounds.
     fn run(&mut self, rounds: usize, change: Change) -> Vec<String> {
-        let (mut overview, mut sent) = (overview(5, change), Vec::new());
+        self.run_on(rounds, overview(5, change))
+    }
+
+    fn run_on(&mut self, rounds: usize, mut overview: Overview) -> Vec<String> {
+        let mut sent = Vec::new();
         overview.leader = Some(self.leader);
         for _ in 0..rounds {
             (self.instant, self.time) = (self.instant + ROUND, self.time.later(ROUND));
@@ -126,6 +130,10 @@ fn neither_a_short_outage_nor_a_short_recovery_is_announced() {
     let steps = [(2, DOWN), (9, HEALTHY), (9, DOWN), (2, HEALTHY), (9, DOWN)];
     let sent = steps.map(|(rounds, change)| node.run(rounds, change));
     assert_eq!(sent.concat(), [ALARM]);
+    assert_eq!(node.records.list().len(), 1, "the outage is flapping");
+
+    node.run(99, HEALTHY);
+    node.run(2, DOWN);
     assert_eq!(node.records.list().len(), 2);
 }
 
@@ -214,6 +222,213 @@ fn a_finding_of_the_leader_lasts_until_the_next_leader_has_had_time_to_check() {
     assert_eq!(node.run(3, HEALTHY).len(), 1);
 }
 
+/// Five nodes that have run all their checks, and the finding of this one. `None` if statuses alone cannot show it.
+fn cluster_with(check: Check, leader: usize) -> Option<Overview> {
+    let mut overview = overview(5, |_| ());
+    let all = &mut overview.members;
+    for at in 0..5 {
+        report(all, at).unchecked = Some(Vec::new());
+    }
+
+    let reporters = match (check, check.runner()) {
+        (_, Runner::Leader) => leader..leader + 1,
+        (_, Runner::EveryNode) => 0..5,
+        (_, Runner::EachNode | Runner::AnyNode) => 4..5,
+        // A leader's change or a bystander's restart is irrelevant without a quorum, or is itself the finding.
+        (Check::Quorum | Check::Progress | Check::Readiness, _) => return None,
+        (_, Runner::Status) if check.subject() == About::Node => 4..5,
+        (_, Runner::Status) => 0..5,
+    };
+    for at in reporters {
+        report(all, at).findings = vec![Finding::new(check, Severity::Warning, "found")];
+    }
+    Some(overview)
+}
+
+#[test]
+fn neither_a_new_leader_nor_a_restarted_bystander_raises_or_resolves_any_check() {
+    for (check, first) in Check::ALL
+        .iter()
+        .filter_map(|check| Some((*check, cluster_with(*check, 1)?)))
+    {
+        let mut node = Node::new();
+        let mut sent = node.run_on(9, first.clone());
+
+        // The bystander is away, and then takes minutes for its first checks, also as the new leader.
+        let mut away = first.clone();
+        away.members[2].report = None;
+        sent.extend(node.run_on(9, away));
+
+        let settled = cluster_with(check, 2).unwrap();
+        let mut starting = settled.clone();
+        starting.members[2].incarnation = Some(99);
+        report(&mut starting.members, 2).findings.clear();
+        report(&mut starting.members, 2).unchecked = Some(vec![check.name().to_owned()]);
+        sent.extend(node.run_on(1, first.clone()));
+        node.leader = 3;
+        sent.extend(node.run_on(99, starting.clone()));
+        sent.extend(node.run_on(9, settled));
+
+        sent.retain(|one| !one.starts_with("members-3"));
+        let mut listed = node.records.list();
+        listed.retain(|one| one.key() != IncidentKey::new(Check::Members, Some(3)));
+        let ends = Vec::from_iter(listed.iter().map(|one| one.end));
+        assert_eq!((sent.len(), ends), (1, vec![None]), "{check:?}: {sent:?}");
+
+        starting.leader = Some(3);
+        let before = Verdict::of(&first, true, node.time);
+        assert!(
+            Verdict::of(&starting, true, node.time)
+                .with_unchecked(&starting, &before)
+                .has(check),
+            "{check:?}"
+        );
+
+        let mut repaired = first;
+        (0..5).for_each(|at| report(&mut repaired.members, at).findings.clear());
+        assert_eq!(node.run_on(19, repaired).len(), 1, "{check:?}");
+    }
+}
+
+/// n1 and n2 are in zone a, n3 and n4 in b, and n5 in c.
+fn zoned(change: Change) -> Overview {
+    let mut overview = overview(5, change);
+    overview.format = hearth_base::formats::NEWEST;
+    for (member, zone) in overview.members.iter_mut().zip("aabbc".chars()) {
+        member.zone = Some(zone.to_string());
+    }
+    overview
+}
+
+const ZONE_LOST: Change = |all| all[2..4].iter_mut().for_each(|one| one.report = None);
+const ZONE_ALARM: &str = "members-3 Critical: [members] zone b is unreachable (n3, n4)";
+
+fn messages(node: &Node) -> Vec<String> {
+    node.records
+        .list()
+        .into_iter()
+        .map(|one| one.message)
+        .collect()
+}
+
+#[test]
+fn a_zone_that_flaps_is_one_incident_and_one_alarm() {
+    let mut node = Node::new();
+    let mut sent = Vec::new();
+    for _ in 0..5 {
+        sent.extend(node.run_on(9, zoned(ZONE_LOST)));
+        sent.extend(node.run_on(2, zoned(HEALTHY)));
+    }
+    assert_eq!(sent, [ZONE_ALARM]);
+    assert_eq!(
+        node.run_on(99, zoned(HEALTHY)),
+        [ZONE_ALARM.replace("Critical", "Cleared")]
+    );
+
+    let listed = node.records.list();
+    let [
+        Incident {
+            subjects, observer, ..
+        },
+    ] = &listed[..]
+    else {
+        panic!("{listed:?}");
+    };
+    assert_eq!((subjects.len(), observer.as_deref()), (2, Some("n1")));
+}
+
+#[test]
+fn slow_flapping_is_resolved_early_only_once() {
+    let mut node = Node::new();
+    let flaps = [(); 5]
+        .map(|()| node.run_on(9, zoned(ZONE_LOST)).len() + node.run_on(6, zoned(HEALTHY)).len());
+    assert_eq!(flaps, [2, 1, 0, 0, 0]);
+    assert_eq!(messages(&node), ["zone b is unreachable (n3, n4)"]);
+}
+
+#[test]
+fn a_node_that_stays_behind_its_zone_gets_an_alarm_of_its_own() {
+    let mut node = Node::new();
+    node.run_on(9, zoned(ZONE_LOST));
+
+    let sent = node.run_on(9, zoned(|all| all[3].report = None));
+    assert_eq!(sent.len(), 2, "{sent:?}");
+    assert!(
+        sent[1].starts_with("members-4 ") && sent[1].ends_with("] n4 is unreachable"),
+        "{sent:?}"
+    );
+}
+
+#[test]
+fn separated_zones_are_one_incident_with_all_consequences() {
+    let mut node = Node::new();
+    node.run_on(1, zoned(|all| report(all, 3).unreachable = vec![5]));
+
+    let separated = zoned(|all| {
+        report(all, 2).unreachable = vec![5];
+        report(all, 3).unreachable = vec![5];
+        *report(all, 4) = NodeReport {
+            unreachable: vec![3, 4],
+            in_contact: Some(false),
+            lag: 1 << 20,
+            ..report(all, 4).clone()
+        };
+    });
+    let message = "zones b and c cannot reach each other (n3, n4, n5)";
+    assert_eq!(
+        node.run_on(9, separated),
+        [format!("connectivity-3 Degraded: [connectivity] {message}")]
+    );
+    assert_eq!(node.run_on(9, zoned(HEALTHY)).len(), 1);
+    assert_eq!(messages(&node), [message]);
+}
+
+#[test]
+fn the_view_of_a_node_that_was_cut_off_yields_to_that_of_the_quorum() {
+    let (mut cut_off, mut serving) = (Node::new(), Node::new());
+    cut_off.run(1, HEALTHY);
+    serving.run(1, HEALTHY);
+    cut_off.can_deliver = false;
+    cut_off.run(9, |all| {
+        all[1..].iter_mut().for_each(|one| one.report = None)
+    });
+
+    let mut seen_by_others = overview(5, |all| all[0].report = None);
+    seen_by_others.queried_node = 2;
+    assert_eq!(serving.run_on(9, seen_by_others).len(), 1);
+
+    serving.learn(&cut_off);
+    assert_eq!(serving.run(9, HEALTHY), [END.replace('5', "1")]);
+    assert_eq!(messages(&serving), ["n1 is unreachable"]);
+}
+
+#[test]
+fn statuses_from_before_and_after_a_cut_blame_nobody() {
+    let mut node = Node::new();
+    let mixed: Change = |all| {
+        report(all, 1).round_trips = vec![(5, Duration::from_millis(1))];
+        all[4].report = None;
+    };
+    node.run(1, mixed);
+    assert_eq!(messages(&node), NOTHING);
+
+    node.run(1, mixed);
+    assert_eq!(messages(&node), ["n5 is unreachable"]);
+}
+
+#[test]
+fn a_member_that_joins_in_time_is_no_incident() {
+    let joining: Change = |all| {
+        (all[4].voter, all[4].incarnation) = (false, None);
+        report(all, 4).lag = 5;
+    };
+    for (rounds, incidents) in [(4, 0), (9, 1)] {
+        let mut node = Node::new();
+        node.run(rounds, joining);
+        assert_eq!(node.records.list().len(), incidents);
+    }
+}
+
 #[test]
 fn a_consequence_is_announced_with_its_cause() {
     let mut node = Node::new();
@@ -263,10 +478,15 @@ async fn a_full_set_keeps_open_incidents_and_survives_a_restart_and_a_torn_write
         dir.path().join(store::FILE_NAME),
     );
     node.run(9, DOWN);
-    let (records, finding) = (&mut node.records, (Severity::Warning, "x".repeat(4000)));
+    let records = &mut node.records;
+    let observation = Observation {
+        severity: Severity::Warning,
+        message: "x".repeat(4000),
+        cause: Some("y".repeat(100)),
+    };
     for id in 0..100 {
         let key = IncidentKey::new(Check::Memory, Some(id));
-        records.open(&key, None, &finding, node.time);
+        records.open(&key, None, &observation, Origin::default(), node.time);
         records.unclosed(&key).unwrap().phase = Phase::Closed;
     }
     for version in [records.clone(), Records::default()] {

@@ -6,23 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
-use hearth_base::telemetry::health::{Check, Severity, is_cluster_wide};
+use hearth_base::telemetry::health::{Check, Runner, Severity};
 use hearth_raft::NodeId;
 
-use super::records::{MAX_UNHEARD, Phase, Records};
-use super::{IncidentKey, describe};
+use super::records::{MAX_UNHEARD, Origin, Phase, Records};
+use super::{IncidentKey, Observation, describe};
 use crate::health_report::Verdict;
 use crate::history::Event;
 use crate::{MemberStatus, Overview};
 
-/// How long a new process or a new leader may need to raise a finding again.
+/// How long a new process may need to raise a finding about itself again, or a new member to connect and catch up.
 const WARM_UP: Duration = Duration::from_secs(30);
 /// How long a new process may need to find the leader.
 const STARTUP_TIME: Duration = Duration::from_secs(10);
-/// The checks of the whole cluster whose finding can depend on one node alone.
-const RAISED_BY_ANY_NODE: [Check; 3] = [Check::Versions, Check::Configuration, Check::Backup];
+/// The end of an outage that is flapping must hold for this many times the notification delay.
+const FLAP_DAMPING: u32 = 4;
 
-type Findings = BTreeMap<IncidentKey, (Severity, String)>;
+type Findings = BTreeMap<IncidentKey, Observation>;
 
 /// The result of one round of health checks.
 pub struct Round<'a> {
@@ -52,14 +52,47 @@ impl Round<'_> {
         if self.verdict.has(Check::Quorum) || reports.any(|own| own.observed.contains(&id)) {
             return false;
         }
+
+        let Some(check) = Check::named(&key.check) else {
+            return self
+                .subject(key)
+                .is_none_or(|member| member.report.is_some());
+        };
         match self.subject(key).map(|member| &member.report) {
-            Some(Some(own)) if key.is(Check::Quorum) => own.in_contact != Some(false),
-            Some(Some(own)) if key.is(Check::Connectivity) => own.unreachable.is_empty(),
-            Some(report) => report.is_some(),
-            None if RAISED_BY_ANY_NODE.iter().any(|check| key.is(*check)) => {
-                members.iter().all(|member| member.report.is_some())
-            }
-            None => true,
+            Some(Some(own)) if check == Check::Quorum => own.in_contact != Some(false),
+            Some(Some(own)) if check == Check::Connectivity => !members
+                .iter()
+                .any(|other| other.report.is_some() && own.unreachable.contains(&other.id)),
+            Some(Some(own)) => check.runner() == Runner::Status || own.has_checked(check),
+            Some(None) => false,
+            // Its node has been removed.
+            None if key.node.is_some() => true,
+            None => self.overview.has_checked(check),
+        }
+    }
+
+    /// Whether a member is silent that the quorum counts as up, and that another member has just reached. Then the
+    /// statuses may be from before and after this node was cut off itself.
+    fn is_inconsistent(&self) -> bool {
+        let members = &self.overview.members;
+        let mut silent = members
+            .iter()
+            .filter(|one| one.report.is_none() && one.incarnation.is_some());
+        silent.any(|one| {
+            members
+                .iter()
+                .flat_map(|other| &other.report)
+                .any(|own| own.round_trip(one.id).is_some())
+        })
+    }
+
+    fn origin(&self, key: &IncidentKey) -> Origin {
+        let mut members = self.overview.members.iter();
+        let observer = members.find(|member| member.id == self.overview.queried_node);
+        Origin {
+            observer: observer.map(|member| member.name.clone()),
+            is_unconfirmed: key.is_outage() && self.verdict.has(Check::Quorum),
+            cause: None,
         }
     }
 }
@@ -84,6 +117,9 @@ pub struct Tracker {
     startup_end: Option<Instant>,
     incarnations: BTreeMap<NodeId, Option<u64>>,
     leader: Option<NodeId>,
+    /// The members that have not been up since this node first saw them, and when that was.
+    joining: BTreeMap<NodeId, Instant>,
+    has_skipped_round: bool,
 }
 
 impl Tracker {
@@ -94,6 +130,8 @@ impl Tracker {
             startup_end: Some(now + STARTUP_TIME),
             incarnations: BTreeMap::new(),
             leader: None,
+            joining: BTreeMap::new(),
+            has_skipped_round: false,
         }
     }
 
@@ -104,9 +142,20 @@ impl Tracker {
         if self.startup_end.is_some() {
             return;
         }
+
+        // Two such rounds in a row are no coincidence.
+        self.has_skipped_round = round.is_inconsistent() && !self.has_skipped_round;
+        if self.has_skipped_round {
+            return;
+        }
+
         self.follow(records);
+        self.note_joins(round.overview, round.instant);
         self.note_restarts(round.overview, round.instant);
-        let findings = round.verdict.incidents();
+
+        let mut findings = round.verdict.incidents();
+        findings
+            .retain(|key, _| records.unclosed(key).is_some() || !self.is_part_of_join(key, round));
         for (key, finding) in &findings {
             self.open(records, round, key, finding);
         }
@@ -140,16 +189,49 @@ impl Tracker {
         }
     }
 
+    fn note_joins(&mut self, overview: &Overview, now: Instant) {
+        let new = overview
+            .members
+            .iter()
+            .filter(|member| !self.incarnations.contains_key(&member.id));
+        let waiting = new.filter(|member| member.incarnation.is_none());
+        self.joining.extend(waiting.map(|member| (member.id, now)));
+
+        let is_waiting = |id: &NodeId| {
+            overview
+                .members
+                .iter()
+                .any(|one| one.id == *id && one.incarnation.is_none())
+        };
+        self.joining
+            .retain(|id, since| is_waiting(id) && now - *since < WARM_UP);
+    }
+
+    /// A new member is a learner that does not answer at first, and then lags.
+    fn is_part_of_join(&self, key: &IncidentKey, round: &Round<'_>) -> bool {
+        let joining = round
+            .subject(key)
+            .filter(|member| self.joining.contains_key(&member.id));
+        joining.is_some_and(|member| {
+            key.is(Check::ReplicationLag)
+                || !member.voter && (key.is(Check::Members) || key.is(Check::Connectivity))
+        })
+    }
+
     fn note_restarts(&mut self, overview: &Overview, now: Instant) {
         let members = overview.members.iter();
         let current = members.map(|one| (one.id, one.incarnation)).collect();
         let before = std::mem::replace(&mut self.incarnations, current);
         let has_new_leader = std::mem::replace(&mut self.leader, overview.leader) != self.leader;
+
+        // Releases before 0.6 do not say which checks they have yet to run.
+        let mut reports = overview.members.iter().flat_map(|member| &member.report);
+        let has_older_release = reports.any(|own| own.unchecked.is_none());
+
         for (key, timers) in &mut self.timers {
             let has_new_reporter = match key.node {
                 Some(node) => before.get(&node) != self.incarnations.get(&node),
-                None if key.is(Check::Backup) => before != self.incarnations,
-                None => has_new_leader && is_cluster_wide(&key.check),
+                None => has_older_release && (has_new_leader || before != self.incarnations),
             };
             if has_new_reporter && !key.is_outage() {
                 timers.warm_up_end = Some(now + WARM_UP);
@@ -162,10 +244,11 @@ impl Tracker {
         records: &mut Records,
         round: &Round<'_>,
         key: &IncidentKey,
-        finding: &(Severity, String),
+        observation: &Observation,
     ) {
         let name = round.subject(key).map(|member| member.name.clone());
-        records.open(key, name, finding, round.time);
+        records.open(key, name, observation, round.origin(key), round.time);
+
         let timers = self.timers.entry(key.clone()).or_default();
         let unseen = timers.unseen_since.take();
         if unseen.is_some_and(|since| round.instant - since > self.delay) {
@@ -173,8 +256,12 @@ impl Tracker {
         }
         timers.first_seen.get_or_insert(round.instant);
         (timers.gone_since, timers.warm_up_end) = (None, None);
-        let (check, (severity, message)) = (&key.check, finding);
-        let logged = timers.logged.replace(finding.clone());
+
+        let check = &key.check;
+        let Observation {
+            severity, message, ..
+        } = observation;
+        let logged = timers.logged.replace(observation.finding());
         if logged.is_none_or(|(before, _)| before != *severity) {
             let (text, severity) = (describe(Some(*severity), check, message), severity.name());
             tracing::warn!(event = Event::FINDING, check, severity, "{text}");
@@ -188,7 +275,7 @@ impl Tracker {
             key.is(Check::Crashes) || since.is_some_and(|since| round.instant - since >= duration)
         };
         let mut due = findings.clone();
-        due.retain(|key, (severity, _)| {
+        due.retain(|key, Observation { severity, .. }| {
             // Lesser findings are mostly consequences of the lost quorum. They wait for its return.
             let is_inhibited = round.verdict.has(Check::Quorum) && *severity < Severity::Critical;
             let alarm = records.unclosed(key).and_then(|one| one.alarm.as_ref());
@@ -197,14 +284,14 @@ impl Tracker {
                 && (round.is_wanted)(key, *severity)
         });
         let lasting = due.keys().filter(|key| has_lasted(key, self.delay));
-        let causes: BTreeSet<_> = lasting.map(IncidentKey::cause).collect();
+        let groups: BTreeSet<_> = lasting.map(IncidentKey::group).collect();
         for (key, finding) in &due {
             // The checks notice the effects of one failure a few seconds apart.
-            if causes.contains(key.cause())
+            if groups.contains(key.group())
                 && has_lasted(key, self.delay / 2)
                 && let Some(record) = records.unclosed(key)
             {
-                record.alarm = Some(finding.clone());
+                record.alarm = Some(finding.finding());
             }
         }
     }
@@ -221,12 +308,17 @@ impl Tracker {
             }
             log_end(key, timers);
             let since = timers.gone_since.get_or_insert(round.instant);
+            let damping = if records.is_flapping(key) {
+                FLAP_DAMPING
+            } else {
+                1
+            };
             if let Some(record) = records.unclosed(key) {
                 if record.phase == Phase::Open {
                     *since = round.instant;
                     record.enter(Phase::Ended, round.time);
                 }
-                if round.instant - *since >= self.delay {
+                if round.instant - *since >= self.delay.saturating_mul(damping) {
                     record.phase = Phase::Closed;
                 }
             }
@@ -246,11 +338,18 @@ fn note_lost_members(records: &mut Records, round: &Round<'_>) {
     for (node, name) in std::mem::take(&mut records.unheard) {
         let key = IncidentKey::new(Check::Members, Some(node));
         if round.subject(&key).is_none() {
-            let finding = (
-                Severity::Critical,
-                format!("{name} was given up after the loss of the quorum"),
+            let observation = Observation {
+                severity: Severity::Critical,
+                message: format!("{name} was given up after the loss of the quorum"),
+                cause: None,
+            };
+            records.open(
+                &key,
+                Some(name),
+                &observation,
+                round.origin(&key),
+                round.time,
             );
-            records.open(&key, Some(name), &finding, round.time);
         }
     }
 }

@@ -17,21 +17,20 @@ use crate::raft_group::{GroupMember, RaftMember};
 use crate::storage::damaged_members;
 use crate::{OpenraftGroup, Reads};
 
-/// A membership change: a learner that becomes a voter, a member that leaves, or both.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+/// A membership change: learners that become voters, voters that become learners, or a member that leaves.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Change {
-    pub promoted: Option<NodeId>,
-    /// The voter whose seat the learner takes. It stays a member, and keeps its files.
-    pub demoted: Option<NodeId>,
+    pub promoted: Vec<NodeId>,
+    /// They stay members, and keep their files.
+    pub demoted: Vec<NodeId>,
     pub removed: Option<NodeId>,
 }
 
 impl Change {
     pub(crate) fn removal(node: NodeId) -> Self {
         Self {
-            promoted: None,
-            demoted: None,
             removed: Some(node),
+            ..Self::default()
         }
     }
 }
@@ -78,7 +77,7 @@ impl FileGuard {
         apply: impl Future<Output = Result<(), AdminError>> + Send + 'static,
         on_done: impl FnOnce(Result<(), AdminError>) + Send + 'static,
     ) {
-        if !self.in_flight().insert(change) {
+        if !self.in_flight().insert(change.clone()) {
             return;
         }
         let (guard, planned_for) = (self.clone(), roles(&self.group.members()));
@@ -89,7 +88,7 @@ impl FileGuard {
                 }
                 apply.await
             };
-            on_done(guard.run(change, apply).await);
+            on_done(guard.run(change.clone(), apply).await);
             guard.in_flight().remove(&change);
         });
     }
@@ -149,13 +148,20 @@ fn evaluate(
     name_of: impl Fn(NodeId) -> String,
 ) -> Result<(), AdminError> {
     let will_vote = |member: &&GroupMember| {
-        (member.voter || change.promoted == Some(member.id))
-            && ![change.demoted, change.removed].contains(&Some(member.id))
+        (member.voter || change.promoted.contains(&member.id))
+            && !change.demoted.contains(&member.id)
+            && change.removed != Some(member.id)
     };
     let voters: Vec<NodeId> = members.iter().filter(will_vote).map(|m| m.id).collect();
     let is_short = |file: &usize| !inventory.is_on_majority(&voters, *file);
     let short: Vec<usize> = (0..inventory.hashes.len()).filter(is_short).collect();
-    if let Some(node) = change.promoted {
+
+    // Without new voters, those that stay must make up for the demoted ones.
+    let needed = match change.promoted.is_empty() && !change.demoted.is_empty() {
+        true => &voters,
+        false => &change.promoted,
+    };
+    for &node in needed {
         let is_pending =
             |file: &&usize| !inventory.stores(node, **file) && inventory.has_any_copy(**file);
         let pending = short.iter().filter(is_pending).count();
@@ -276,8 +282,8 @@ mod tests {
     #[test]
     fn a_promotion_waits_only_for_files_that_need_the_new_voter() {
         let change = Change {
-            promoted: Some(1),
-            demoted: None,
+            promoted: vec![1],
+            demoted: Vec::new(),
             removed: None,
         };
         for (nodes, expected) in [
@@ -289,7 +295,7 @@ mod tests {
             ("nNNN", "allowed"),
         ] {
             let (inventory, members) = cluster(nodes);
-            let result = evaluate(&inventory, &members, change, unnamed);
+            let result = evaluate(&inventory, &members, change.clone(), unnamed);
             assert_eq!(outcome(result), expected, "{nodes}");
         }
     }
@@ -297,8 +303,8 @@ mod tests {
     #[test]
     fn a_swap_does_not_count_the_copy_of_the_demoted_voter() {
         let change = Change {
-            promoted: Some(6),
-            demoted: Some(1),
+            promoted: vec![6],
+            demoted: vec![1],
             removed: None,
         };
         for (nodes, expected) in [
@@ -308,7 +314,24 @@ mod tests {
             ("?YYYNn", "allowed"),
         ] {
             let (inventory, members) = cluster(nodes);
-            let result = evaluate(&inventory, &members, change, unnamed);
+            let result = evaluate(&inventory, &members, change.clone(), unnamed);
+            assert_eq!(outcome(result), expected, "{nodes}");
+        }
+    }
+
+    #[test]
+    fn a_demotion_waits_until_the_remaining_voters_have_the_files() {
+        let change = Change {
+            demoted: vec![1, 2],
+            ..Change::default()
+        };
+        for (nodes, expected) in [
+            ("YYYNN", "later"),
+            ("YNYYN", "allowed"),
+            ("NNNNN", "allowed"),
+        ] {
+            let (inventory, members) = cluster(nodes);
+            let result = evaluate(&inventory, &members, change.clone(), unnamed);
             assert_eq!(outcome(result), expected, "{nodes}");
         }
     }
@@ -316,14 +339,14 @@ mod tests {
     #[test]
     fn lost_files_do_not_keep_a_wiped_node_from_being_replaced() {
         let change = Change {
-            promoted: Some(4),
-            demoted: None,
+            promoted: vec![4],
+            demoted: Vec::new(),
             removed: Some(1),
         };
         for (nodes, expected) in [("?NNn", "allowed"), ("?YNn", "later"), ("?YNy", "allowed")] {
             let (inventory, mut members) = cluster(nodes);
             members[3].address = members[0].address.clone();
-            let result = evaluate(&inventory, &members, change, unnamed);
+            let result = evaluate(&inventory, &members, change.clone(), unnamed);
             assert_eq!(outcome(result), expected, "{nodes}");
         }
     }

@@ -11,7 +11,7 @@ use hearth_actors::Views;
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::sync::Mutex;
 use hearth_raft::NodeId;
-use hearth_state::nodes::{Command as Nodes, NodeZone};
+use hearth_state::nodes::{Command as Nodes, ExpectedTolerance, NodeZone};
 use uuid::Uuid;
 
 use super::admin::{AdminError, MembershipAdmin};
@@ -127,34 +127,41 @@ impl<G: RaftMember> Reconciler<G> {
     /// Hands a membership change to the [`FileGuard`], which runs it in the background so that this
     /// loop keeps detecting failures. Returns false for an action that needs no guard.
     fn spawn_guarded(&self, action: &Action, log: &GuardedLog) -> bool {
-        let (promoted, demoted, removed) = match *action {
+        let change = match action.clone() {
             Action::Promote(_) if self.views.load().files.is_empty() => return false,
-            Action::Promote(id) => (Some(id), None, None),
-            Action::Swap { old, new } => (Some(new), Some(old), None),
-            Action::Replace { old, new } => (Some(new), None, Some(old)),
-            Action::Remove(id) => (None, None, Some(id)),
+            Action::Promote(id) => Change {
+                promoted: vec![id],
+                ..Change::default()
+            },
+            Action::Reseat { promoted, demoted } => Change {
+                promoted,
+                demoted,
+                removed: None,
+            },
+            Action::Replace { old, new } => Change {
+                promoted: vec![new],
+                ..Change::removal(old)
+            },
+            Action::Remove(id) => Change::removal(id),
             _ => return false,
         };
         let Some(guard) = &self.file_guard else {
             return false;
         };
+
         let admin = self.admin.clone();
+        let planned = change.clone();
         let apply = async move {
-            match (promoted, demoted, removed) {
-                (Some(new), Some(old), _) => admin.swap(old, new).await,
-                (Some(new), None, Some(old)) => admin.replace(old, new).await,
-                (Some(id), None, None) => admin.promote(id).await,
-                (None, _, Some(id)) => admin.remove_node(id).await,
-                (None, _, None) => Ok(()),
+            match (&planned.promoted[..], &planned.demoted[..], planned.removed) {
+                (&[new], _, Some(old)) => admin.replace(old, new).await,
+                (_, _, Some(id)) => admin.remove_node(id).await,
+                (&[id], [], None) => admin.promote(id).await,
+                (promoted, demoted, None) => admin.reseat(promoted, demoted).await,
             }
         };
-        let change = Change {
-            promoted,
-            demoted,
-            removed,
-        };
+
         let (log, now) = (log.clone(), self.group.now());
-        guard.spawn(change, apply, move |result| {
+        guard.spawn(change.clone(), apply, move |result| {
             if let Err(error) = result {
                 log.failed(change, &error, now);
             }
@@ -202,6 +209,7 @@ impl<G: RaftMember> Reconciler<G> {
             leader_zone: state.properties.leader_zone().map(str::to_owned),
             pinned_leader: nodes.pinned_leader().map(|member| member.node),
             stale_zone,
+            expected_tolerance: nodes.expected_tolerance(self.group.cluster()),
         })
     }
 
@@ -305,9 +313,17 @@ impl<G: RaftMember> Reconciler<G> {
                 .remove_node(id)
                 .await
                 .map_err(|error| error.to_string()),
-            Action::Swap { old, new } => self
+            Action::ExpectTolerance(tolerance) => {
+                let cluster = self.group.cluster();
+                self.write(Nodes::ExpectTolerance(ExpectedTolerance {
+                    cluster,
+                    tolerance,
+                }))
+                .await
+            }
+            Action::Reseat { promoted, demoted } => self
                 .admin
-                .swap(old, new)
+                .reseat(&promoted, &demoted)
                 .await
                 .map_err(|error| error.to_string()),
             Action::SetZone { node, zone } => {

@@ -16,6 +16,7 @@ impl Cluster {
         let (cluster, worker) = (
             self.clone(),
             Worker::per_node("seeds")
+                .checks(&[Check::Seeds])
                 .every(INTERVAL)
                 .initial_delay(INTERVAL),
         );

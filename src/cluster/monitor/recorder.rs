@@ -7,6 +7,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::metrics::{FLUSH_TIME, process, requests, xmpp};
 use hearth_base::version;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_raft::NodeId;
 use tokio::task::spawn_blocking;
 
 use crate::history::{Series, Summary, TIERS};
@@ -81,6 +82,8 @@ struct Recorder {
     baseline: Option<(Instant, Vec<Reading>)>,
     /// The number of the last step that has a sample.
     sampled_step: Option<i64>,
+    leader: Option<NodeId>,
+    leader_changes: u64,
 }
 
 impl Cluster {
@@ -93,6 +96,8 @@ impl Cluster {
             gauges,
             baseline: None,
             sampled_step: None,
+            leader: None,
+            leader_changes: 0,
         };
         let interval = Duration::from_millis(SAMPLE_INTERVAL_MS.unsigned_abs());
         let worker = Worker::per_node("metrics-history").every(interval);
@@ -119,7 +124,7 @@ impl Cluster {
     }
 
     /// A reading for each of [`Series::ALL`]. Blocks, because it reads from the file system.
-    fn readings(&self, gauges: &Gauges) -> Vec<Reading> {
+    fn readings(&self, gauges: &Gauges, leader_changes: u64) -> Vec<Reading> {
         let (state, raft) = (self.views.load_full(), gauges.read());
         let gauge = |value: u64| Reading::Gauge(value as f64);
         let counter = |total: u64| Reading::Counter(total as f64);
@@ -143,6 +148,18 @@ impl Cluster {
                 let own = raft.committed.saturating_sub(raft.applied);
                 gauge(raft.lags.iter().map(|(_, lag)| *lag).fold(own, u64::max))
             }
+            Series::LeaderChanges => gauge(leader_changes),
+            Series::RoundTrip => {
+                let longest = self
+                    .peers
+                    .round_trips()
+                    .iter()
+                    .map(|trip| trip.micros)
+                    .max();
+                longest.map_or(Reading::Unknown, |micros| {
+                    Reading::Gauge(Duration::from_micros(micros).as_secs_f64())
+                })
+            }
             Series::Cpu => process::cpu_time().map_or(Reading::Unknown, Reading::Counter),
             Series::Memory => process::memory().map_or(Reading::Unknown, gauge),
             Series::DiskFree => {
@@ -158,7 +175,7 @@ impl Recorder {
         self.cluster.group.peer_client().is_err()
     }
 
-    fn observe_leader(&self, now: Timestamp) {
+    fn observe_leader(&mut self, now: Timestamp) {
         let group = &self.cluster.group;
         let term = group.term();
         // The term is read twice, so that the leader of another term is not recorded for this one.
@@ -168,6 +185,12 @@ impl Recorder {
         {
             let mut store = self.cluster.history.store();
             store.observe_leader(now, leader, term);
+
+            let has_changed = self
+                .leader
+                .replace(leader)
+                .is_some_and(|before| before != leader);
+            self.leader_changes += u64::from(has_changed);
         }
     }
 
@@ -204,7 +227,9 @@ impl Task for Recorder {
         let step = now.0.div_euclid(SAMPLE_INTERVAL_MS);
         if self.sampled_step.replace(step) != Some(step) {
             let (cluster, gauges) = (self.cluster.clone(), self.gauges.clone());
-            let readings = spawn_blocking(move || cluster.readings(&gauges)).await?;
+            let leader_changes = self.leader_changes;
+            let readings =
+                spawn_blocking(move || cluster.readings(&gauges, leader_changes)).await?;
             self.add_sample(now, readings);
         }
         let history = Arc::clone(&self.cluster.history);

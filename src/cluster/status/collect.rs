@@ -9,7 +9,7 @@ use futures_util::future::{BoxFuture, join_all};
 use hearth_base::clock::{self, Timestamp};
 use hearth_base::formats;
 use hearth_base::memory::Breakdown;
-use hearth_base::telemetry::health::{Finding, Findings, Severity};
+use hearth_base::telemetry::health::{Check, Finding, Findings, Runner, Severity};
 use hearth_base::telemetry::metrics::process;
 use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_EXPIRY;
 use hearth_base::telemetry::recent;
@@ -68,7 +68,12 @@ impl Cluster {
             Some(index) => self.checksum(index, limit).await,
             None => None,
         };
-        let (findings, workers) = (self.findings().current(), self.workers().statuses());
+
+        // In this order, so that a check which has just run is never listed without its finding.
+        let unchecked = self.unchecked();
+        let findings = self.findings().current();
+        let workers = self.workers().statuses();
+
         let (unreachable, not_acknowledging) = (
             self.unreachable_members(),
             self.peers.not_acknowledging(self.group.now()),
@@ -130,7 +135,22 @@ impl Cluster {
             inodes_free,
             inodes_total,
             zone: self.own.zone.clone(),
+            unchecked: Some(unchecked),
+            console_url: self.group.hosts().console_url(self.group.me()),
         }
+    }
+
+    fn unchecked(&self) -> wire::UncheckedList {
+        let is_leader = self.group.leader() == Some(self.group.me());
+        let mut checks = self.workers().unchecked(is_leader);
+        checks.extend(
+            Check::ALL
+                .iter()
+                .filter(|check| check.runner() == Runner::Leader && !is_leader),
+        );
+
+        let checks = checks.iter().map(|check| check.name().to_owned()).collect();
+        wire::UncheckedList { checks }
     }
 
     async fn checksum(&self, index: u64, limit: Duration) -> Option<[u8; 32]> {
@@ -157,6 +177,9 @@ impl Cluster {
             let mut responses = self.collect_statuses(pinned_index).await;
             for response in responses.values_mut() {
                 self.incident_store.records().merge_status(response);
+                self.group
+                    .hosts()
+                    .set_console_url(response.node, response.console_url.take());
                 for known in std::mem::take(&mut response.hosts) {
                     self.group.hosts().learn(known.node, known.host);
                 }
@@ -414,6 +437,7 @@ impl Cluster {
             report: None,
             waiting: self.storage.waiting.reason(id),
             maintenance: self.maintenance(uuid),
+            console_url: self.group.hosts().console_url(id),
         }
     }
 }
@@ -456,6 +480,7 @@ fn report(own: StatusResponse, last: u64, pinned_index: Option<u64>) -> NodeRepo
         config: own.config,
         observed: own.observed,
         inodes: [own.inodes_free, own.inodes_total],
+        unchecked: own.unchecked.map(|list| list.checks),
     }
 }
 
@@ -469,6 +494,7 @@ fn encode_finding(finding: Finding) -> wire::HealthFinding {
         check: finding.check,
         severity: finding.severity as u32,
         message: finding.message,
+        is_for_cluster: finding.is_for_cluster,
     }
 }
 
@@ -477,6 +503,7 @@ fn decode_finding(finding: wire::HealthFinding) -> Finding {
         check: finding.check,
         severity: Severity::from_level(finding.severity),
         message: finding.message,
+        is_for_cluster: finding.is_for_cluster,
     }
 }
 

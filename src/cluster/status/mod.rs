@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hearth_base::clock::Timestamp;
-use hearth_base::telemetry::health::Finding;
+use hearth_base::telemetry::health::{Check, Finding, Runner, Subject};
 use hearth_base::worker::WorkerStatus;
 use hearth_raft::NodeId;
 use hearth_state::maintenance::Maintenance;
@@ -44,6 +44,8 @@ pub struct MemberStatus {
     /// Why it has no report, if its process runs but waits for a repair before it starts.
     pub waiting: Option<String>,
     pub maintenance: Option<Maintenance>,
+    /// Where its console was when it last answered.
+    pub console_url: Option<String>,
 }
 
 impl MemberStatus {
@@ -103,12 +105,21 @@ pub struct NodeReport {
     pub config: Option<SharedConfig>,
     /// The free and the total inodes of the disk with its data. The total is 0 if it is unlimited or not known.
     pub inodes: [u64; 2],
+    /// The health checks for which it has no result yet. `None` from releases before 0.6.
+    pub unchecked: Option<Vec<String>>,
 }
 
 impl NodeReport {
     pub fn round_trip(&self, to: NodeId) -> Option<Duration> {
         let found = self.round_trips.iter().find(|(node, _)| *node == to);
         found.map(|(_, time)| *time)
+    }
+
+    pub(crate) fn has_checked(&self, check: Check) -> bool {
+        self.unchecked
+            .iter()
+            .flatten()
+            .all(|name| name != check.name())
     }
 
     pub fn is_stalled(&self) -> bool {
@@ -152,6 +163,26 @@ pub struct Upgrade {
 }
 
 impl Overview {
+    /// Whether those who run a check for the whole cluster have reported a result. Otherwise, no finding is no all-clear.
+    pub(crate) fn has_checked(&self, check: Check) -> bool {
+        let has_result = |member: &MemberStatus| {
+            member
+                .report
+                .as_ref()
+                .is_some_and(|own| own.has_checked(check))
+        };
+        let mut members = self.members.iter();
+
+        match (check.runner(), check.subject()) {
+            (Runner::Status, _) => true,
+            (Runner::EveryNode, _) => members.any(has_result),
+            (Runner::Leader, _) | (Runner::EachNode, Subject::Node) => {
+                members.any(|member| Some(member.id) == self.leader && has_result(member))
+            }
+            (Runner::AnyNode | Runner::EachNode, _) => members.all(has_result),
+        }
+    }
+
     /// The next store format upgrade; `None` if no member supports a newer format.
     pub fn next_format(&self) -> Option<Upgrade> {
         let known = |member: &MemberStatus| Some(member.report.as_ref()?.known_format);
@@ -201,6 +232,7 @@ mod tests {
             voter: true,
             waiting: None,
             maintenance: None,
+            console_url: None,
             report,
         }
     }

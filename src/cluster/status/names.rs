@@ -1,6 +1,7 @@
 //! Names the members in the status, in errors and in events.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hearth_base::sync::{Mutex, MutexGuard};
@@ -12,7 +13,10 @@ use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 
 /// The last known host of each member. The replicated state forgets that of a node that is down.
 #[derive(Clone, Default)]
-pub(crate) struct Hosts(Arc<Mutex<BTreeMap<NodeId, String>>>);
+pub(crate) struct Hosts {
+    names: Arc<Mutex<BTreeMap<NodeId, String>>>,
+    console_urls: Arc<Mutex<BTreeMap<NodeId, String>>>,
+}
 
 impl Hosts {
     pub(super) fn all(&self) -> BTreeMap<NodeId, String> {
@@ -22,6 +26,15 @@ impl Hosts {
     /// Records a host that another node remembers.
     pub(super) fn learn(&self, node: NodeId, host: String) {
         self.lock().entry(node).or_insert(host);
+    }
+
+    pub(super) fn console_url(&self, node: NodeId) -> Option<String> {
+        self.console_urls.lock().get(&node).cloned()
+    }
+
+    /// A node that is starting has none yet, so `None` changes nothing.
+    pub(super) fn set_console_url(&self, node: NodeId, url: Option<String>) {
+        self.console_urls.lock().extend(url.map(|url| (node, url)));
     }
 
     /// The display name of each member.
@@ -50,11 +63,29 @@ impl Hosts {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, String>> {
-        self.0.lock()
+        self.names.lock()
     }
 }
 
 impl Cluster {
+    /// Tells the other nodes where this node's console listens, so that theirs can link to it when they are cut off.
+    pub fn announce_console(&self, scheme: &str, listener: SocketAddr) {
+        let me = self.group.me();
+        let Some(address) = self.group.address_of(me) else {
+            return;
+        };
+
+        let authority = match address.host_port.rsplit_once(':') {
+            Some((host, _)) if listener.ip().is_unspecified() => {
+                format!("{host}:{}", listener.port())
+            }
+            _ if listener.ip().is_loopback() && !address.host_port.starts_with("127.") => return,
+            _ => listener.to_string(),
+        };
+        let url = format!("{scheme}://{authority}/console/cluster");
+        self.group.hosts().set_console_url(me, Some(url));
+    }
+
     /// The display name of a member.
     pub fn name_of(&self, node: NodeId) -> String {
         self.remember_hosts();
@@ -76,6 +107,9 @@ impl Cluster {
         let (state, members) = (self.views.load(), self.group.members());
         let mut hosts = self.group.hosts().lock();
         hosts.retain(|id, _| members.iter().any(|member| member.id == *id));
+        let urls = &self.group.hosts().console_urls;
+        urls.lock()
+            .retain(|id, _| members.iter().any(|member| member.id == *id));
         hosts.extend(members.iter().filter_map(|member| {
             let up = state.nodes.get(member.address.as_ref()?.uuid)?;
             Some((member.id, up.host.clone()))

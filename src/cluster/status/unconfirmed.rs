@@ -1,6 +1,7 @@
 //! Without a quorum nothing declares a node down or elects another leader, so the stored roles go stale.
 
-use super::{MemberStatus, Overview};
+use super::Overview;
+use crate::quorum::{Voter, Voters};
 
 impl Overview {
     /// Without a quorum, counts only the members that answer as up, and none as the leader.
@@ -18,9 +19,17 @@ impl Overview {
         self
     }
 
-    fn shows_quorum(&self) -> bool {
-        let voters: Vec<&MemberStatus> = self.members.iter().filter(|one| one.voter).collect();
-        let reports = || voters.iter().flat_map(|one| &one.report);
-        reports().count() > voters.len() / 2 && reports().any(|own| own.in_contact != Some(false))
+    /// Otherwise, a member that does not answer may well be serving.
+    pub fn shows_quorum(&self) -> bool {
+        let voters = || self.members.iter().filter(|one| one.voter);
+        let answering = voters().map(|one| Voter {
+            is_working: one.report.is_some(),
+            ..Voter::healthy(one.id, None)
+        });
+
+        Voters::from_iter(answering).has_quorum_without(&[])
+            && voters()
+                .flat_map(|one| &one.report)
+                .any(|own| own.in_contact != Some(false))
     }
 }

@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use hearth_state::FormatRules;
 
 use super::{MemberStatus, Overview};
-use crate::restart::MAX_LAG;
+use crate::health_report::MemberView;
+use crate::quorum::Voters;
 
-/// With fewer zones, one of them always has at least half of the voters.
-const MIN_ZONES: usize = 3;
 /// Shorter words, such as `ab` and `ba`, are often similar on purpose.
 const MIN_TYPO_LENGTH: usize = 4;
 
@@ -17,7 +16,7 @@ pub struct ZoneStatus {
     pub name: String,
     pub nodes: usize,
     pub voters: usize,
-    /// Whether the working voters of the other zones are no quorum.
+    /// Whether the other zones have no connected quorum.
     pub is_critical: bool,
 }
 
@@ -26,7 +25,7 @@ pub struct ZoneStatus {
 pub struct ZoneReport {
     /// By name.
     pub zones: Vec<ZoneStatus>,
-    /// Which zones are critical, and what to do about it.
+    /// The sentence that says which zones are critical, and what to do about it.
     risk: Option<String>,
     /// Mistakes in the configuration or the layout. Outages have findings of their own.
     warnings: Vec<String>,
@@ -40,70 +39,96 @@ impl ZoneReport {
     pub fn summary(&self) -> String {
         match &self.risk {
             None => "Tolerates the loss of any one zone.".to_owned(),
-            Some(risk) => format!("Does not tolerate {risk}."),
+            Some(risk) => risk.clone(),
         }
     }
-}
-
-fn is_working(member: &MemberStatus) -> bool {
-    member.report.as_ref().is_some_and(|report| {
-        report.lag <= MAX_LAG && !report.is_stalled() && report.in_contact != Some(false)
-    })
 }
 
 impl Overview {
     /// `None` if no member has a zone.
     pub fn zones(&self) -> Option<ZoneReport> {
-        let names: BTreeSet<&String> = self
-            .members
-            .iter()
-            .flat_map(|member| &member.zone)
-            .collect();
-        let zones: Vec<_> = names.into_iter().map(|name| self.zone(name)).collect();
-        let largest = zones.iter().max_by_key(|zone| zone.voters)?;
-        let unzoned = self.names(|member| member.zone.is_none());
-        let is_lopsided = self.voter_count() - largest.voters < self.quorum();
-        let has_enough_zones = zones.len() >= MIN_ZONES;
-        let (advice, is_mistake) = if self
-            .members
-            .iter()
-            .any(|member| member.voter && member.zone.is_none())
-        {
-            (format!("set cluster.zone on {unzoned}"), false)
-        } else if is_lopsided {
-            let additions = additions(&zones);
-            let is_mistake = has_enough_zones && additions.is_some();
-            let waiting = || "the voters will be spread once all nodes are healthy".to_owned();
-            (additions.unwrap_or_else(waiting), is_mistake)
-        } else {
-            let failed = self.names(|member| member.voter && !is_working(member));
-            (format!("bring back {failed}"), false)
-        };
+        let names = BTreeSet::from_iter(self.members.iter().flat_map(|member| &member.zone));
+        if names.is_empty() {
+            return None;
+        }
+
+        let views = MemberView::all(self);
+        let voters = MemberView::voters(&views);
+        let zones = Vec::from_iter(names.into_iter().map(|name| self.zone(name, &voters)));
+
         let critical = zones.iter().filter(|zone| zone.is_critical);
-        let critical: Vec<_> = critical.map(|zone| zone.name.as_str()).collect();
-        let risk = (!critical.is_empty())
-            .then(|| format!("the loss of zone {}: {advice}", critical.join(" or ")));
-        let mut warnings = typos(&zones);
-        if !unzoned.is_empty() {
-            warnings.push(format!(
-                "only some nodes have a zone: set cluster.zone on {unzoned}"
-            ));
-        }
-        if is_mistake {
-            let (name, seats, all) = (&largest.name, largest.voters, self.voter_count());
-            warnings.push(format!("zone {name} has {seats} of the {all} voters, so its loss would stop the cluster: {advice}"));
-        }
-        if !FormatRules::of(self.format).stores_placement() {
-            let format = FormatRules::first_format(FormatRules::stores_placement);
-            warnings = vec![format!(
-                "zones have no effect until the cluster writes store format {format}"
-            )];
-        }
+        let critical = Vec::from_iter(critical.map(|zone| zone.name.as_str())).join(" or ");
+        let risk = if !self.shows_quorum() {
+            Some("Without a quorum, this node cannot tell which zones may fail.".to_owned())
+        } else if critical.is_empty() {
+            None
+        } else {
+            let advice = self.zone_advice(zones.len(), &views);
+            Some(format!(
+                "Does not tolerate the loss of zone {critical}: {advice}."
+            ))
+        };
+
+        let warnings = self.zone_warnings(&zones);
         Some(ZoneReport {
             zones,
             risk,
             warnings,
         })
+    }
+
+    /// What would make every zone dispensable.
+    fn zone_advice(&self, zones: usize, views: &[MemberView]) -> String {
+        let has_failed = |id| {
+            views
+                .iter()
+                .any(|view| view.id == id && !view.is_working(views))
+        };
+        let failed = self.names(|member| member.voter && has_failed(member.id));
+
+        if self
+            .members
+            .iter()
+            .any(|member| member.voter && member.zone.is_none())
+        {
+            format!(
+                "set cluster.zone on {}",
+                self.names(|member| member.zone.is_none())
+            )
+        } else if zones == 1 {
+            "add 2 nodes in two other zones".to_owned()
+        } else if zones == 2 {
+            "add 1 node in a third zone".to_owned()
+        } else if !Voters::seated(&self.members).tolerance().any_zone {
+            "the voters will be spread once all nodes are healthy".to_owned()
+        } else if failed.is_empty() {
+            "repair the broken links".to_owned()
+        } else {
+            format!("bring back {failed}")
+        }
+    }
+
+    fn zone_warnings(&self, zones: &[ZoneStatus]) -> Vec<String> {
+        if !FormatRules::of(self.format).stores_placement() {
+            // A new cluster gets there by itself, as soon as its seeds have joined.
+            let format = FormatRules::first_format(FormatRules::stores_placement);
+            let mut reports = self.members.iter().flat_map(|member| &member.report);
+            let is_held_back = reports.any(|own| own.formats[1] < format.into());
+            let warning =
+                || format!("zones have no effect until the cluster writes store format {format}");
+            return Vec::from_iter(is_held_back.then(warning));
+        }
+
+        let mut warnings = typos(zones);
+        // The zone of a node that is joining is not known before it answers.
+        let unzoned =
+            self.names(|member| member.zone.is_none() && (member.voter || member.report.is_some()));
+        if !unzoned.is_empty() {
+            warnings.push(format!(
+                "only some nodes have a zone: set cluster.zone on {unzoned}"
+            ));
+        }
+        warnings
     }
 
     /// The message of the finding `zones`.
@@ -125,55 +150,23 @@ impl Overview {
         (!warnings.is_empty()).then(|| warnings.join("; "))
     }
 
-    fn zone(&self, name: &str) -> ZoneStatus {
+    fn zone(&self, name: &str, voters: &Voters) -> ZoneStatus {
         let inside = self
             .members
             .iter()
             .filter(|member| member.zone.as_deref() == Some(name));
-        // A voter without a zone may be in any of them.
-        let survivors = self.members.iter().filter(|member| {
-            member.voter
-                && is_working(member)
-                && member.zone.as_deref().is_some_and(|zone| zone != name)
-        });
         ZoneStatus {
             name: name.to_owned(),
             nodes: inside.clone().count(),
             voters: inside.filter(|member| member.voter).count(),
-            is_critical: survivors.count() < self.quorum(),
+            is_critical: !voters.survives_loss_of(name),
         }
-    }
-
-    fn voter_count(&self) -> usize {
-        self.members.iter().filter(|member| member.voter).count()
-    }
-
-    fn quorum(&self) -> usize {
-        self.voter_count() / 2 + 1
     }
 
     fn names(&self, matches: impl Fn(&MemberStatus) -> bool) -> String {
         let members = self.members.iter().filter(|member| matches(member));
         Vec::from_iter(members.map(|member| member.name.as_str())).join(", ")
     }
-}
-
-/// The fewest nodes to add, so that no zone is critical: either each of three zones has one node, or
-/// five seats can be filled with at most two from each zone. `None` if the nodes suffice.
-fn additions(zones: &[ZoneStatus]) -> Option<String> {
-    let largest = zones.iter().max_by_key(|zone| zone.nodes)?;
-    let usable: usize = zones.iter().map(|zone| zone.nodes.min(2)).sum();
-    let seats: usize = if largest.nodes == 1 { 3 } else { 5 };
-    let nodes = match seats.saturating_sub(usable) {
-        0 => return None,
-        1 => "1 node".to_owned(),
-        count => format!("{count} nodes"),
-    };
-    Some(match zones.len() {
-        1 => format!("add {nodes} in two other zones"),
-        2 => format!("add {nodes} in a third zone"),
-        _ => format!("add {nodes} outside {}", largest.name),
-    })
 }
 
 /// A mistyped name makes one site count as two zones.
@@ -243,12 +236,20 @@ mod tests {
         }
         for (zones, risk, warns) in [
             ("a", "a: add 2 nodes in two other zones", false),
-            ("aaa", "a: add 3 nodes in two other zones", false),
+            ("aaa", "a: add 2 nodes in two other zones", false),
             ("ab", "a or b: add 1 node in a third zone", false),
-            ("aab", "a: add 2 nodes in a third zone", false),
+            ("aab", "a: add 1 node in a third zone", false),
             ("aaabbb", "a: add 1 node in a third zone", false),
-            ("aabc", "a: add 1 node outside a", true),
-            ("aaabc", "a: add 1 node outside a", true),
+            (
+                "aabc",
+                "a: the voters will be spread once all nodes are healthy",
+                false,
+            ),
+            (
+                "aaabc",
+                "a: the voters will be spread once all nodes are healthy",
+                false,
+            ),
             (
                 "aaabbC",
                 "a: the voters will be spread once all nodes are healthy",
@@ -264,6 +265,18 @@ mod tests {
             );
             assert_eq!(cluster(zones).zones_finding().is_some(), warns, "{zones}");
         }
+    }
+
+    #[test]
+    fn a_zone_that_connects_the_others_is_critical() {
+        let mut overview = cluster("aabbc");
+        overview.members[4].report.as_mut().unwrap().unreachable = vec![3, 4];
+
+        let summary = overview.zones().unwrap().summary();
+        assert_eq!(
+            summary,
+            "Does not tolerate the loss of zone a: repair the broken links."
+        );
     }
 
     #[test]

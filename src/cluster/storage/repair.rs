@@ -60,8 +60,12 @@ impl Cluster {
             index_repairs: 0,
             deleted: Default::default(),
         };
-        self.workers()
-            .spawn(Worker::per_node(WORKER).every(RETRY_INTERVAL), repair);
+        self.workers().spawn(
+            Worker::per_node(WORKER)
+                .checks(&[Check::Damage])
+                .every(RETRY_INTERVAL),
+            repair,
+        );
     }
 }
 

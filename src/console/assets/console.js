@@ -137,6 +137,7 @@ function watch() {
   // EventSource never retries after an error status, such as a load balancer's 503.
   source.onerror = () => reconnect("Connection lost.");
   source.addEventListener("ping", connected);
+  source.addEventListener("isolated", findServingNode);
   source.addEventListener("busy", () => reconnect("This node has too many live pages open."));
   source.addEventListener("static", rest);
   source.addEventListener("out", () => {
@@ -144,6 +145,18 @@ function watch() {
     location.reload();
   });
   expectEvent();
+}
+
+// Behind a load balancer, a ready node answers the probe. An ordinary request then moves this browser to one.
+async function findServingNode() {
+  try {
+    const probe = await fetch("../plugins/restapi/v1/system/readiness");
+    if (!probe.ok) return;
+    await fetch("login", { redirect: "manual" });
+  } catch {
+    return;
+  }
+  reconnect("This node has no quorum.");
 }
 
 function expectEvent() {

@@ -41,6 +41,8 @@ const PING_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The events besides updates. `console.js` has a listener for each.
 const PING: &str = "event: ping\ndata:\n\n";
+/// A ping from a node without a quorum. The browser then asks its load balancer for another node.
+const NO_QUORUM: &str = "event: isolated\ndata:\n\n";
 const LOGGED_OUT: &str = "event: out\ndata:\n\n";
 const NOT_LIVE: &str = "event: static\ndata:\n\n";
 const TOO_MANY_STREAMS: &str = "event: busy\ndata:\n\n";
@@ -58,6 +60,8 @@ struct LiveStream {
     /// The earliest time for the next update.
     due: Instant,
     sent: Instant,
+    /// When the browser was last told that this node has no quorum.
+    warned: Instant,
     is_new: bool,
 }
 
@@ -83,6 +87,7 @@ pub(crate) fn stream(call: Call) -> HttpResponse {
         index: 0,
         due: Instant::now(),
         sent: Instant::now(),
+        warned: Instant::now(),
         is_new: true,
         console: call.console,
         viewer: call.viewer,
@@ -118,6 +123,13 @@ impl LiveStream {
     async fn next(&mut self) -> Option<String> {
         let mut stopping = self.console.stopping.subscribe();
         loop {
+            if self.console.history.quorum_lost_at().is_some()
+                && self.warned.elapsed() >= PING_INTERVAL
+            {
+                self.warned = Instant::now();
+                return Some(NO_QUORUM.into());
+            }
+
             if !std::mem::take(&mut self.is_new) {
                 tokio::select! {
                     _ = stopping.wait_for(|stopping| *stopping) => return None,
@@ -154,6 +166,7 @@ impl LiveStream {
             };
             layout::critical_banner(&call).await;
             layout::quorum_notice(&call);
+            layout::serving_node(&call);
             let started = Instant::now();
             let is_shown = self.page.show(&call).await.is_ok() && call.may_read_now();
             self.due =

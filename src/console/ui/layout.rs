@@ -149,6 +149,11 @@ pub(crate) fn quorum_notice(call: &Call) -> Markup {
     call.block("contact", notice)
 }
 
+/// It changes when a load balancer moves the live updates to another node.
+pub(crate) fn serving_node(call: &Call) -> Markup {
+    call.value("serving-node", html! { (call.service().host()) })
+}
+
 fn flash_message(call: &Call, message: Message) -> Markup {
     match message {
         Message::Done { text, undo } => html! {
@@ -170,7 +175,7 @@ fn page_footer(call: &Call) -> Markup {
     } = &call.viewer;
     html! {
         footer {
-            span { (call.service().domain()) " on " span.keep { (call.service().host()) } }
+            span { (call.service().domain()) " on " span.keep { (serving_node(call)) } }
             span.quiet { "Time zone: " span data-zone { "UTC" } }
             span.choices {
                 a href="about" { "About" }

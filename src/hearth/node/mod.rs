@@ -271,6 +271,13 @@ impl Node {
         if let Some(address) = ports.rest.tls_address()? {
             tracing::info!("serving https://{address}{base}");
         }
+        // A console with a port of its own is usually not meant for other machines.
+        if console.is_some() && console_server.is_none() {
+            match ports.rest.tls_address()? {
+                Some(address) => cluster.announce_console("https", address),
+                None => cluster.announce_console("http", rest),
+            }
+        }
         tracing::info!(domain = %service.domain(), "serving http://{rest}{base}");
         addresses.push(("rest.listen", rest));
         Ok(Self {

@@ -258,6 +258,16 @@ pub struct LeadershipTransfer {
     pub name: String,
 }
 
+/// What the voters tolerate while all of them are up.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct AcceptedTolerance {
+    /// How many nodes may fail.
+    pub failures: u8,
+    /// Whether any one zone may fail.
+    pub any_zone: bool,
+}
+
 /// The result of a test notification.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct NotificationTest {

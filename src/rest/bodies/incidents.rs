@@ -18,12 +18,14 @@ pub(crate) struct ClusterIncident {
     pub id: String,
     /// The name of the health check; `drained` for maintenance.
     pub check: String,
-    /// The nodes that it is about: none for the whole cluster, and several for a rolling restart.
+    /// The nodes that it is about: none for the whole cluster, and several for a shared cause or a rolling restart.
     pub subjects: Vec<IncidentSubject>,
     /// The highest severity: `warning`, `degraded` or `critical`.
     pub severity: &'static str,
     /// The finding at that severity.
     pub message: String,
+    /// The name of the node that observed it; null if a release before 0.6 did.
+    pub observer: Option<String>,
     /// When it began, in Unix milliseconds.
     pub start_date: i64,
     /// When it ended, in Unix milliseconds; null while it is open.

@@ -14,10 +14,10 @@ use super::cluster_query::{ClusterQuery, LogIndex, NodeName};
 use super::prelude::*;
 use crate::bodies::DateTime;
 use crate::bodies::cluster::{
-    ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, ClusterZone,
-    Compaction, FormatUpgrade, HealthFinding, HeldRetention, LeadershipTransfer, NodeDrain,
-    NodeLink, NodeMaintenance, NotificationRecipient, NotificationTest, SetAside, StateChecksum,
-    UnarchivedMessages, UpgradeBlocker, Worker,
+    AcceptedTolerance, ArchiveRetention, ClusterHealth, ClusterMember, ClusterMembers,
+    ClusterStatus, ClusterZone, Compaction, FormatUpgrade, HealthFinding, HeldRetention,
+    LeadershipTransfer, NodeDrain, NodeLink, NodeMaintenance, NotificationRecipient,
+    NotificationTest, SetAside, StateChecksum, UnarchivedMessages, UpgradeBlocker, Worker,
 };
 
 #[derive(Parameters)]
@@ -72,6 +72,19 @@ async fn transfer(
     let leader = cluster.transfer_leadership(&call.caller, to).await?;
     let name = cluster.node_name(leader);
     Ok(Json(LeadershipTransfer { leader, name }))
+}
+
+/// Accept a lower failure tolerance.
+///
+/// The health check `redundancy` warns while the voters tolerate less than they once did. After you have made the
+/// cluster smaller on purpose, this makes its current tolerance the expected one.
+#[endpoint(POST "/hearth/v1/cluster/tolerance/acceptance", CLUSTERING, strict, no_dry_run)]
+async fn accept_tolerance(call: &Call) -> Result<Json<AcceptedTolerance>> {
+    let tolerance = call.service.cluster.accept_tolerance(&call.caller).await?;
+    Ok(Json(AcceptedTolerance {
+        failures: tolerance.failures,
+        any_zone: tolerance.any_zone,
+    }))
 }
 
 #[derive(Parameters)]

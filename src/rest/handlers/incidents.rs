@@ -59,6 +59,7 @@ fn incident(incident: Incident) -> ClusterIncident {
         subjects: incident.subjects.into_iter().map(subject).collect(),
         severity: incident.severity.name(),
         message: incident.message,
+        observer: incident.observer,
         start_date: incident.start.millis(),
         end_date: incident.end.map(Timestamp::millis),
     }

@@ -157,6 +157,7 @@ impl ClusterManager {
     /// Records that all components have started.
     pub fn mark_started(&self) {
         self.health.started.store(true, Ordering::Release);
+        self.backend.workers().mark_complete();
     }
 
     /// Whether this node belongs to a cluster.

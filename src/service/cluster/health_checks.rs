@@ -11,10 +11,9 @@ use hearth_base::telemetry::metrics::{Page, catalog};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::Overview;
 use hearth_cluster::health_report::Verdict;
-use hearth_cluster::incidents::{Round, Tracker};
+use hearth_cluster::incidents::{Observation, Round, Tracker};
 
 use super::ClusterManager;
-use super::limits::LimitChecks;
 
 /// How often the result for the metrics page is refreshed. A scrape never waits for other nodes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -59,6 +58,7 @@ impl ClusterManager {
     pub fn verdict(&self, overview: &Overview) -> Verdict {
         Verdict::of(overview, self.backend.lease().is_valid(), Timestamp::now())
             .with_stuck(overview, self.watchdog().stuck())
+            .with_unchecked(overview, &self.last_verdict())
     }
 
     pub(crate) fn start_health_checks(self: &Arc<Self>) {
@@ -76,10 +76,7 @@ impl ClusterManager {
                 .initial_delay(STARTUP_DELAY),
             checks,
         );
-        workers.spawn(
-            Worker::per_node("limits").every(CHECK_INTERVAL),
-            LimitChecks::new(self),
-        );
+        self.start_limit_checks();
         self.notifier.start();
         self.start_maintenance_workers();
     }
@@ -123,7 +120,7 @@ impl ClusterManager {
             page.count(catalog::HEALTH_CHECK_SEVERITY, [check], level);
         }
         let members = self.backend.cluster.members();
-        for (key, (severity, _)) in verdict.incidents() {
+        for (key, Observation { severity, .. }) in verdict.incidents() {
             let node = members.iter().find(|member| Some(member.id) == key.node);
             // A node that was just removed has no name any more.
             if key.node.is_none() || node.is_some() {

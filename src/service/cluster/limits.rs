@@ -1,10 +1,12 @@
 //! The health checks for limits that an installation reaches with age, and for risky settings.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use hearth_base::memory;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::process;
-use hearth_base::worker::{Next, RunResult, Task};
-use hearth_cluster::raft_group::RaftClient;
+use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_state::State;
 
 use super::ClusterManager;
@@ -16,8 +18,29 @@ const WARNING_PERCENT: u64 = 80;
 /// A burst fills the memory budget briefly, so it has to be that full at this many consecutive checks.
 const MAX_FULL_CHECKS: u32 = 3;
 
-pub(super) struct LimitChecks {
-    backend: std::sync::Arc<Backend>,
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+impl ClusterManager {
+    pub(super) fn start_limit_checks(&self) {
+        let workers = self.backend.workers();
+
+        let memory = MemoryCheck {
+            backend: Arc::clone(&self.backend),
+            available_memory: memory::available().unwrap_or(0) as u64,
+            full_checks: 0,
+        };
+        workers.spawn(Worker::per_node("limits").every(CHECK_INTERVAL), memory);
+
+        let worker = Worker::leader_only("state-checks").checks(StateChecks::CHECKS);
+        workers.spawn(
+            worker.every(CHECK_INTERVAL),
+            StateChecks(Arc::clone(&self.backend)),
+        );
+    }
+}
+
+struct MemoryCheck {
+    backend: Arc<Backend>,
     available_memory: u64,
     full_checks: u32,
 }
@@ -28,26 +51,16 @@ fn nearly_full(used: u64, limit: u64) -> Option<u64> {
     (percent >= WARNING_PERCENT).then_some(percent)
 }
 
-impl LimitChecks {
-    pub(super) fn new(manager: &ClusterManager) -> Self {
-        Self {
-            backend: std::sync::Arc::clone(&manager.backend),
-            available_memory: memory::available().unwrap_or(0) as u64,
-            full_checks: 0,
-        }
-    }
+fn archive_size(backend: &Backend, state: &State) -> Option<String> {
+    let archived = state.messages.archived();
+    let limit = backend.cluster.archive_limits(state).messages;
+    let percent = nearly_full(archived.end - archived.start, limit)?;
+    Some(format!(
+        "the archive has {percent}% of the {limit} messages that xmpp.archive_messages allows; beyond that, the oldest are deleted early"
+    ))
+}
 
-    fn archive_size(&self, state: &State) -> Option<String> {
-        let (archived, limit) = (
-            state.messages.archived(),
-            self.backend.cluster.archive_limits(state).messages,
-        );
-        let percent = nearly_full(archived.end - archived.start, limit)?;
-        Some(format!(
-            "the archive has {percent}% of the {limit} messages that xmpp.archive_messages allows; beyond that, the oldest are deleted early"
-        ))
-    }
-
+impl MemoryCheck {
     fn memory(&mut self) -> Option<String> {
         let budget = nearly_full(memory::used_percent() as u64, 100);
         self.full_checks = budget.map_or(0, |_| self.full_checks.saturating_add(1));
@@ -73,36 +86,51 @@ fn upload_space(state: &State) -> Option<String> {
     ))
 }
 
-impl Task for LimitChecks {
+impl Task for MemoryCheck {
     fn run(&mut self) -> impl Future<Output = RunResult> + Send {
-        let memory = self.memory();
-        let (findings, group) = (self.backend.findings(), self.backend.cluster.group());
-        // These checks concern the whole cluster, so one report is enough.
-        let state = (group.leader() == Some(group.me())).then(|| self.backend.local());
-        findings.set_warning(Check::Memory, memory);
-        findings.set_warning(
-            Check::LdapTls,
-            state.as_deref().and_then(ldap::plaintext_warning),
-        );
-        findings.set_warning(
-            Check::CommunicationRules,
-            state.as_deref().and_then(communication_rules::warning),
-        );
-        findings.set_warning(
-            Check::GroupNames,
-            state.as_deref().and_then(group_names::warning),
-        );
-        findings.set_warning(
-            Check::AttachmentRetention,
-            state
-                .as_deref()
-                .and_then(|state| files::retention_warning(&self.backend, state)),
-        );
-        findings.set_warning(Check::UploadSpace, state.as_deref().and_then(upload_space));
-        findings.set_warning(
-            Check::ArchiveSize,
-            state.and_then(|state| self.archive_size(&state)),
-        );
+        let warning = self.memory();
+        self.backend.findings().set_warning(Check::Memory, warning);
         std::future::ready(Ok(Next::Idle))
+    }
+}
+
+/// The checks of the replicated state, for which one node is enough.
+struct StateChecks(Arc<Backend>);
+
+impl StateChecks {
+    /// In the order of the warnings in `run`.
+    const CHECKS: &[Check; 6] = &[
+        Check::LdapTls,
+        Check::CommunicationRules,
+        Check::GroupNames,
+        Check::AttachmentRetention,
+        Check::UploadSpace,
+        Check::ArchiveSize,
+    ];
+}
+
+impl Task for StateChecks {
+    fn run(&mut self) -> impl Future<Output = RunResult> + Send {
+        let backend = &self.0;
+        let state = backend.local();
+        let warnings: [_; Self::CHECKS.len()] = [
+            ldap::plaintext_warning(&state),
+            communication_rules::warning(&state),
+            group_names::warning(&state),
+            files::retention_warning(backend, &state),
+            upload_space(&state),
+            archive_size(backend, &state),
+        ];
+
+        for (check, warning) in Self::CHECKS.iter().zip(warnings) {
+            backend.findings().set_warning(*check, warning);
+        }
+        std::future::ready(Ok(Next::Idle))
+    }
+
+    fn step_down(&mut self) {
+        for check in Self::CHECKS {
+            self.0.findings().clear(*check);
+        }
     }
 }

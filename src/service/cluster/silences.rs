@@ -1,7 +1,7 @@
 //! Adds, lists and ends silences. A silence holds back alarms, and changes neither findings nor incidents.
 
 use hearth_base::clock::Timestamp;
-use hearth_base::telemetry::health::{Check, is_cluster_wide};
+use hearth_base::telemetry::health::{Check, Subject};
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::silences::{Matcher, NewSilence, Silence};
 use hearth_state::{Command, FormatRules, Refusal, Reply, State};
@@ -45,9 +45,7 @@ pub(super) fn is_silenced(backend: &Backend, check: &str, node: Option<NodeId>) 
 
 /// Whether an incident of this check can be about one node.
 fn has_nodes(check: &str) -> bool {
-    use Check::{ArchiveRetention, Configuration, Readiness, Versions, Zones};
-    let comparisons = [ArchiveRetention, Configuration, Readiness, Versions, Zones];
-    !is_cluster_wide(check) && comparisons.iter().all(|one| one.name() != check)
+    Check::named(check).is_some_and(|check| check.subject() == Subject::Node)
 }
 
 impl SilenceRequest<'_> {

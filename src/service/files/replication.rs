@@ -131,7 +131,12 @@ impl Replicator {
         } else if under_replicated > 0 {
             let files = files_are(under_replicated);
             let message = format!("{files} on fewer than a majority of the voters");
-            (Severity::Degraded, message)
+            let findings = self.manager.backend.findings();
+            return findings.report_for_cluster(
+                Check::FileReplication,
+                Severity::Degraded,
+                message,
+            );
         } else if let Some(error) = local_error {
             let message = format!("{} not stored on this node: {error}", files_are(unstored));
             (Severity::Warning, message)

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_cluster::raft_group::RaftMember;
 use tokio::task::spawn_blocking;
@@ -31,7 +32,9 @@ pub(crate) fn start_workers(manager: &Arc<FileManager>) {
         Replicator::new(Arc::clone(manager)),
     );
     workers.spawn(
-        Worker::leader_only("file-inventory").every(INVENTORY_RECHECK),
+        Worker::leader_only("file-inventory")
+            .checks(&[Check::FileReplication])
+            .every(INVENTORY_RECHECK),
         CopyCounter {
             manager: Arc::clone(manager),
             due: Instant::now(),
@@ -79,6 +82,7 @@ impl Task for CopyCounter {
     }
 
     fn step_down(&mut self) {
+        self.due = Instant::now();
         let gauges = self.manager.backend.cluster.file_gauges();
         gauges.under_replicated.store(0, Ordering::Relaxed);
     }

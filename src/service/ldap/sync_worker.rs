@@ -28,7 +28,9 @@ pub(crate) fn start_sync(manager: &Arc<LdapManager>) {
         due: Instant::now(),
         ungrouped: 0,
     };
-    let worker = Worker::leader_only(SYNC_WORKER).every(POLL_INTERVAL);
+    let worker = Worker::leader_only(SYNC_WORKER)
+        .checks(&[Check::LdapSync])
+        .every(POLL_INTERVAL);
     manager.backend.workers().spawn(worker, task);
     let worker = Worker::per_node("ldap-retry").every(POLL_INTERVAL);
     manager.backend.spawn_worker(worker, manager, retry);
@@ -97,6 +99,10 @@ impl Task for LdapSync {
             }
         }
         Ok(Next::Idle)
+    }
+
+    fn has_checked(&self, next: Next) -> bool {
+        next != Next::Skipped || !self.manager.backend.local().properties.has_directory()
     }
 
     fn step_down(&mut self) {

@@ -68,7 +68,9 @@ pub(crate) fn start_delivery(manager: &Arc<WebhookManager>) {
         manager: Arc::clone(manager),
         senders: BTreeMap::new(),
     };
-    let worker = Worker::leader_only("webhook-delivery").every(PROGRESS_INTERVAL);
+    let worker = Worker::leader_only("webhook-delivery")
+        .checks(&[Check::Webhooks])
+        .every(PROGRESS_INTERVAL);
     manager.backend.workers().spawn(worker, task);
 }
 

@@ -6,6 +6,7 @@
 mod retention;
 #[cfg(test)]
 mod tests;
+mod tolerance;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 pub use self::retention::{ArchiveLimits, Retention, RetentionChange, longest};
+pub use self::tolerance::{ExpectedTolerance, Tolerance};
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
 use super::maintenance::{self, Maintenance, MaintenanceByNode};
@@ -90,6 +92,8 @@ pub enum Command {
     /// A directory sync has completed, and left this many accounts whose entries exist.
     #[serde(serialize_with = "Since::<6>::variant")]
     RecordSync(u64),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    ExpectTolerance(ExpectedTolerance),
 }
 
 /// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
@@ -109,6 +113,7 @@ pub struct Nodes {
     pinned_leader: Option<u64>,
     silences: Silences,
     synced_users: Option<u64>,
+    expected_tolerance: Option<ExpectedTolerance>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -131,6 +136,8 @@ enum Record {
     Silence(Silence),
     #[serde(serialize_with = "Since::<6>::variant")]
     SyncedUsers(u64),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    ExpectedTolerance(ExpectedTolerance),
 }
 
 impl Default for Nodes {
@@ -147,6 +154,7 @@ impl Default for Nodes {
             pinned_leader: None,
             silences: Silences::default(),
             synced_users: None,
+            expected_tolerance: None,
         }
     }
 }
@@ -178,6 +186,12 @@ impl Nodes {
     /// See [`Command::RecordSync`].
     pub fn synced_users(&self) -> Option<u64> {
         self.synced_users
+    }
+
+    /// See [`ExpectedTolerance`].
+    pub fn expected_tolerance(&self, cluster: Uuid) -> Tolerance {
+        let own = self.expected_tolerance.filter(|one| one.cluster == cluster);
+        own.map(|one| one.tolerance).unwrap_or_default()
     }
 
     /// Whether `xmpp.archive_days` differs from its default.
@@ -358,6 +372,10 @@ impl Collection for Nodes {
                     old.map(|old| Effect::ArchiveLimitsChanged([old.limits, change.new.limits]));
                 Ok(changed.map(Output::with_effect).unwrap_or_default())
             }
+            Command::ExpectTolerance(expected) => {
+                self.expected_tolerance = Some(expected);
+                Ok(Output::default())
+            }
             Command::RecordSync(users) => {
                 self.synced_users = Some(users);
                 Ok(Output::default())
@@ -422,6 +440,7 @@ impl Collection for Nodes {
                 .chain(self.losses().map(Record::Lost))
                 .chain(self.retention.map(Record::Retention))
                 .chain(self.synced_users.map(Record::SyncedUsers))
+                .chain(self.expected_tolerance.map(Record::ExpectedTolerance))
                 .chain(self.all_maintenance().copied().map(Record::Maintenance))
                 .chain(self.zones.iter().map(|(node, zone)| {
                     let (node, zone) = (*node, Some(zone.clone()));
@@ -443,6 +462,7 @@ impl Collection for Nodes {
             Record::Maintenance(maintenance) => self.maintenance.put(maintenance),
             Record::Silence(silence) => self.silences.put(silence),
             Record::Lost(loss) => self.accept_loss(loss),
+            Record::ExpectedTolerance(expected) => self.expected_tolerance = Some(expected),
             Record::SyncedUsers(users) => self.synced_users = Some(users),
             Record::Retention(retention) => self.retention = Some(retention),
         }

@@ -22,7 +22,9 @@ const WARNING_AGE: Duration = Duration::from_secs(60);
 const BATCH_SIZE: usize = 100;
 
 pub(crate) fn start(server: &Arc<Server>) {
-    let worker = Worker::leader_only("component-queues").every(INTERVAL);
+    let worker = Worker::leader_only("component-queues")
+        .checks(&[Check::Components])
+        .every(INTERVAL);
     server
         .service
         .workers()

@@ -53,8 +53,11 @@ pub(crate) fn start(server: &Arc<Server>) {
         services: HashMap::new(),
         results: Vec::new(),
         link_owner: None,
+        leading_since: None,
     };
-    let worker = Worker::leader_only("push").every(Duration::from_secs(1));
+    let worker = Worker::leader_only("push")
+        .checks(&[Check::Push])
+        .every(Duration::from_secs(1));
     server.service.workers().spawn(worker, notifier);
 }
 
@@ -88,6 +91,7 @@ struct Notifier {
     results: Vec<PushResult>,
     /// The incarnation of the gateway that the open requests were given to.
     link_owner: Option<u64>,
+    leading_since: Option<Instant>,
 }
 
 impl Task for Notifier {
@@ -109,6 +113,7 @@ impl Task for Notifier {
         }
         self.server.service.push.record(&self.results).await?;
         self.results.clear();
+        self.leading_since.get_or_insert_with(Instant::now);
         self.follow_link_owner();
         self.send_due();
         self.report();
@@ -123,7 +128,16 @@ impl Task for Notifier {
         self.server.push_due.notified().await;
     }
 
+    /// A new leader knows that a service still fails only after [`WARNING_AGE`].
+    fn has_checked(&self, _: Next) -> bool {
+        self.services.is_empty()
+            || self
+                .leading_since
+                .is_some_and(|since| since.elapsed() > WARNING_AGE + MAX_PAUSE)
+    }
+
     fn step_down(&mut self) {
+        self.leading_since = None;
         self.open = JoinSet::new();
         self.devices.clear();
         self.services.clear();

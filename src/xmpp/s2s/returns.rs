@@ -147,7 +147,9 @@ fn error_message(original: &Message, error: &StanzaError) -> Option<Message> {
 }
 
 pub(super) fn start(federation: &Arc<Federation>) {
-    let worker = Worker::leader_only("federation-queues").every(INTERVAL);
+    let worker = Worker::leader_only("federation-queues")
+        .checks(&[Check::Federation])
+        .every(INTERVAL);
     federation
         .service
         .workers()

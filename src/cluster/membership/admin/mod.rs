@@ -23,6 +23,7 @@ use super::heartbeats::{DUPLICATE_PROCESS, HeartbeatTable};
 use super::plan::{MIN_VOTERS, RESPONSIVE_WINDOW};
 use crate::local_node;
 use crate::openraft_group::OpenraftGroup;
+use crate::quorum::{Voter, Voters};
 use crate::raft_group::GroupMember;
 use crate::raft_group::{MembershipChange, RaftMember, confirmed_read_index};
 
@@ -358,19 +359,33 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .collect()
     }
 
-    /// Promotes a learner and demotes a voter, in a single change by joint consensus.
-    pub(crate) async fn swap(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
+    /// Promotes learners and demotes voters, in a single change by joint consensus.
+    pub(crate) async fn reseat(
+        &self,
+        promoted: &[NodeId],
+        demoted: &[NodeId],
+    ) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         self.check_settled().await?;
+
         let mut voters = self.voters();
-        if !voters.remove(&old) || !voters.insert(new) || !self.is_responsive(new) {
+        let is_as_planned = demoted.iter().all(|old| voters.remove(old))
+            && promoted
+                .iter()
+                .all(|new| voters.insert(*new) && self.is_responsive(*new));
+        if !is_as_planned {
             return Err(temporary(
-                "the members have changed since the swap was planned",
+                "the members have changed since the seats were planned",
             ));
         }
-        let swap = ChangeMembers::ReplaceAllVoters(voters);
-        self.with_timeout(self.group.change(swap, true)).await?;
-        tracing::info!(old, new, "a voter and a learner have swapped seats");
+
+        let change = ChangeMembers::ReplaceAllVoters(voters);
+        self.with_timeout(self.group.change(change, true)).await?;
+        tracing::info!(
+            ?promoted,
+            ?demoted,
+            "voters and learners have changed seats"
+        );
         Ok(())
     }
 
@@ -451,17 +466,16 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// Fails with the unresponsive voters if, without `id`, the responsive ones are not a quorum.
     fn silent_without(&self, id: NodeId) -> Result<(), Vec<NodeId>> {
         let responds = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
-        let voters = self
-            .group
-            .members()
-            .into_iter()
-            .filter(|member| member.voter && member.id != id)
-            .map(|member| member.id);
-        let (responsive, silent): (Vec<NodeId>, Vec<NodeId>) = voters.partition(responds);
-        if responsive.len() > silent.len() {
-            Ok(())
-        } else {
-            Err(silent)
+        let mut remaining = self.voters();
+        remaining.remove(&id);
+
+        let voter = |id: &NodeId| Voter {
+            is_working: responds(id),
+            ..Voter::healthy(*id, None)
+        };
+        match Voters::from_iter(remaining.iter().map(voter)).has_quorum_without(&[]) {
+            true => Ok(()),
+            false => Err(remaining.into_iter().filter(|id| !responds(id)).collect()),
         }
     }
 

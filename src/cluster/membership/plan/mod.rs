@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use hearth_raft::NodeId;
 use hearth_state::FormatRules;
+use hearth_state::nodes::Tolerance;
 use uuid::Uuid;
 
 use self::leadership::Leadership;
@@ -73,6 +74,7 @@ pub(crate) struct ClusterView {
     pub pinned_leader: Option<Uuid>,
     /// A node that has a stored zone, but is no longer a member.
     pub stale_zone: Option<Uuid>,
+    pub expected_tolerance: Tolerance,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,11 +98,12 @@ pub enum Action {
         old: NodeId,
         new: NodeId,
     },
-    /// Give a voter's seat to a learner. The voter becomes a learner.
-    Swap {
-        old: NodeId,
-        new: NodeId,
+    /// Change the roles of some members at once. The demoted voters become learners.
+    Reseat {
+        promoted: Vec<NodeId>,
+        demoted: Vec<NodeId>,
     },
+    ExpectTolerance(Tolerance),
     Remove(NodeId),
     SetZone {
         node: Uuid,
@@ -266,10 +269,11 @@ impl Planner {
             .or_else(|| finish(view))
             .or_else(|| placement::record_zone(view))
             .or_else(|| self.promote(view))
-            .or_else(|| self.swap(view))
+            .or_else(|| self.reseat(view))
             .or_else(|| self.remove_superseded(view))
             .or_else(|| self.remove(view))
             .or_else(|| raise(view))
+            .or_else(|| placement::record_tolerance(view))
             .or_else(|| leadership::unpin(view))
             .or_else(|| {
                 self.leadership
@@ -315,10 +319,10 @@ impl Planner {
         let replacements = learners
             .iter()
             .filter_map(|learner| view.replacement_action(learner));
-        let promotions = learners
-            .iter()
-            .filter(|learner| view.predecessor(learner).is_none() && view.voters() < MAX_VOTERS)
-            .map(|learner| Action::Promote(learner.id));
+        let mut additional = learners.clone();
+        additional.retain(|learner| view.predecessor(learner).is_none());
+        let promotions = placement::promotions(view, &additional);
+
         let mut actions = replacements.chain(promotions);
         actions.find(|action| self.is_due(action))
     }
@@ -353,9 +357,12 @@ impl Planner {
             .find(|action| self.is_due(action))
     }
 
-    fn swap(&self, view: &ClusterView) -> Option<Action> {
-        let swaps = placement::swaps(view, &self.stability, self.timeouts.swap);
-        swaps.into_iter().find(|action| self.is_due(action))
+    fn reseat(&self, view: &ClusterView) -> Option<Action> {
+        let mut actions = placement::swaps(view, &self.stability, self.timeouts.swap);
+        if actions.is_empty() {
+            actions = placement::demotions(view, &self.stability);
+        }
+        actions.into_iter().find(|action| self.is_due(action))
     }
 }
 

@@ -52,6 +52,10 @@ pub(super) fn view(voters: NodeId, learners: NodeId) -> ClusterView {
         leader_zone: None,
         pinned_leader: None,
         stale_zone: None,
+        expected_tolerance: Tolerance {
+            any_zone: true,
+            failures: u8::MAX,
+        },
     }
 }
 

@@ -63,11 +63,13 @@ impl Model {
             }
             match self.planner.next_action(view) {
                 Some(Action::SetZone { node, zone }) => self.node(node.as_u64_pair().1).zone = zone,
-                Some(Action::Swap { old, new }) => {
-                    assert_ne!(old, view.me);
-                    self.node(old).voter = false;
-                    self.node(new).voter = true;
-                    swaps.push((old, new));
+                Some(Action::Promote(id)) => self.node(id).voter = true,
+                Some(Action::Reseat { promoted, demoted }) => {
+                    assert!(!demoted.contains(&view.me));
+                    for id in promoted.iter().chain(&demoted) {
+                        self.node(*id).voter = promoted.contains(id);
+                    }
+                    swaps.extend(demoted.into_iter().zip(promoted));
                 }
                 Some(Action::Transfer(to)) => (view.me, view.leader_since) = (to, view.now),
                 Some(Action::UnpinLeader) => view.pinned_leader = None,
@@ -90,23 +92,72 @@ impl Model {
     }
 }
 
+/// Counts, where the planner asks `quorum`: whether any zone may fail, and how many nodes.
+fn tolerance(seats: [usize; 3]) -> (bool, usize) {
+    let voters: usize = seats.iter().sum();
+    let failures = voters.saturating_sub(1) / 2;
+    (
+        voters > 0 && seats.iter().all(|zone| *zone <= failures),
+        failures,
+    )
+}
+
 #[test]
-fn voters_are_spread_in_every_order_of_joining() {
+fn the_seats_are_the_best_possible_in_every_order_of_joining() {
     let names = ["a", "b", "c"];
-    for order in 0..3_usize.pow(6) {
-        let later: String = (0..6)
-            .map(|place| names[order / 3_usize.pow(place) % 3])
-            .collect();
-        let zones = format!("a{later}");
+    for (count, order) in
+        (2..=6).flat_map(|count| (0..3_usize.pow(count)).map(move |order| (count, order)))
+    {
+        let later = (0..count).map(|place| names[order / 3_usize.pow(place) % 3]);
+        let zones = format!("a{}", String::from_iter(later));
         let mut model = Model::new(&zones);
-        assert!(model.run(20).len() <= 2, "{zones}");
-        for zone in names {
-            let has_learner = zones.matches(zone).count() > model.seats(zone);
-            let is_short = names
-                .iter()
-                .any(|other| model.seats(other) > model.seats(zone) + 1);
-            assert!(!(has_learner && is_short), "{zones}");
+        assert!(model.run(25).len() <= 2, "{zones}");
+
+        let nodes = names.map(|zone| zones.matches(zone).count());
+        let choices = (0..6 * 6 * 6).map(|choice| [choice / 36, choice / 6 % 6, choice % 6]);
+        let possible = choices.filter(|seats| {
+            seats.iter().sum::<usize>() <= MAX_VOTERS
+                && seats
+                    .iter()
+                    .zip(nodes)
+                    .all(|(seats, nodes)| *seats <= nodes)
+        });
+        let seats = names.map(|zone| model.seats(zone));
+        assert_eq!(
+            Some(tolerance(seats)),
+            possible.map(tolerance).max(),
+            "{zones}"
+        );
+
+        for (own, nodes) in seats.into_iter().zip(nodes) {
+            let is_short = seats.iter().any(|other| *other > own + 1);
+            assert!(!(nodes > own && is_short), "{zones}");
         }
+    }
+}
+
+#[test]
+fn a_fourth_node_waits_for_a_fifth_in_another_zone() {
+    for (zones, expected) in [
+        ("abca", [1, 1, 1]),
+        ("abcaa", [1, 1, 1]),
+        ("abcab", [2, 2, 1]),
+        ("abab", [2, 1, 0]),
+    ] {
+        let mut model = Model::new(zones);
+        for member in &mut model.view.members[3..] {
+            member.voter = false;
+        }
+
+        for _ in 0..MINUTE {
+            model.run(1);
+            assert_ne!(model.view.voters(), 4, "{zones}");
+        }
+        assert_eq!(
+            ["a", "b", "c"].map(|zone| model.seats(zone)),
+            expected,
+            "{zones}"
+        );
     }
 }
 

@@ -7,6 +7,7 @@
 //! simulation   runs many seeds                   run        one simulation: plan, faults, final checks
 //! nemesis      injects faults                    operator   removes nodes
 //! maintenance  restarts nodes in turn            placement  checks voters and leader by zone
+//! promises     tries what the status promises    status     collects that status
 //! clients      read and write meanwhile          checker    reports broken invariants
 //! world        hosts with their disks            server     a process with all the cluster code
 //! process      implements the traits of          machine    Raft's state machine
@@ -31,10 +32,12 @@ mod net;
 mod operator;
 mod placement;
 mod process;
+mod promises;
 mod rng;
 mod run;
 mod runtime;
 mod server;
 mod simulation;
+mod status;
 mod types;
 mod world;

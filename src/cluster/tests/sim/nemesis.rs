@@ -131,6 +131,7 @@ fn leader_host(world: &World) -> Option<usize> {
 
 const CUT: Faults = Faults {
     cut: true,
+    drops_calls: false,
     lost: 0,
     late: 0,
     duplicated: 0,
@@ -237,6 +238,7 @@ fn flaky(world: &World, hosts: &[usize]) {
     world.checker.count("flaky networks");
     let faults = Faults {
         cut: false,
+        drops_calls: false,
         lost: world.rng.within(5..60),
         late: world.rng.within(1..12),
         duplicated: world.rng.within(2..20),

@@ -28,6 +28,8 @@ const SLOW_LATENCY_MS: std::ops::Range<u64> = 5..400;
 pub(crate) struct Faults {
     /// Drops every message silently.
     pub cut: bool,
+    /// Drops calls but not responses, as a stateful firewall does.
+    pub drops_calls: bool,
     pub lost: u64,
     pub late: u64,
     pub duplicated: u64,
@@ -83,7 +85,7 @@ impl Net {
         let Some(home) = self.links().last_hosts.get(&node).copied() else {
             return false;
         };
-        self.transmit(from, home).await;
+        self.transmit_call(from, home).await;
         let refused = self.at(home).is_none();
         self.transmit(home, from).await;
         refused
@@ -132,6 +134,19 @@ impl Net {
         self.links().faults.clear();
     }
 
+    /// Whether a call and its response get through.
+    pub(crate) fn carries_calls(&self, from: usize, to: usize) -> bool {
+        let outward = self.faults(from, to);
+        !outward.cut && !outward.drops_calls && !self.faults(to, from).cut
+    }
+
+    async fn transmit_call(&self, from: usize, to: usize) {
+        if self.faults(from, to).drops_calls {
+            return future::pending().await;
+        }
+        self.transmit(from, to).await;
+    }
+
     fn faults(&self, from: usize, to: usize) -> Faults {
         self.links()
             .faults
@@ -176,7 +191,7 @@ impl Net {
     {
         let response = {
             let duplicated = self.rng.one_in(self.faults(from, to).duplicated);
-            self.transmit(from, to).await;
+            self.transmit_call(from, to).await;
             let server = self.at(to)?;
             if duplicated {
                 server.process.spawn(drop_output(work(Arc::clone(&server))));

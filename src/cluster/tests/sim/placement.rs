@@ -13,7 +13,7 @@ use super::runtime::SimRuntime;
 use super::server::Server;
 use super::types::now;
 use super::world::{Host, World};
-use crate::membership::plan::Timeouts;
+use crate::membership::plan::{MAX_VOTERS, Timeouts};
 use crate::raft_group::{MembershipChange, RaftClient, RaftMember};
 
 /// Allows for the backoff after a failed transfer.
@@ -106,6 +106,20 @@ fn leader_id(world: &World) -> Option<NodeId> {
 fn votes(world: &World, host: &Host) -> Option<bool> {
     let mut members = leader(world)?.process.members().into_iter();
     Some(members.find(|member| Some(member.id) == host.node)?.voter)
+}
+
+/// How many of these members should vote. Plans with zones have three of them, and at least six hosts.
+pub(crate) fn seats(world: &World, members: usize) -> usize {
+    let hosts = world.hosts();
+    let in_zone = |zone: &Option<String>| hosts.iter().filter(|host| host.zone == *zone).count();
+    let alone = hosts.iter().filter(|host| in_zone(&host.zone) == 1).count();
+
+    // Five seats would give the third zone a majority.
+    if alone == 2 {
+        3
+    } else {
+        members.min(MAX_VOTERS)
+    }
 }
 
 /// Whether no learner's zone has two voters fewer than another zone.

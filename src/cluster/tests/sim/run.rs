@@ -15,8 +15,8 @@ use super::runtime::SimRuntime;
 use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
-use super::{maintenance, nemesis, operator, placement};
-use crate::membership::plan::{MAX_VOTERS, Timeouts};
+use super::{maintenance, nemesis, operator, placement, promises};
+use crate::membership::plan::Timeouts;
 use crate::raft_group::{RaftClient, RaftMember};
 
 /// How long the cluster may take to recover after the last fault.
@@ -119,12 +119,22 @@ pub(crate) struct SimulationResult {
     pub counts: BTreeMap<&'static str, u64>,
 }
 
+#[derive(Clone, Copy)]
+pub(crate) enum Scenario {
+    Faults,
+    /// See [`promises`].
+    Promises,
+}
+
 /// Runs the simulation of this seed.
-pub(crate) fn simulate(seed: u64, traced: bool) -> SimulationResult {
+pub(crate) fn simulate(scenario: Scenario, seed: u64, traced: bool) -> SimulationResult {
     let rng = Rng::new(seed);
     let checker = Checker::new(traced);
     let mut runtime = SimRuntime(rng.draw());
-    runtime.block_on(run(rng, checker.clone()));
+    match scenario {
+        Scenario::Faults => runtime.block_on(run(rng, checker.clone())),
+        Scenario::Promises => runtime.block_on(promises::run(rng, checker.clone())),
+    }
     let (violations, trace, counts) = checker.verdict();
     SimulationResult {
         violations,
@@ -284,7 +294,7 @@ fn check_healthy(world: &World, hosts: usize) -> Result<(), String> {
                 "does not know all members",
             ),
             (
-                voters != expected.min(MAX_VOTERS),
+                voters != placement::seats(world, expected),
                 "does not see all voters",
             ),
             (

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use hearth_base::sync::Mutex;
 
-use super::run::simulate;
+use super::run::{Scenario, simulate};
 
 /// How many seeds run by default.
 const SEEDS: u64 = 200;
@@ -55,14 +55,22 @@ const EXPECTED_EVENTS: [&str; 32] = [
     "leaders in their zone",
 ];
 
+const EXPECTED_TRIALS: [&str; 5] = [
+    "links cut",
+    "one-way links",
+    "failures survived",
+    "zones survived",
+    "drains survived",
+];
+
 fn number(variable: &str) -> Option<u64> {
     std::env::var(variable)
         .ok()
         .map(|text| text.parse().unwrap())
 }
 
-fn show(seed: u64, violations: &[String]) {
-    let trace = simulate(seed, true).trace;
+fn show(scenario: Scenario, seed: u64, violations: &[String]) {
+    let trace = simulate(scenario, seed, true).trace;
     println!(
         "{}",
         trace[trace.len().saturating_sub(TRACE_TAIL_LINES)..].join("\n")
@@ -75,20 +83,41 @@ fn show(seed: u64, violations: &[String]) {
 
 #[test]
 fn a_few_seeds() {
-    simulate_seeds(0, FEW_SEEDS);
+    simulate_seeds(Scenario::Faults, 0, FEW_SEEDS);
 }
 
 #[test]
 #[ignore = "long"]
 fn dozens_of_seeds() {
-    simulate_seeds(0, DOZENS_OF_SEEDS);
+    simulate_seeds(Scenario::Faults, 0, DOZENS_OF_SEEDS);
 }
 
 #[test]
 #[ignore = "slow"]
 fn hundreds_of_seeds() {
+    simulate_selected_seeds(Scenario::Faults);
+}
+
+#[test]
+fn promises_of_a_few_seeds() {
+    simulate_seeds(Scenario::Promises, 0, FEW_SEEDS);
+}
+
+#[test]
+#[ignore = "long"]
+fn promises_of_dozens_of_seeds() {
+    simulate_seeds(Scenario::Promises, 0, DOZENS_OF_SEEDS);
+}
+
+#[test]
+#[ignore = "slow"]
+fn promises_of_hundreds_of_seeds() {
+    simulate_selected_seeds(Scenario::Promises);
+}
+
+fn simulate_selected_seeds(scenario: Scenario) {
     if let Some(seed) = number("HEARTH_SIM_SEED") {
-        let verdict = simulate(seed, true);
+        let verdict = simulate(scenario, seed, true);
         println!("{}\n{:?}", verdict.trace.join("\n"), verdict.counts);
         assert!(
             verdict.violations.is_empty(),
@@ -98,10 +127,10 @@ fn hundreds_of_seeds() {
         return;
     }
     let first = number("HEARTH_TEST_SEED").unwrap_or(0);
-    simulate_seeds(first, number("HEARTH_SIM_SEEDS").unwrap_or(SEEDS));
+    simulate_seeds(scenario, first, number("HEARTH_SIM_SEEDS").unwrap_or(SEEDS));
 }
 
-fn simulate_seeds(first: u64, seeds: u64) {
+fn simulate_seeds(scenario: Scenario, first: u64, seeds: u64) {
     let (next, counts, bad) = (
         AtomicU64::new(first),
         Mutex::new(BTreeMap::<_, u64>::new()),
@@ -113,7 +142,7 @@ fn simulate_seeds(first: u64, seeds: u64) {
             if seed - first >= seeds || bad.lock().len() >= 5 {
                 return;
             }
-            let verdict = simulate(seed, false);
+            let verdict = simulate(scenario, seed, false);
             verdict
                 .counts
                 .iter()
@@ -127,13 +156,18 @@ fn simulate_seeds(first: u64, seeds: u64) {
     let (counts, bad) = (counts.into_inner(), bad.into_inner());
     println!("{seeds} seeds: {counts:?}");
     bad.iter()
-        .for_each(|(seed, violations)| show(*seed, violations));
+        .for_each(|(seed, violations)| show(scenario, *seed, violations));
     assert!(
         bad.is_empty(),
         "seeds {:?}",
         bad.iter().map(|(seed, _)| seed).collect::<Vec<_>>()
     );
-    let missing: Vec<_> = EXPECTED_EVENTS
+
+    let expected: &[&str] = match scenario {
+        Scenario::Faults => &EXPECTED_EVENTS,
+        Scenario::Promises => &EXPECTED_TRIALS,
+    };
+    let missing: Vec<_> = expected
         .iter()
         .filter(|what| !counts.contains_key(*what))
         .collect();
@@ -148,7 +182,7 @@ fn simulate_seeds(first: u64, seeds: u64) {
 fn a_seed_gives_the_same_trace_every_time() {
     // A short trace proves little, and which seeds give one changes with the scenarios.
     let is_long = |&seed: &u64| {
-        let (first, second) = (simulate(seed, true).trace, simulate(seed, true).trace);
+        let [first, second] = [(); 2].map(|()| simulate(Scenario::Faults, seed, true).trace);
         let first_difference = first
             .iter()
             .zip(&second)

@@ -1,5 +1,7 @@
 //! How the console shows the result of the health checks, and which node can be restarted next.
 
+use std::collections::BTreeSet;
+
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_service::cluster::health_report::{Problem, Verdict};
 use hearth_service::cluster::restart::{self, Candidate, RestartBlocker};
@@ -20,10 +22,12 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
                 span { (prose(&verdict.headline())) }
             }
             @if let Some(zones) = &verdict.zones { p { (zones.summary()) } }
+            (other_consoles(overview))
         }))
         (call.block("warnings", html! {
-            @for problem in &verdict.problems {
-                (notice(problem, Some(details(problem)).filter(|link| call.may_open(link))))
+            @for (at, problem) in causes(&verdict).into_iter().enumerate() {
+                @let link = Some(details(problem)).filter(|link| call.may_open(link));
+                @if at == 0 && !verdict.is_healthy() { (advice(problem, link)) } @else { (notice(problem, link)) }
             }
         }))
         // Outside the live block, so that an update does not close it.
@@ -31,6 +35,49 @@ pub(crate) fn health(call: &Call, overview: &Overview) -> Markup {
             summary { "Passing checks" }
             (call.block("passing", passing(&verdict)))
         }
+    }
+}
+
+/// The worst problem of each cause.
+pub(super) fn causes(verdict: &Verdict) -> Vec<&Problem> {
+    let mut seen = BTreeSet::new();
+    let problems = verdict.problems.iter();
+    problems
+        .filter(|problem| {
+            problem
+                .cause
+                .as_ref()
+                .is_none_or(|cause| seen.insert(cause))
+        })
+        .collect()
+}
+
+/// What to do about the problem that the headline already names.
+fn advice(problem: &Problem, link: Option<String>) -> Markup {
+    html! {
+        p.notice.bad[problem.finding.severity == Severity::Critical] { span {
+            b { "What to do:" } " "
+            @if let Some(remedy) = problem.finding.remedy() { (prose(remedy)) " " }
+            @if let Some(link) = link { a href=(link) { "Details" } }
+        } }
+    }
+}
+
+/// Without a quorum, leads to the consoles of the nodes that may be serving.
+fn other_consoles(overview: &Overview) -> Markup {
+    let silent = overview
+        .members
+        .iter()
+        .filter(|member| member.report.is_none() && !overview.shows_quorum());
+    let mut links = Vec::from_iter(
+        silent.filter_map(|member| Some((&member.name, member.console_url.as_ref()?))),
+    );
+    links.sort();
+    html! {
+        @if !links.is_empty() { p {
+            "Check from another node:"
+            @for (name, url) in links { " " a.tag href=(url) { (name) } }
+        } }
     }
 }
 
@@ -141,6 +188,10 @@ pub(crate) fn next_to_restart<'o>(
             let name = display_name(&members[at]);
             Err(format!("None: {name} {reason}. Wait until it is healthy."))
         }
+        Err(blocker @ RestartBlocker::NoQuorumWithout(_)) => Err(format!(
+            "None: {}.",
+            blocker.describe(|at| display_name(&members[at]))
+        )),
         Err(RestartBlocker::NoLeader) => Err("None: the cluster has no leader.".into()),
         Err(RestartBlocker::TooFewVoters(_)) => Err(
             "None without downtime: with fewer than three voters, the quorum needs all of them."

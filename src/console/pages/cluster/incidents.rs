@@ -6,7 +6,7 @@ use hearth_service::cluster::health_report::Problem;
 use hearth_service::cluster::incidents::Incident;
 use maud::{Markup, html};
 
-use super::health::{details, severity_tag};
+use super::health::{causes, details, severity_tag};
 use super::silences;
 use crate::context::call::Call;
 use crate::context::content::{FormOutcome, PageContent};
@@ -28,7 +28,8 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         cluster.incidents(Timestamp(now.0 - MAX_PERIOD_MS), now),
     )
     .await;
-    let problems = cluster.verdict(&overview).problems;
+    let verdict = cluster.verdict(&overview);
+    let problems = causes(&verdict);
     let (open, ended): (Vec<_>, Vec<_>) = incidents
         .into_iter()
         .partition(|incident| problems.iter().any(|problem| incident.is_open_for(problem)));
@@ -49,7 +50,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     Ok(PageContent::new("Incidents", main))
 }
 
-fn current(call: &Call, problems: &[Problem], open: &[Incident]) -> Markup {
+fn current(call: &Call, problems: &[&Problem], open: &[Incident]) -> Markup {
     if problems.is_empty() {
         return html! { p.empty { "All health checks pass." } };
     }
@@ -75,7 +76,7 @@ pub(super) fn table(incidents: &[Incident]) -> Markup {
         div.scroll { table {
             thead { tr { th { "Incident" } th { "Severity" } th { "Check" } th { "Began" } th { "Lasted" } th { span.unseen { "Links" } } } }
             tbody { @for incident in incidents.iter().rev() { tr {
-                td.rest { (prose(&incident.message)) }
+                td.rest title=[incident.observer.as_ref().map(|name| format!("Observed by {name}"))] { (prose(&incident.message)) }
                 td { @if incident.is_maintenance() { span.tag { "Maintenance" } } @else { (severity_tag(incident.severity)) } }
                 td.keep { code { (incident.check) } }
                 td.time { (time(incident.start)) }

@@ -27,4 +27,4 @@ mod memory;
 pub(crate) mod node;
 pub(crate) mod nodes;
 mod silences;
-mod topology;
+pub(crate) mod topology;

@@ -33,7 +33,7 @@ impl Link {
         }
     }
 
-    fn cell(self) -> Markup {
+    fn cell(self, has_quorum: bool) -> Markup {
         html! {
             @match self {
                 Self::Working(time) => {
@@ -44,6 +44,7 @@ impl Link {
                     }
                 },
                 Self::Broken => td.broken { span aria-hidden="true" { "✕" } span.wide { " broken" } },
+                Self::NodeDown if !has_quorum => td.quiet title="Unreachable from here" { "?" },
                 Self::NodeDown => td.absent { span.wide { "node " } "down" },
                 Self::Unmeasured => td.quiet title="Not measured" { "?" },
             }
@@ -63,9 +64,14 @@ fn zone_name(zone: &[&MemberStatus]) -> String {
     name.map_or_else(|| "No zone".to_owned(), |name| format!("Zone {name}"))
 }
 
-pub(super) fn zones(call: &Call, overview: &Overview) -> Markup {
+pub(crate) fn zones(call: &Call, overview: &Overview) -> Markup {
     let members = sorted(overview);
     let has_zones = members.iter().any(|member| member.zone.is_some());
+    let answering = if overview.shows_quorum() {
+        "up"
+    } else {
+        "reachable"
+    };
     html! {
         div.zones { @for zone in members.chunk_by(|a, b| a.zone == b.zone) {
             @let up = zone.iter().filter(|member| member.report.is_some()).count();
@@ -73,7 +79,7 @@ pub(super) fn zones(call: &Call, overview: &Overview) -> Markup {
             section.zone.lost[is_lost] {
                 h2 {
                     @if has_zones { (zone_name(zone)) } @else { "Nodes" } " "
-                    span.tag.good[up == zone.len()].warn[up < zone.len() && !is_lost].bad[is_lost] { (up) " of " (zone.len()) " up" }
+                    span.tag.good[up == zone.len()].warn[up < zone.len() && !is_lost].bad[is_lost] { (up) " of " (zone.len()) " " (answering) }
                 }
                 ul { @for member in zone { (card(call, overview, member)) } }
             }
@@ -115,6 +121,7 @@ fn card(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
 
 pub(super) fn links(overview: &Overview) -> Markup {
     let members = sorted(overview);
+    let has_quorum = overview.shows_quorum();
     html! {
         @if members.len() > 1 {
             h2 { "Network" }
@@ -128,7 +135,7 @@ pub(super) fn links(overview: &Overview) -> Markup {
                 }
                 tbody { @for from in &members { tr {
                     th scope="row" { (from.name) }
-                    @for to in &members { @if from.id == to.id { td {} } @else { (Link::between(from, to).cell()) } }
+                    @for to in &members { @if from.id == to.id { td {} } @else { (Link::between(from, to).cell(has_quorum)) } }
                 } } }
             } }
             p.hint { "Round-trip time in milliseconds, from the node on the left to the node above." }
@@ -164,6 +171,7 @@ pub(super) fn condition(
     match &member.report {
         None if member.waiting.is_some() => ("bad", "■", "awaiting repair"),
         None if member.maintenance.is_some() => ("warn", "▲", "in maintenance"),
+        None if !overview.shows_quorum() => ("warn", "?", "unreachable from here"),
         None if member.seniority.is_none() => ("bad", "■", "down"),
         None => ("bad", "■", "unreachable"),
         Some(own) if own.in_contact == Some(false) => ("bad", "■", "no quorum"),

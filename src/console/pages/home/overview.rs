@@ -3,6 +3,7 @@
 use hearth_base::clock::Timestamp;
 use hearth_base::scopes::Area;
 use hearth_service::audit::Search;
+use hearth_service::cluster::Overview;
 use hearth_service::cluster::history::{Period, Series, Window};
 use maud::{Markup, html};
 
@@ -12,7 +13,7 @@ use crate::context::content::PageContent;
 use crate::context::errors::Result;
 use crate::pages::audit;
 use crate::pages::cluster::health::health;
-use crate::pages::cluster::nodes;
+use crate::pages::cluster::{nodes, topology};
 use crate::ui::chart::sparkline;
 use crate::ui::format::{number, time};
 use crate::ui::permission_form::{describe, role};
@@ -29,7 +30,7 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
     };
     let main = html! {
         @match &overview {
-            Some(overview) => (health(call, overview)),
+            Some(overview) => { (health(call, overview)) (call.block("triage", triage(call, overview))) },
             None => h1 { "Overview" },
         }
         @if let Some(permissions) = &call.viewer.operator.permissions { p { "You are a " (role(permissions)) ": " (describe(permissions)) "." } }
@@ -46,6 +47,12 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         }
     };
     Ok(PageContent::new("Overview", main))
+}
+
+/// During a fault, the nodes come before everything else.
+fn triage(call: &Call, overview: &Overview) -> Markup {
+    let is_healthy = call.service().cluster.verdict(overview).is_healthy();
+    html! { @if !is_healthy { (topology::zones(call, overview)) } }
 }
 
 fn figures(call: &Call) -> Markup {

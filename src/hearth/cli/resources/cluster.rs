@@ -123,6 +123,11 @@ static VERBS: &[Verb] = &[
     )
     .node("{id}")
     .care(ConfirmPolicy::AskOnTerminal),
+    verb(
+        "accept-tolerance",
+        "Accept that the cluster tolerates fewer failures than it once did",
+        &api::cluster::ACCEPT_TOLERANCE,
+    ),
 ];
 
 const CHECKSUM: Override = ("?checksum", |arg| arg.help("Compare state checksums"));

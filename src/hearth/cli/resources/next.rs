@@ -5,8 +5,9 @@
 use std::time::{Duration, Instant};
 
 use clap::{Arg, ArgAction, ArgMatches};
+use hearth_base::telemetry::health::{Check, Severity};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
-use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus};
+use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, HealthFinding};
 use serde_json::Value;
 
 use super::cluster::node_name;
@@ -93,29 +94,15 @@ enum Choice {
 /// Chooses the next node to restart, unless all have started since `before`.
 fn choose(overview: &ClusterStatus, before: Option<i64>) -> Choice {
     let nodes = &overview.nodes.0;
-    let is_due = |node: &ClusterMember| {
-        let joined = node.joined_time;
-        before.is_none_or(|before| joined.is_none_or(|joined| joined < before))
+    let candidates = Vec::from_iter(nodes.iter().map(|node| candidate(overview, node)));
+    let is_due = |(node, candidate): (&ClusterMember, &Candidate)| {
+        let is_old = |before| node.joined_time.is_none_or(|joined| joined < before);
+        before.is_none_or(is_old) && !candidate.is_dead_spare()
     };
-    if !nodes.iter().any(is_due) {
+    if !nodes.iter().zip(&candidates).any(is_due) {
         return Choice::AllDone;
     }
-    let is_impaired = |node: &ClusterMember| {
-        overview.health.findings.iter().any(|finding| {
-            finding.node == Some(node.id)
-                && restart::is_impairment(&finding.check, &finding.severity)
-        })
-    };
-    let candidate = |node: &ClusterMember| Candidate {
-        seniority: node.place.map(|place| place as u64).filter(|_| node.up),
-        voter: node.voter,
-        reachable: node.reachable,
-        draining: node.draining == Some(true),
-        in_maintenance: node.maintenance.is_some(),
-        lag: node.lag.unwrap_or(0),
-        is_impaired: is_impaired(node),
-    };
-    let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
+
     match restart::next(&candidates, overview.leader.is_some()) {
         Ok(at) => Choice::Node(at),
         Err(blocker) => {
@@ -125,6 +112,27 @@ fn choose(overview: &ClusterStatus, before: Option<i64>) -> Choice {
                 _ => reason,
             })
         }
+    }
+}
+
+fn candidate(overview: &ClusterStatus, node: &ClusterMember) -> Candidate {
+    let impairs = |finding: &HealthFinding| {
+        let known = Check::named(&finding.check).zip(Severity::named(&finding.severity));
+        finding.node == Some(node.id)
+            && known.is_some_and(|(check, severity)| check.impairs(severity))
+    };
+    let broken_links = node.links.iter().flatten().filter(|link| !link.reachable);
+
+    Candidate {
+        id: node.id,
+        unreachable: broken_links.map(|link| link.node).collect(),
+        seniority: node.place.map(|place| place as u64).filter(|_| node.up),
+        voter: node.voter,
+        reachable: node.reachable,
+        draining: node.draining == Some(true),
+        in_maintenance: node.maintenance.is_some(),
+        lag: node.lag.unwrap_or(0),
+        is_impaired: overview.health.findings.iter().any(impairs),
     }
 }
 
@@ -169,6 +177,17 @@ mod tests {
             cluster["health"] = json!({ "findings": [finding] });
             assert_eq!(matches!(choose(&cluster, None), Choice::NotNow(_)), waits);
         }
+    }
+
+    #[test]
+    fn a_rolling_restart_ends_without_a_dead_spare() {
+        let mut cluster = cluster();
+        cluster["nodes"]
+            .as_array_mut()
+            .unwrap()
+            .push(json!({ "id": 4 }));
+        assert_eq!(choose(&cluster, Some(1500)), Choice::Node(1));
+        assert_eq!(choose(&cluster, Some(500)), Choice::AllDone);
     }
 
     #[test]

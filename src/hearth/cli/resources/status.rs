@@ -114,6 +114,8 @@ fn verdict_for_older_release(nodes: &[ClusterMember]) -> Verdict {
     let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
         id: node.id,
         obstacle: None,
+        zone: None,
+        unreachable: Vec::new(),
         waiting: None,
         in_maintenance: false,
         name,

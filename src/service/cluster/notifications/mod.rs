@@ -338,7 +338,7 @@ impl Sender {
 
 /// Ends come first, and within a group the most severe alert.
 fn group_by_cause(mut alerts: Vec<Alert>, size: usize) -> Vec<Vec<Alert>> {
-    let group = |alert: &Alert| (alert.end.is_none(), alert.key.cause().to_owned());
+    let group = |alert: &Alert| (alert.end.is_none(), alert.key.group().to_owned());
     alerts.sort_by_cached_key(|alert| (group(alert), Reverse(alert.severity)));
     let groups = alerts.chunk_by(|one, other| group(one) == group(other));
     let limited = groups.flat_map(|group| group.chunks(size));

@@ -17,7 +17,7 @@ use hearth_cluster::Lifecycle;
 use hearth_state::State;
 
 use self::rules::{Elections, RequestCounts, ServerErrors};
-use super::ClusterManager;
+use super::{ClusterManager, tolerance};
 use crate::Backend;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -37,7 +37,9 @@ impl ClusterManager {
             elections: Elections::default(),
             errors: ServerErrors::default(),
         };
-        let worker = Worker::per_node("reliability").every(CHECK_INTERVAL);
+        let worker = Worker::per_node("reliability")
+            .checks(&[Check::Backup, Check::Redundancy])
+            .every(CHECK_INTERVAL);
         self.backend.workers().spawn(worker, checks);
     }
 }
@@ -72,7 +74,8 @@ impl ReliabilityChecks {
             ),
             (
                 Check::Redundancy,
-                rules::redundancy(voters, expected, lifecycle, now),
+                rules::redundancy(voters, expected, lifecycle, now)
+                    .or_else(|| tolerance::warning(&self.backend, state)),
             ),
         ]
     }
@@ -95,7 +98,7 @@ impl Task for ReliabilityChecks {
             .any(|(check, found)| found.is_some() && !findings.has(*check))
         {
             let Ok(state) = self.backend.read().await else {
-                return Ok(Next::Idle); // the quorum check reports that
+                return Ok(Next::Skipped); // the quorum check reports that
             };
             results = self.replicated(&state, &lifecycle);
         }

@@ -1,0 +1,99 @@
+//! The findings that follow from the status of one node.
+
+use hearth_base::clock::{self, Timestamp};
+use hearth_base::telemetry::health::{Check, Finding, Severity, expires_soon};
+
+use crate::restart::MAX_LAG;
+use crate::status::{MemberStatus, NodeReport};
+
+/// A disk is low on space when less than this percentage is free.
+const DISK_LOW_PERCENT: u64 = 10;
+/// A disk is critically full when its free space is below both this percentage and this many bytes.
+const DISK_CRITICAL: (u64, u64) = (1, 1 << 30);
+/// The same for its inodes.
+const INODES_CRITICAL: (u64, u64) = (1, 1000);
+
+/// The findings that a node reports itself, plus those derived from its status.
+pub(super) fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Finding> {
+    let failing = report.workers.iter().filter_map(move |worker| {
+        let (name, error) = (&worker.name, worker.persistent_error(now)?);
+        // A dedicated health check may have reported the same error.
+        if report
+            .findings
+            .iter()
+            .any(|own| own.message.ends_with(error))
+        {
+            return None;
+        }
+        let since = worker.failing_since?.to_stamp();
+        let message = format!("background task {name} has been failing since {since}: {error}");
+        Some(Finding::new(Check::Workers, Severity::Warning, message))
+    });
+    let reported = report.findings.iter().cloned();
+    reported
+        .chain(disk_space(report))
+        .chain(disk_inodes(report))
+        .chain(clock_skew(report))
+        .chain(certificate_of_older_release(report, now))
+        .chain(failing)
+}
+
+/// A node that was declared down serves nothing until it has caught up, however few entries it lacks.
+/// A larger lag is reported for every node.
+pub(super) fn catching_up(member: &MemberStatus, report: &NodeReport) -> Option<Finding> {
+    let is_catching_up =
+        member.incarnation.is_none() && !report.draining && (1..=MAX_LAG).contains(&report.lag);
+    let message = "catching up with the cluster, and not serving yet";
+    is_catching_up.then(|| Finding::new(Check::ReplicationLag, Severity::Degraded, message))
+}
+
+/// The free percentage of a disk's bytes or inodes and the severity, if they are low.
+fn shortage([free, total]: [u64; 2], critical: (u64, u64)) -> Option<(u64, Severity)> {
+    let percent = u128::from(free) * 100;
+    let percent = u64::try_from(percent.checked_div(total.into())?).ok()?;
+    let severity = match percent < critical.0 && free < critical.1 {
+        true => Severity::Critical,
+        false => Severity::Warning,
+    };
+    (percent < DISK_LOW_PERCENT).then_some((percent, severity))
+}
+
+fn disk_inodes(report: &NodeReport) -> Option<Finding> {
+    let (percent, severity) = shortage(report.inodes, INODES_CRITICAL)?;
+    let message = format!(
+        "the disk is low on inodes, {percent}% ({}) free; a node stops when it cannot create files",
+        report.inodes[0]
+    );
+    Some(Finding::new(Check::DiskSpace, severity, message))
+}
+
+/// The finding about a node's disk, if it is low on space.
+pub fn disk_space(report: &NodeReport) -> Option<Finding> {
+    let (percent, severity) = shortage(report.disk, DISK_CRITICAL)?;
+    let mebibytes = report.disk[0] >> 20;
+    let message = format!(
+        "low disk space, {percent}% ({mebibytes} MiB) free; a node stops when its disk is full"
+    );
+    Some(Finding::new(Check::DiskSpace, severity, message))
+}
+
+fn clock_skew(report: &NodeReport) -> Option<Finding> {
+    let ahead = Some(report.clock_ahead).filter(|ahead| clock::is_skewed(*ahead))?;
+    let seconds = ahead.saturating_abs() / 1000;
+    let side = if ahead > 0 { "ahead of" } else { "behind" };
+    let message = format!("the clock is {seconds} s {side} the cluster; synchronize it with NTP");
+    Some(Finding::new(Check::Clock, Severity::Warning, message))
+}
+
+/// Releases without workers report no findings, but they send the expiry time.
+fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<Finding> {
+    let end = report
+        .certificate_expiry
+        .filter(|_| report.workers.is_empty())?;
+    let (severity, verb) = match end <= now {
+        true => (Severity::Critical, "expired"),
+        false => (Severity::Warning, "expires"),
+    };
+    let message = format!("the XMPP certificate {verb} at {}", end.to_stamp());
+    expires_soon(None, end, now).then(|| Finding::new(Check::Certificate, severity, message))
+}
