@@ -21,6 +21,10 @@ PORTS = {"rest": 9090, "starttls": 5200, "tls": 5300, "files": 5400, "components
 PEER = "partner.example"
 
 
+def zone_of(index: int) -> str:
+    return "abc"[index % 3]
+
+
 class OwnInternet(Internet):
     """The process has namespaces of its own. A mount namespace for each node would keep the others' disks mounted."""
 
@@ -45,6 +49,9 @@ class Member(Node):
         config += f'[federation]\nlisten = "{self.address}:{STARTTLS_PORT}"\nallow = ["{RANGE}"]\nca = "{site.internet.ca}"\n'
         config += f'[notifications]\nwebhook_url = "{site.pager.url}"\nwebhook_ca = "{site.pager.certificate}"\ndelay_s = 3\n'
         config += f"[xmpp]\n{site.certificate.config()}{allowing(site.receiver)}"
+        self.zone = zone_of(index)
+        if len(site.addresses) > 1:
+            config += f'[cluster]\nzone = "{self.zone}"\n'
         seeds = [f"{address}:{CLUSTER_PORT}" for address in site.addresses]
         cluster = ["--cluster-listen", seeds[index], "--cluster-seeds", ",".join(seeds), "--cluster-bootstrap-expect", str(len(seeds))]
         super().__init__(config, cluster if len(seeds) > 1 else [], start=False, binary=binary, faults=[MemoryCap(GIB), site.clock, self.disk])

@@ -5,6 +5,7 @@ import dataclasses
 import random
 
 from stress.company import Company, Options
+from stress.deployment import zone_of
 from stress.discovery import modules
 from stress.faults import Fault
 
@@ -52,6 +53,8 @@ def draw(options: Options) -> Schedule:
         fault = FAULTS[name]
         count = min(rng.choice(fault.node_counts), options.nodes)
         nodes = nodes or ([expendable] if fault.destroys_data else rng.sample(everybody, count))
+        if fault.hits_zones:
+            nodes = [node for node in everybody if zone_of(node) in map(zone_of, nodes)]
         return Step(name, nodes, rng.randrange(MAX_DELAY), rng.randint(MIN_ROUND, fault.max_duration or MAX_DURATION), rng.getrandbits(32))
 
     possible = [name for name, fault in FAULTS.items() if name != "upgrade" and (options.nodes > 1 or not (fault.needs_peers or fault.destroys_data))]

@@ -14,6 +14,8 @@ class Fault:
     inject: Callable[..., contextlib.AbstractAsyncContextManager[str]]
     # How many nodes it hits; one of these is drawn. The clients of the others must not suffer.
     node_counts: tuple[int, ...] = (1,)
+    # Whether it also hits the other nodes of their zones.
+    hits_zones: bool = False
     # How often it occurs, relative to the others.
     weight: int = 1
     max_duration: int | None = None
