@@ -1,5 +1,6 @@
-"""The shipped HAProxy and nginx configurations spread clients over the ready nodes. HAProxy also closes connections to a frozen one."""
+"""The shipped HAProxy and nginx configurations spread clients over the ready nodes, and retry the requests that a frozen one holds."""
 
+import concurrent.futures
 import contextlib
 import http.server
 import select
@@ -42,6 +43,8 @@ CONFIG = TRUSTING + LISTENER + PORTS
 BACKENDS = ("xmpp", "xmpps", "files", "streams", "bosh", "web", "components")
 # Longer than the balancer needs to give up a node that does not answer.
 DRAIN_S = 18
+# The longest that a frozen node may hold an ordinary request.
+MAX_HOLD_S = 12
 
 
 @pytest.fixture(scope="module")
@@ -171,6 +174,29 @@ def test_a_frozen_leader_loses_its_connections_and_the_election_costs_no_others(
         assert time.monotonic() - start < 30
         assert_everything_works(unaffected, nodes[survivor])
         assert_xmpp_works(connect_everything(balancer, nodes, survivor))
+
+
+@each_balancer
+def test_a_frozen_node_holds_no_request_for_long_and_applies_none_again_when_it_resumes(nodes, balancer):
+    def create_and_read(name):
+        send = {"headers": {"Authorization": SECRET}, "timeout": TIMEOUT}
+        return [requests.post(f"{balancer.url}{API}/groups", json={"name": name}, **send), requests.get(f"{balancer.url}{API}/groups/{name}", **send)]
+
+    survivor = leader(nodes)
+    victim = next(node for node in nodes if node is not survivor)
+    names = [f"group{time.monotonic_ns()}-{number}" for number in range(9)]
+    eventually(lambda: len(answering_nodes(balancer)) == 3, "requests at every node")
+    with frozen(victim), concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+        answers = [answer for pair in pool.map(create_and_read, names) for answer in pair]
+        assert [answer.status_code for answer in answers] == [201, 200] * len(names)
+        assert 5 < max(answer.elapsed.total_seconds() for answer in answers) < MAX_HOLD_S
+        for name in names:
+            assert survivor.api("DELETE", f"/groups/{name}").ok
+
+    # The first attempts are still in the node's sockets. Applying one would create its group again.
+    eventually(lambda: victim.api("GET", "/system/readiness").ok, "the resumed node")
+    new_user(victim)
+    assert not {group["name"] for group in victim.api("GET", "/groups").json()["groups"]} & set(names)
 
 
 def test_a_short_pause_of_a_node_keeps_its_clients(nodes, balancer):
@@ -351,8 +377,8 @@ def test_the_status_is_reachable_without_a_quorum(nodes):
 
 
 @contextlib.contextmanager
-def fake_node(status):
-    """Is always ready, and records the idempotency keys of writes. Without a status, it hangs up on them."""
+def fake_node(status, delay=0):
+    """Is always ready, and records the idempotency keys of writes, which take `delay` seconds. Without a status, it hangs up on them."""
     keys = []
 
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -362,6 +388,7 @@ def fake_node(status):
         def do_POST(self):
             self.rfile.read(int(self.headers["Content-Length"]))
             keys.append(self.headers["Idempotency-Key"])
+            time.sleep(delay)
             if status:
                 self.do_GET(status)
 
@@ -388,6 +415,19 @@ def test_every_attempt_at_a_write_has_the_same_key(balanced, failure):
         with balanced([bad, bad]) as balancer:
             assert write(balancer) >= 502
         assert len(bad.keys) > 2 and len(set(bad.keys)) == 1
+
+
+@each_balancer
+def test_a_slow_write_succeeds_and_one_that_is_long_by_design_is_sent_once(balanced):
+    def write(path):
+        return requests.post(balancer.url + path, "{}", headers={"Idempotency-Key": path}, timeout=TIMEOUT).status_code
+
+    long = [f"{OWN}/import", f"{OWN}/cluster/compact", "/console/import", "/plugins/userService/userservice"]
+    paths = [f"{API}/groups", *long]
+    with fake_node(201, MAX_HOLD_S + 1) as slow, balanced([slow, slow]) as balancer, concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
+        assert list(pool.map(write, paths)) == [201] * len(paths)
+    assert [slow.keys.count(path) for path in long] == [1] * len(long)
+    assert slow.keys.count(paths[0]) == (1 if has_statistics(balancer) else 2)
 
 
 @each_balancer
