@@ -39,6 +39,8 @@ use super::types::NodeId;
 pub(super) const LOG_DIR: &str = "log";
 pub(super) const SNAPSHOTS_DIR: &str = "snapshots";
 pub(super) const INDEX_DIR: &str = "index";
+/// Holds the restored data until it is complete.
+pub(super) const STAGING_DIR: &str = "restoring";
 
 /// Why a node cannot start. Each message is one line that tells the operator what to do.
 #[derive(Debug, thiserror::Error)]
@@ -72,6 +74,8 @@ pub enum OpenError {
     /// `hearth recover` has changed the log but not yet the identity.
     #[error("the recovery of {0} was interrupted: run `hearth recover` on it again")]
     HalfRecovered(PathBuf),
+    #[error("the restore into {0} was interrupted: run `hearth restore` again")]
+    HalfRestored(PathBuf),
     /// `hearth recover` has nothing to do.
     #[error("{0}")]
     NothingToRecover(String),
@@ -166,6 +170,9 @@ impl DataDir {
         fs::create_dir_all(dir).map_err(disk)?;
         let lock = lock(dir)?;
         let saved = Identity::read(dir).map_err(disk)?;
+        if saved.is_none() && dir.join(STAGING_DIR).try_exists().map_err(disk)? {
+            return Err(OpenError::HalfRestored(dir.to_owned()));
+        }
         if let Some(identity) = &saved
             && !engine.has_store(&dir.join(LOG_DIR))
         {
@@ -238,6 +245,21 @@ pub(super) fn lock(dir: &Path) -> Result<DataDirLock, OpenError> {
         Ok(()) => Ok(DataDirLock::new(dir, file)),
         Err(TryLockError::WouldBlock) => Err(OpenError::InUse(dir.to_owned())),
         Err(TryLockError::Error(error)) => Err(OpenError::disk(dir, error)),
+    }
+}
+
+/// Deletes the archive's index, which the node rebuilds. A mount point is only emptied.
+pub(super) fn delete_index(dir: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(dir.join(INDEX_DIR)) {
+        Err(error)
+            if matches!(
+                error.kind(),
+                io::ErrorKind::NotFound | io::ErrorKind::ResourceBusy
+            ) =>
+        {
+            Ok(())
+        }
+        result => result,
     }
 }
 

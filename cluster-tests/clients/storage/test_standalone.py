@@ -179,14 +179,16 @@ def test_recover_saves_the_snapshot_and_the_readable_beginning_of_the_log(node, 
 
 
 @pytest.mark.needs("mount")
-def test_recover_replaces_a_log_that_has_a_volume_of_its_own(node, tmp_path):
+@pytest.mark.parametrize("part", ["log", "index"])
+def test_recover_replaces_a_part_that_has_a_volume_of_its_own(node, tmp_path, part):
     bodies, log = fill(node, 3), node.data / "log"
     node.halt()
     (log / "synced").unlink()
     damaged = (log / "db").read_bytes()
-    volume = shutil.move(log, tmp_path)
-    log.mkdir()
-    subprocess.run(["mount", "--bind", volume, log], check=True)
+    mounted = node.data / part
+    volume = shutil.move(mounted, tmp_path)
+    mounted.mkdir()
+    subprocess.run(["mount", "--bind", volume, mounted], check=True)
     try:
         succeeds(node, "recover", "--yes")
         [aside] = node.data.glob("set-aside-*")
@@ -194,7 +196,27 @@ def test_recover_replaces_a_log_that_has_a_volume_of_its_own(node, tmp_path):
         node.resume()
         assert archive(node) == bodies
     finally:
-        subprocess.run(["umount", "-l", log], check=True)
+        subprocess.run(["umount", "-l", mounted], check=True)
+
+
+def test_an_unfinished_switch_of_the_log_is_discarded_if_another_release_has_written_since(node, tmp_path):
+    bodies, log = fill(node, 3), node.data / "log"
+    node.halt()
+    unfinished = shutil.copytree(log, tmp_path / "next", ignore=shutil.ignore_patterns("synced"))
+    (unfinished / "base").write_text("1")
+
+    node.resume()
+    bodies += fill(node, 3)
+    node.halt()
+    shutil.move(unfinished, log)
+    node.resume()
+    assert archive(node) == bodies and not (log / "next").exists()
+
+
+def test_a_node_does_not_start_on_an_interrupted_restore():
+    node = Node(start=False)
+    (node.data / "restoring").mkdir(parents=True)
+    assert "run `hearth restore` again" in refusal(node)
 
 
 def test_recover_deletes_the_records_of_lost_entries(node):

@@ -24,14 +24,12 @@ use uuid::Uuid;
 
 use super::{BackupError, Record};
 use crate::BOOTSTRAP_NODE_ID;
-use crate::data_dir::{DataDir, OpenError, sync_with_ancestors};
+use crate::data_dir::{DataDir, OpenError, STAGING_DIR, sync_with_ancestors};
 use crate::identity::{self, Identity};
 use crate::log_store::META_IDENTITY;
 use crate::storage::needs_segments;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 
-/// Holds the restored data until it is complete.
-const STAGING_DIR: &str = "restoring";
 /// Present on a new file system, which still counts as empty.
 const LOST_AND_FOUND: &str = "lost+found";
 /// How many bytes of table records are written at a time.

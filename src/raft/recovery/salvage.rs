@@ -20,7 +20,7 @@ use openraft::impls::BasicNode;
 use super::losses::find_damage;
 use super::rewind::snapshot_state;
 use super::{READ_BATCH, put_identity};
-use crate::data_dir::{INDEX_DIR, LOG_DIR, OpenError, SNAPSHOTS_DIR, lock};
+use crate::data_dir::{LOG_DIR, OpenError, SNAPSHOTS_DIR, delete_index, lock};
 use crate::entry_info::EntryInfo;
 use crate::identity::Identity;
 use crate::log_store::{CacheLimits, META_IDENTITY, META_PURGED, META_RECOVERED, RecoveredLog};
@@ -53,10 +53,7 @@ struct NewLog {
 }
 
 async fn write_tables(dir: &Path, segments: &Arc<Segments>) -> io::Result<()> {
-    // The node rebuilds it.
-    if dir.join(INDEX_DIR).try_exists()? {
-        fs::remove_dir_all(dir.join(INDEX_DIR))?;
-    }
+    delete_index(dir)?;
     let mut exclusive = segments.lock().await;
     exclusive.write_manifests()?;
     exclusive.freeze(FlushScope::All);
@@ -168,6 +165,8 @@ fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<M
     if !SledEngine::exists(old) {
         return Ok(log);
     }
+    SledEngine::require_space_to_salvage(old)?;
+
     // The damage may be in sled's page table, which only saves it from reading its whole file.
     for uses_page_table in [true, false] {
         let (path, shared) = (old.to_owned(), Arc::clone(&log));

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::{StoppedNode, put_identity, snapshot_end};
 use crate::codec;
 use crate::crash_loop::Crash;
-use crate::data_dir::{INDEX_DIR, OpenError};
+use crate::data_dir::{OpenError, delete_index};
 use crate::entry_info::EntryInfo;
 use crate::identity::Identity;
 use crate::log_store::{META_IDENTITY, META_RECOVERED, META_SKIPPED};
@@ -146,7 +146,7 @@ impl StoppedNode {
         }
         if !plan.table_deletions.is_empty() {
             // Later messages get other numbers. The node rebuilds the index from the archive.
-            std::fs::remove_dir_all(self.dir.join(INDEX_DIR))?;
+            delete_index(&self.dir)?;
             self.data.writer.write(plan.table_deletions).await?;
             Tables::new(Arc::clone(&self.data.reader))
                 .flush(&self.data.writer, FlushScope::All)

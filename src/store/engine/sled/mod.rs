@@ -203,6 +203,12 @@ impl SledEngine {
         read(&SledReader::new(Arc::new(db), Arc::default()))
     }
 
+    /// # Errors
+    /// The disk lacks the room that a salvage of the store in `dir` needs.
+    pub fn require_space_to_salvage(dir: &Path) -> io::Result<()> {
+        opening::require_space_to_salvage(dir)
+    }
+
     /// Atomically replaces the damaged store in `dir` with the closed one in `new`, and keeps its files in `aside`. Blocks.
     ///
     /// # Errors

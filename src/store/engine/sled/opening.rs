@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use super::{in_use, replacement, switch};
 
 /// The subdirectory for the copy.
-const COPY_DIR: &str = "recovered";
+pub(super) const COPY_DIR: &str = "recovered";
 const COPY_CHUNK: usize = 512 << 10;
 /// Copying a file of this size is logged.
 const LARGE_FILE: u64 = 1 << 30;
@@ -216,6 +216,22 @@ fn drop_cached_pages(file: &File) -> io::Result<()> {
         None,
         rustix::fs::Advice::DontNeed,
     )?)
+}
+
+/// Checks that there is room for a copy of the store, and for a new log of the same size.
+pub(super) fn require_space_to_salvage(dir: &Path) -> io::Result<()> {
+    let needed = 2 * (STARTUP_SPACE + fs::metadata(dir.join("db"))?.len());
+    let free = free_bytes(dir)?;
+    if free >= needed {
+        return Ok(());
+    }
+
+    let text = format!(
+        "the disk has {} MiB free, but saving the log needs {} MiB; free up disk space and try again",
+        free >> 20,
+        needed.div_ceil(1 << 20)
+    );
+    Err(io::Error::new(io::ErrorKind::StorageFull, text))
 }
 
 /// Checks that sled can open a file of this length, and returns the space that is free besides.

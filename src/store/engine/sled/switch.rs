@@ -10,15 +10,25 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::watermark;
+use super::opening;
+use super::watermark::{self, DurableWatermark};
 
 const COMMITTED_DIR: &str = "next";
+
+/// In the copy: how many batches the store had synced when the switch was committed.
+const BASE_FILE: &str = "base";
 
 /// The name prefix of sled's page table snapshots.
 const PAGE_TABLE_PREFIX: &str = "snap.";
 
 /// Replaces the files of the store in `dir` with those in its subdirectory `copy`. Nothing may write to either meanwhile.
 pub(super) fn install(dir: &Path, copy: &Path) -> io::Result<()> {
+    // Another log brings its own watermark, and replaces whatever is there.
+    if !copy.join(watermark::FILE).try_exists()? {
+        fs::write(copy.join(BASE_FILE), synced_batches(dir)?.to_string())?;
+        sync(&copy.join(BASE_FILE))?;
+    }
+
     for path in companions(copy)?.into_iter().chain([copy.join("db")]) {
         sync(&path)?;
     }
@@ -39,6 +49,15 @@ pub(super) fn finish(dir: &Path) -> io::Result<()> {
         return Ok(());
     }
 
+    if is_outdated(dir, &next)? {
+        // Renamed first, so that no part of it can be left without its base.
+        let discarded = dir.join(opening::COPY_DIR);
+        delete_dir(&discarded)?;
+        fs::rename(&next, &discarded)?;
+        sync(dir)?;
+        return delete_dir(&discarded);
+    }
+
     // While the main file has not moved, all page tables in `dir` are old ones.
     if next.join("db").try_exists()? {
         page_tables(dir)?.iter().try_for_each(fs::remove_file)?;
@@ -49,6 +68,24 @@ pub(super) fn finish(dir: &Path) -> io::Result<()> {
 
     delete_dir(&next)?;
     sync(dir)
+}
+
+/// Whether the store was written after the switch had been committed. Releases before 0.6 do not know `next`, and so
+/// do that after a rollback.
+fn is_outdated(dir: &Path, next: &Path) -> io::Result<bool> {
+    let base = match fs::read_to_string(next.join(BASE_FILE)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+        base => base?.parse::<u64>().map_err(crate::engine::damaged)?,
+    };
+    Ok(synced_batches(dir)? > base)
+}
+
+/// 0 without a readable watermark, which the store reports as damage when it is opened.
+fn synced_batches(dir: &Path) -> io::Result<u64> {
+    match DurableWatermark::open(dir) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(0),
+        watermark => Ok(watermark?.map_or(0, |watermark| watermark.batches())),
+    }
 }
 
 fn move_files(paths: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
