@@ -422,7 +422,7 @@ def test_a_slow_write_succeeds_and_one_that_is_long_by_design_is_sent_once(balan
     def write(path):
         return requests.post(balancer.url + path, "{}", headers={"Idempotency-Key": path}, timeout=TIMEOUT).status_code
 
-    long = [f"{OWN}/import", f"{OWN}/cluster/compact", "/console/import", "/plugins/userService/userservice"]
+    long = [f"{OWN}/import", f"{OWN}/cluster/compact", "/console/import"]
     paths = [f"{API}/groups", *long]
     with fake_node(201, MAX_HOLD_S + 1) as slow, balanced([slow, slow]) as balancer, concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
         assert list(pool.map(write, paths)) == [201] * len(paths)
@@ -444,3 +444,17 @@ def test_the_script_reproduces_the_shipped_file_and_rejects_a_port(file):
     assert subprocess.check_output([*command, "node1", "node2", "node3"]) == BALANCER_CONFIG.with_name(file).read_bytes()
     refused = subprocess.run([*command, "node1:9090"], capture_output=True, text=True, check=False)
     assert (refused.returncode, refused.stdout) == (2, "") and "without a port" in refused.stderr
+
+
+@each_balancer
+def test_a_retried_write_of_the_user_service_applies_once(nodes, balancer):
+    def add(url, **headers):
+        query = {"type": "add", "secret": SECRET, "username": name, "password": "secret", "groups": name}
+        return requests.get(f"{url}{API}/userservice", params=query, headers=headers, timeout=TIMEOUT).text
+
+    enabled = {"key": "plugin.userservice.enabled", "value": "true"}
+    assert nodes[0].api("POST", "/system/properties", json=enabled).ok
+    name = f"user{time.monotonic_ns()}"
+    for node in nodes:
+        eventually(lambda node=node: "<result>ok" in add(node.url, **{"Idempotency-Key": name}), "the first response")
+    assert "UserAlreadyExistsException" in add(balancer.url)

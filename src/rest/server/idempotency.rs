@@ -21,8 +21,19 @@ pub(crate) fn key(
     caller: &str,
     body: &[u8],
 ) -> Result<Option<IdempotencyKey>> {
-    let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
-    let Some(value) = request.headers().get(HEADER).filter(|_| !is_read) else {
+    match *request.method() {
+        Method::GET | Method::HEAD => Ok(None),
+        _ => key_of_any_method(request, caller, body),
+    }
+}
+
+/// For the User Service, which also writes with GET.
+pub(crate) fn key_of_any_method(
+    request: &HttpRequest,
+    caller: &str,
+    body: &[u8],
+) -> Result<Option<IdempotencyKey>> {
+    let Some(value) = request.headers().get(HEADER) else {
         return Ok(None);
     };
     if value.is_empty() || value.len() > MAX_KEY_BYTES {

@@ -4,7 +4,7 @@ mod conditions;
 mod dispatch;
 mod docs;
 pub(crate) mod dry_run;
-mod idempotency;
+pub(crate) mod idempotency;
 pub(crate) mod job_line;
 mod metrics;
 mod pagination;

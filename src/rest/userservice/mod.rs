@@ -29,6 +29,7 @@ use reply::{Code, Reply};
 
 use crate::auth::{allows_address, client_address};
 use crate::meter::{Meter, OTHER};
+use crate::server::idempotency;
 
 /// The name of the service in the audit log.
 const VIA: &str = "User Service";
@@ -150,6 +151,8 @@ impl UserService {
         }
         drop(authentication);
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
+        caller.idempotency_key = idempotency::key_of_any_method(request, &caller.name, &form)
+            .map_err(|_| Code::Illegal)?;
         if parameters.is_dry_run().map_err(|_| Code::Illegal)? {
             caller = caller.into_dry_run(&state);
         }
