@@ -142,7 +142,7 @@ fn only_administrators_change_the_record_or_remove_attachments_within_a_retentio
     node.set_property("conversation.maxAge", "90");
     set("xmpp.upload.days", "1").with_status(403);
     api.upload("a.txt").ok();
-    node.run_worker("limits");
+    node.run_worker("state-checks");
     let warning = "messages are kept for 90 days, but their attachments for 30 days";
     eventually("the finding", || {
         mentions(&api.get("/cluster").ok(), warning)

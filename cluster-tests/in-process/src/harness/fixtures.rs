@@ -71,7 +71,7 @@ impl TestNode {
     /// The message of a health check that concerns the state, or an empty string.
     #[track_caller]
     pub(crate) fn finding(&self, check: &str) -> String {
-        self.run_worker("limits");
+        self.run_worker("state-checks");
 
         let status = self.api().get("/cluster").ok();
         let mut findings = status["health"]["findings"].items().iter();
