@@ -384,6 +384,9 @@ pub struct IncidentRecord {
     /// Whether that node had no quorum.
     #[prost(bool, tag = "10")]
     pub is_unconfirmed: bool,
+    /// How many nodes or links the cause covers.
+    #[prost(uint32, tag = "11")]
+    pub cause_extent: u32,
 }
 /// The last notification about an incident.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

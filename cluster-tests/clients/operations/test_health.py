@@ -100,7 +100,8 @@ def test_leader_only_tasks_move_with_leadership_and_a_lost_voter_is_critical(cle
     expect(others[0], "members", "critical", "is unreachable")
     others[1].halt()
     status = run_cli(others[0], "cluster", "status", via="url")
-    assert (status.returncode, status.stdout.splitlines()[0]) == (7, "Critical: no quorum, this node reaches 1 of 3 voters.")
+    silent = ", ".join(sorted(one["name"] for one in overview(others[0])["nodes"] if not one["reachable"]))
+    assert (status.returncode, status.stdout.splitlines()[0]) == (7, f"Critical: no quorum, this node reaches 1 of 3 voters; {silent} are unreachable from here.")
     # As in `hearth cluster status | head -0`.
     reader, writer = os.pipe()
     os.close(reader)

@@ -64,7 +64,7 @@ def test_any_node_returns_thirty_days_of_all_nodes(nodes):
     assert answer["stepSeconds"] == 1800 and points in (1440, 1441)
     assert [node["id"] for node in answer["nodes"]] == sorted(map(node_id, nodes))
     for node in answer["nodes"]:
-        assert node["error"] is None and len(node["series"]) == 16
+        assert node["error"] is None and len(node["series"]) == 18
         assert all(len(series["mean"]) == len(series["max"]) == points and series["mean"][0] is None for series in node["series"])
         assert next(series["unit"] for series in node["series"] if series["name"] == "memory") == "bytes"
 

@@ -33,6 +33,12 @@ def test_voters_and_the_leader_follow_the_zones():
         time.sleep(2)  # the senior member would have taken over again
         assert is_leader(nodes[chosen])
 
+        def has_recorded(series):
+            [own] = first.api("GET", "/cluster/history", own=True, params={"series": series, "node": ids[0]}).json()["nodes"]
+            return any(own["series"][0]["max"])
+
+        eventually(lambda: has_recorded("leader_changes") and has_recorded("round_trip"), "the history of the transfer")
+
         assert set_leader_zone("not a zone") != 0
         assert set_leader_zone("d") == 0
         expect(first, "zones", "warning", "no node is in zone d")

@@ -12,7 +12,7 @@ import random
 import re
 import shutil
 import subprocess
-from collections.abc import Callable, Iterator, Sequence, Set
+from collections.abc import Callable, Iterator, Sequence
 
 import pytest
 
@@ -51,7 +51,7 @@ class Recording:
 
     `command` is an offline command that the operator runs again after a crash. `kinds` of points must be in the trace."""
 
-    def __init__(self, node: Node, trace: Trace, promises: list[Acknowledged], command: Sequence[object] = (), kinds: Set[str] = SERVER_KINDS):
+    def __init__(self, node: Node, trace: Trace, promises: list[Acknowledged], command: Sequence[object] = (), kinds: frozenset[str] = SERVER_KINDS):
         node.halt()
         node.faults = []
         self.node, self.trace, self.promises, self.command, self.kinds = node, trace, promises, command, kinds
@@ -114,7 +114,7 @@ def offline_command(node: Node, trace: Trace, bodies: list[str], command: list[o
     promise = Acknowledged(trace.position(), bodies, 0)
     run_traced(trace, os.environ["HEARTH_BIN"], *command, "--data-dir", node.data)
     node.resume()
-    return Recording(node, trace, [promise], command, {kind})
+    return Recording(node, trace, [promise], command, frozenset({kind}))
 
 
 def recovery_of_a_damaged_log(trace: Trace, cleanup: contextlib.ExitStack) -> Recording:

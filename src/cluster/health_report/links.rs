@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_raft::NodeId;
 
-use super::{MemberView, Problem, Verdict, sorted_names};
+use super::{Cause, MemberView, Problem, Verdict, sorted_names};
 
 /// Two running members, of which the first gets no answers from the second.
 #[derive(Clone, Copy)]
@@ -80,8 +80,13 @@ fn separated_zones(members: &[MemberView]) -> Vec<([&str; 2], String, Vec<&Membe
     separated.collect()
 }
 
+fn cause_of(links: &[BrokenLink<'_>], text: String) -> Cause {
+    let directions = links.iter().map(|link| 1 + usize::from(link.is_mutual()));
+    Cause::new(directions.sum(), text)
+}
+
 /// Describes several links as one fault, if they all end at the same node.
-fn shared_cause(links: &[BrokenLink<'_>]) -> Option<String> {
+fn shared_cause(links: &[BrokenLink<'_>]) -> Option<Cause> {
     let [first, _, ..] = links else {
         return None;
     };
@@ -95,10 +100,8 @@ fn shared_cause(links: &[BrokenLink<'_>]) -> Option<String> {
         .flat_map(|link| link.ends())
         .filter(|end| end.id != hub.id);
     let others = sorted_names(&Vec::from_iter(others));
-    Some(format!(
-        "the links between {} and {others} are broken",
-        hub.name
-    ))
+    let text = format!("the links between {} and {others} are broken", hub.name);
+    Some(cause_of(links, text))
 }
 
 impl Verdict {
@@ -116,7 +119,7 @@ impl Verdict {
 
             let problem =
                 Problem::of_cluster(Check::Connectivity, self.link_severity(&between), &message);
-            self.add_link_problem(problem.naming(&nodes), message, &nodes);
+            self.add_link_problem(problem.naming(&nodes), cause_of(&between, message), &nodes);
         }
 
         let shared = shared_cause(&links);
@@ -133,7 +136,9 @@ impl Verdict {
                 link.describe(),
             );
 
-            let cause = shared.clone().unwrap_or_else(|| link.describe());
+            let cause = shared
+                .clone()
+                .unwrap_or_else(|| cause_of(&[link], link.describe()));
             self.add_link_problem(problem.naming(&[subject]), cause, &link.ends());
         }
     }
@@ -147,7 +152,7 @@ impl Verdict {
     }
 
     /// Also attributes to this cause that the nodes at its ends lack a leader, or lag.
-    fn add_link_problem(&mut self, mut problem: Problem, cause: String, ends: &[&MemberView]) {
+    fn add_link_problem(&mut self, mut problem: Problem, cause: Cause, ends: &[&MemberView]) {
         for other in self
             .problems
             .iter_mut()

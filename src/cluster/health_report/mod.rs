@@ -18,6 +18,7 @@ use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health::{Check, Finding, Runner, Severity};
 use hearth_base::version;
 use hearth_raft::NodeId;
+use serde::{Deserialize, Serialize};
 
 use self::member::view;
 pub use self::member::{MemberView, Obstacle};
@@ -35,6 +36,21 @@ use super::status::{MemberStatus, Overview};
 pub const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 const NON_VOTING: &str = " (non-voting)";
 
+/// A fault that explains several findings.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Cause {
+    /// How many nodes or links it covers. A fault shows and heals in steps, and an incident keeps the widest cause.
+    pub extent: u32,
+    pub text: String,
+}
+
+impl Cause {
+    pub(crate) fn new(extent: usize, text: String) -> Self {
+        let extent = extent.try_into().unwrap_or(u32::MAX);
+        Self { extent, text }
+    }
+}
+
 /// A finding and the node that it is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
@@ -44,7 +60,7 @@ pub struct Problem {
     /// The ids and names of the nodes that the message itself names.
     pub named: Vec<(NodeId, String)>,
     /// The fault behind it. Problems with the same one are one incident.
-    pub cause: Option<String>,
+    pub cause: Option<Cause>,
 }
 
 impl Problem {
@@ -291,7 +307,7 @@ impl Verdict {
             let problem =
                 Problem::of_cluster(Check::Members, self.severity_of_loss(&inside), &message);
             self.problems.push(Problem {
-                cause: Some(message),
+                cause: Some(Cause::new(inside.len(), message)),
                 ..problem.naming(&inside)
             });
             failed.retain(|member| !is_inside(member));
@@ -483,8 +499,8 @@ fn lost_quorum(members: &[MemberView]) -> Problem {
 
     // The nodes on this side of a partition each have this finding, and are one incident.
     let together = matching(members, |member| member.reachable);
-    let cause = (together.len() > 1)
-        .then(|| format!("no quorum, {} reach {details}", sorted_names(&together)));
+    let text = format!("no quorum, {} reach {details}", sorted_names(&together));
+    let cause = (together.len() > 1).then(|| Cause::new(together.len(), text));
     Problem {
         cause,
         ..Problem::of_cluster(Check::Quorum, Severity::Critical, message)
@@ -527,9 +543,8 @@ fn describe_absent(members: &[&MemberView], suffix: &str) -> String {
 }
 
 fn describe_nodes(members: &[&MemberView], what: &str) -> String {
-    let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
-    let verb = if names.len() == 1 { "is" } else { "are" };
-    format!("{} {verb} {what}", names.join(", "))
+    let verb = if members.len() == 1 { "is" } else { "are" };
+    format!("{} {verb} {what}", sorted_names(members))
 }
 
 /// The host, the address and the id of a node.

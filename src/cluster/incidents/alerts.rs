@@ -162,8 +162,13 @@ impl Records {
         // The other nodes with the same cause may have recovered since the alarm was raised.
         let current = round.verdict.incidents().remove(&record.key);
         let message = match current.filter(|_| record.origin.cause.is_some()) {
-            Some(current) => current.cause.unwrap_or(current.message),
-            None => record.origin.cause.as_ref().unwrap_or(&alarm.1).clone(),
+            Some(current) => current.cause.map_or(current.message, |cause| cause.text),
+            None => record
+                .origin
+                .cause
+                .as_ref()
+                .map_or(&alarm.1, |cause| &cause.text)
+                .clone(),
         };
         Some(Alert::of(record, (alarm.0, message)))
     }
@@ -205,6 +210,7 @@ impl Records {
         let key = IncidentKey::new(Check::Quorum, absence.key.node);
         let is_due = (absence.key.is(Check::Members) || is_overdue)
             && absence.phase == Phase::Closed
+            && self.of(&absence.key).next() == Some(absence)
             && round.time < absence.changed.later(DAY)
             && round.subject(&key).is_none()
             && round.shows_end(&key)

@@ -6,6 +6,7 @@ use hearth_transport::cluster as wire;
 
 use super::records::{Announcement, Origin, Phase, Record, Records};
 use super::{IncidentKey, Medium};
+use crate::health_report::Cause;
 
 impl Records {
     /// Nodes send their records only while their digests differ.
@@ -70,7 +71,8 @@ fn encode(record: &Record) -> wire::IncidentRecord {
         changed: record.changed.0,
         phase: record.phase as u32,
         alarm: record.alarm.as_ref().map(finding),
-        cause: record.origin.cause.clone(),
+        cause: record.origin.cause.as_ref().map(|cause| cause.text.clone()),
+        cause_extent: record.origin.cause.as_ref().map_or(0, |cause| cause.extent),
         observer: record.origin.observer.clone(),
         is_unconfirmed: record.origin.is_unconfirmed,
     }
@@ -94,7 +96,10 @@ fn decode(record: wire::IncidentRecord) -> Option<Record> {
         origin: Origin {
             observer: record.observer,
             is_unconfirmed: record.is_unconfirmed,
-            cause: record.cause,
+            cause: record.cause.map(|text| Cause {
+                extent: record.cause_extent,
+                text,
+            }),
         },
     })
 }

@@ -1,5 +1,6 @@
 //! The incidents as the API, the console and the history list them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
@@ -54,7 +55,10 @@ impl Incident {
 
         self.end.is_none()
             && (self.check == problem.finding.check && has_same_subject
-                || problem.cause.as_ref() == Some(&self.message))
+                || problem
+                    .cause
+                    .as_ref()
+                    .is_some_and(|cause| cause.text == self.message))
     }
 
     pub(crate) fn overlaps(&self, start: Timestamp, end: Timestamp) -> bool {
@@ -89,7 +93,7 @@ impl Incident {
                 .origin
                 .cause
                 .as_ref()
-                .unwrap_or(&record.worst.1)
+                .map_or(&record.worst.1, |cause| &cause.text)
                 .clone(),
             observer: record.origin.observer.clone(),
             start: record.start,
@@ -126,7 +130,7 @@ impl Record {
     fn thread(&self) -> Option<Thread<'_>> {
         match &self.origin.cause {
             _ if self.key.is(Check::Drained) => Some(Thread::Maintenance),
-            Some(cause) => Some(Thread::Cause(cause)),
+            Some(cause) => Some(Thread::Cause(&cause.text)),
             None => self.key.is_outage().then_some(Thread::Outage(&self.key)),
         }
     }
@@ -157,8 +161,29 @@ impl Records {
         let mut edges = greater
             .flat_map(|other| [Some(other.start), other.end()])
             .flatten();
-        edges.any(|at| {
+        let is_at_edge = edges.any(|at| {
             at.earlier(TRANSITION_TIME) <= record.start && end <= at.later(TRANSITION_TIME)
+        });
+
+        // While nodes flap, their links come back one after another each time.
+        is_at_edge || self.was_absent(record, record.start) && self.was_absent(record, end)
+    }
+
+    /// Whether the node of this record, or another with the same cause, was absent at about this time.
+    fn was_absent(&self, record: &Record, at: Timestamp) -> bool {
+        let related = self
+            .all
+            .iter()
+            .filter(|other| other.thread() == record.thread());
+        let nodes = BTreeSet::from_iter(related.map(|other| other.key.node));
+
+        let mut absences = self
+            .all
+            .iter()
+            .filter(|one| one.key.is(Check::Members) && nodes.contains(&one.key.node));
+        absences.any(|one| {
+            one.start.earlier(TRANSITION_TIME) <= at
+                && one.end().is_none_or(|end| at <= end.later(TRANSITION_TIME))
         })
     }
 

@@ -33,14 +33,14 @@ pub use self::listing::{Incident, Subject};
 pub use self::records::Records;
 pub use self::store::IncidentStore;
 pub use self::tracker::{Round, Tracker};
+use crate::health_report::Cause;
 
 /// What a round of health checks has found for one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Observation {
     pub severity: Severity,
     pub message: String,
-    /// See [`Problem::cause`](crate::health_report::Problem::cause).
-    pub cause: Option<String>,
+    pub cause: Option<Cause>,
 }
 
 impl Observation {

@@ -11,13 +11,14 @@ use hearth_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{IncidentKey, Medium, Observation};
+use crate::health_report::Cause;
 
 /// The limit for the records, and again for the announcements.
 pub(super) const MAX_BYTES: usize = 120 << 10;
 /// Their names fit into the rest of the file.
 pub(super) const MAX_UNHEARD: usize = 32;
 /// More than the encoded size of an entry without its texts.
-const ENTRY_BYTES: usize = 60;
+const ENTRY_BYTES: usize = 64;
 /// An outage that returns within this time is flapping.
 pub(super) const FLAP_WINDOW: Duration = Duration::from_secs(300);
 
@@ -53,8 +54,7 @@ pub(super) struct Origin {
     pub observer: Option<String>,
     /// Whether it is an outage that only a node without a quorum has seen.
     pub is_unconfirmed: bool,
-    /// See [`Observation::cause`].
-    pub cause: Option<String>,
+    pub cause: Option<Cause>,
 }
 
 impl Record {
@@ -105,7 +105,11 @@ impl Record {
     fn bytes(&self) -> usize {
         let alarm = self.alarm.as_ref().map_or(0, |(_, message)| message.len());
         let name = self.node_name.as_ref().map_or(0, String::len);
-        let origin = self.origin.observer.iter().chain(&self.origin.cause);
+        let origin = self
+            .origin
+            .observer
+            .iter()
+            .chain(self.origin.cause.iter().map(|cause| &cause.text));
         let origin: usize = origin.map(String::len).sum();
         ENTRY_BYTES + self.key.check.len() + name + self.worst.1.len() + alarm + origin
     }
@@ -171,7 +175,9 @@ impl Records {
             {
                 record.merge_view(&observation.finding(), &origin);
             }
-            if origin.cause.is_some() && origin.is_unconfirmed == record.origin.is_unconfirmed {
+            if origin.cause > record.origin.cause
+                && origin.is_unconfirmed == record.origin.is_unconfirmed
+            {
                 record.origin.cause = origin.cause;
             }
             return;

@@ -159,6 +159,10 @@ fn a_recovery_ends_the_quorum_alarms_of_the_lost_nodes() {
         Vec::from_iter(ends),
         [1, 2, 3, 4, 5].map(|id| format!("quorum-{id}"))
     );
+    assert_eq!(
+        messages(&node)[1..],
+        ["given up after the loss of the quorum: n2, n3, n4, n5"]
+    );
 }
 
 #[test]
@@ -317,7 +321,8 @@ fn a_zone_that_flaps_is_one_incident_and_one_alarm() {
     let mut sent = Vec::new();
     for _ in 0..5 {
         sent.extend(node.run_on(9, zoned(ZONE_LOST)));
-        sent.extend(node.run_on(2, zoned(HEALTHY)));
+        sent.extend(node.run_on(1, zoned(|all| report(all, 2).unreachable = vec![1, 2])));
+        sent.extend(node.run_on(1, zoned(HEALTHY)));
     }
     assert_eq!(sent, [ZONE_ALARM]);
     assert_eq!(
@@ -326,14 +331,10 @@ fn a_zone_that_flaps_is_one_incident_and_one_alarm() {
     );
 
     let listed = node.records.list();
-    let [
-        Incident {
-            subjects, observer, ..
-        },
-    ] = &listed[..]
-    else {
-        panic!("{listed:?}");
-    };
+    assert_eq!(listed.len(), 1, "{listed:?}");
+    let Incident {
+        subjects, observer, ..
+    } = &listed[0];
     assert_eq!((subjects.len(), observer.as_deref()), (2, Some("n1")));
 }
 
@@ -381,6 +382,69 @@ fn separated_zones_are_one_incident_with_all_consequences() {
     );
     assert_eq!(node.run_on(9, zoned(HEALTHY)).len(), 1);
     assert_eq!(messages(&node), [message]);
+}
+
+#[test]
+fn a_link_that_heals_in_steps_raises_no_further_alarm() {
+    let mut node = Node::new();
+    let half_healed: Change = |all| {
+        *report(all, 4) = NodeReport {
+            unreachable: vec![1],
+            in_contact: Some(false),
+            lag: 1 << 20,
+            ..report(all, 4).clone()
+        };
+    };
+    let mut broken = overview(5, half_healed);
+    report(&mut broken.members, 0).unreachable = vec![5];
+
+    assert_eq!(node.run_on(9, broken).len(), 1);
+    let later = [node.run(1, half_healed), node.run(9, HEALTHY)].concat();
+    assert_eq!(
+        later,
+        ["connectivity-1 Cleared: [connectivity] n1 and n5 cannot reach each other"]
+    );
+    assert_eq!(messages(&node).len(), 1);
+}
+
+#[test]
+fn a_quick_restart_beside_a_dead_node_is_not_announced_as_a_lost_zone() {
+    let mut node = Node::new();
+    let dead: Change = |all| all[3].report = None;
+    assert_eq!(node.run_on(9, zoned(dead)).len(), 1);
+    assert_eq!(
+        [
+            node.run_on(1, zoned(ZONE_LOST)),
+            node.run_on(9, zoned(dead))
+        ]
+        .concat(),
+        NOTHING
+    );
+
+    assert_eq!(node.run_on(9, zoned(ZONE_LOST)).len(), 1);
+}
+
+#[test]
+fn a_record_of_release_0_5_about_a_former_leader_ends() {
+    let mut node = Node::new();
+    let key = IncidentKey::new(Check::GroupNames, Some(5));
+    let observation = Observation {
+        severity: Severity::Warning,
+        message: "found".to_owned(),
+        cause: None,
+    };
+    node.records.open(
+        &key,
+        Some("n5".to_owned()),
+        &observation,
+        Origin::default(),
+        node.time,
+    );
+
+    node.run(19, |all| {
+        report(all, 4).unchecked = Some(vec![Check::GroupNames.name().to_owned()])
+    });
+    assert!(node.records.list()[0].end.is_some());
 }
 
 #[test]
@@ -482,7 +546,7 @@ async fn a_full_set_keeps_open_incidents_and_survives_a_restart_and_a_torn_write
     let observation = Observation {
         severity: Severity::Warning,
         message: "x".repeat(4000),
-        cause: Some("y".repeat(100)),
+        cause: Some(Cause::new(1, "y".repeat(100))),
     };
     for id in 0..100 {
         let key = IncidentKey::new(Check::Memory, Some(id));

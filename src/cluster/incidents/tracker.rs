@@ -11,7 +11,7 @@ use hearth_raft::NodeId;
 
 use super::records::{MAX_UNHEARD, Origin, Phase, Records};
 use super::{IncidentKey, Observation, describe};
-use crate::health_report::Verdict;
+use crate::health_report::{Cause, Verdict};
 use crate::history::Event;
 use crate::{MemberStatus, Overview};
 
@@ -59,6 +59,8 @@ impl Round<'_> {
                 .is_none_or(|member| member.report.is_some());
         };
         match self.subject(key).map(|member| &member.report) {
+            // Releases before 0.6 name the leader as the subject of some checks of the cluster.
+            _ if check.runner() == Runner::Leader => self.overview.has_checked(check),
             Some(Some(own)) if check == Check::Quorum => own.in_contact != Some(false),
             Some(Some(own)) if check == Check::Connectivity => !members
                 .iter()
@@ -154,8 +156,13 @@ impl Tracker {
         self.note_restarts(round.overview, round.instant);
 
         let mut findings = round.verdict.incidents();
-        findings
-            .retain(|key, _| records.unclosed(key).is_some() || !self.is_part_of_join(key, round));
+        findings.retain(|key, _| {
+            // Without a quorum, most background tasks fail.
+            let is_consequence = key.is(Check::Workers) && round.verdict.has(Check::Quorum);
+            records.unclosed(key).is_some() || !is_consequence && !self.is_part_of_join(key, round)
+        });
+        self.hold_back_new_causes(records, round.instant, &mut findings);
+
         for (key, finding) in &findings {
             self.open(records, round, key, finding);
         }
@@ -186,6 +193,35 @@ impl Tracker {
         self.timers.retain(|key, _| keys.contains(key));
         for key in keys {
             self.timers.entry(key.clone()).or_default();
+        }
+    }
+
+    fn has_lasted(&self, key: &IncidentKey, duration: Duration, now: Instant) -> bool {
+        let since = self.timers.get(key).and_then(|timers| timers.first_seen);
+        since.is_some_and(|since| now - since >= duration)
+    }
+
+    /// An old incident joins a wider cause only once that has lasted. Otherwise, a quick restart beside a dead node would
+    /// be announced at once as the loss of their zone.
+    fn hold_back_new_causes(&self, records: &mut Records, now: Instant, findings: &mut Findings) {
+        let recent = findings
+            .iter()
+            .filter(|(key, _)| !self.has_lasted(key, self.delay / 2, now));
+        let new_causes =
+            BTreeSet::from_iter(recent.filter_map(|(_, observation)| observation.cause.clone()));
+
+        for (key, observation) in findings {
+            if observation
+                .cause
+                .as_ref()
+                .is_some_and(|cause| new_causes.contains(cause))
+                && let Some(record) = records.unclosed(key)
+                && record.origin.cause < observation.cause
+                && (record.alarm.is_some() || self.has_lasted(key, self.delay, now))
+            {
+                (observation.severity, observation.message) = record.worst.clone();
+                observation.cause = None;
+            }
         }
     }
 
@@ -270,9 +306,8 @@ impl Tracker {
 
     fn raise_alarms(&self, records: &mut Records, round: &Round<'_>, findings: &Findings) {
         let has_lasted = |key: &IncidentKey, duration| {
-            let since = self.timers.get(key).and_then(|timers| timers.first_seen);
             // A process that keeps crashing would never get to the end of the delay.
-            key.is(Check::Crashes) || since.is_some_and(|since| round.instant - since >= duration)
+            key.is(Check::Crashes) || self.has_lasted(key, duration, round.instant)
         };
         let mut due = findings.clone();
         due.retain(|key, Observation { severity, .. }| {
@@ -335,22 +370,35 @@ fn note_lost_members(records: &mut Records, round: &Round<'_>) {
         records.unheard = named.take(MAX_UNHEARD).collect();
         return;
     }
-    for (node, name) in std::mem::take(&mut records.unheard) {
+
+    let mut lost = std::mem::take(&mut records.unheard);
+    lost.retain(|(node, _)| {
+        round
+            .overview
+            .members
+            .iter()
+            .all(|member| member.id != *node)
+    });
+    let names = Vec::from_iter(lost.iter().map(|(_, name)| name.as_str())).join(", ");
+    let cause = Cause::new(
+        lost.len(),
+        format!("given up after the loss of the quorum: {names}"),
+    );
+
+    for (node, name) in lost {
         let key = IncidentKey::new(Check::Members, Some(node));
-        if round.subject(&key).is_none() {
-            let observation = Observation {
-                severity: Severity::Critical,
-                message: format!("{name} was given up after the loss of the quorum"),
-                cause: None,
-            };
-            records.open(
-                &key,
-                Some(name),
-                &observation,
-                round.origin(&key),
-                round.time,
-            );
-        }
+        let observation = Observation {
+            severity: Severity::Critical,
+            message: format!("{name} was given up after the loss of the quorum"),
+            cause: Some(cause.clone()),
+        };
+        records.open(
+            &key,
+            Some(name),
+            &observation,
+            round.origin(&key),
+            round.time,
+        );
     }
 }
 

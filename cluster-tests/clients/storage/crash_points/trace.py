@@ -41,6 +41,7 @@ class Trace:
 
     def __init__(self, path: pathlib.Path):
         self.path = path
+        path.touch()
         self.environment: Mapping[str, str] = {}
         output = ["--output", str(path), "--output-append-mode", "--quiet=all", "--signal=none", "--decode-fds=path"]
         strings = ["--strings-in-hex=all", f"--string-limit={MAX_STRING}"]

@@ -83,8 +83,13 @@ pub(crate) async fn show(call: &Call) -> Result<PageContent> {
         _ => ending_at(window.end().0, window.end().0 - window.start().0),
     };
     let mut series = Series::ALL.to_vec();
-    // The latencies come first, with each percentile below its mean.
-    series.sort_by_key(|series| series.unit() != Unit::Seconds);
+    // The latencies come first, with each percentile below its mean. Slow links and elections often go together.
+    series.sort_by_key(|series| {
+        (
+            series.unit() != Unit::Seconds,
+            *series != Series::LeaderChanges,
+        )
+    });
     let main = html! {
         (chart::assets())
         h1 { "History" }

@@ -67,15 +67,12 @@ fn zone_name(zone: &[&MemberStatus]) -> String {
 pub(crate) fn zones(call: &Call, overview: &Overview) -> Markup {
     let members = sorted(overview);
     let has_zones = members.iter().any(|member| member.zone.is_some());
-    let answering = if overview.shows_quorum() {
-        "up"
-    } else {
-        "reachable"
-    };
+    let has_quorum = overview.shows_quorum();
+    let answering = if has_quorum { "up" } else { "reachable" };
     html! {
         div.zones { @for zone in members.chunk_by(|a, b| a.zone == b.zone) {
             @let up = zone.iter().filter(|member| member.report.is_some()).count();
-            @let is_lost = up == 0 && zone.iter().any(|member| member.maintenance.is_none());
+            @let is_lost = has_quorum && up == 0 && zone.iter().any(|member| member.maintenance.is_none());
             section.zone.lost[is_lost] {
                 h2 {
                     @if has_zones { (zone_name(zone)) } @else { "Nodes" } " "
