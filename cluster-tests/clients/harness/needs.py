@@ -102,6 +102,7 @@ NEEDS = {
         ("/usr/share/samba/setup",),
         packages="samba samba-ad-provision samba-dsdb-modules samba-vfs-modules ldap-utils",
     ),
+    "seaweedfs": Need(("weed",), advice="install SeaweedFS"),
     "slapd": Need(("slapd", "ldapmodify"), ("/usr/lib/ldap",), packages="slapd ldap-utils"),
     "strace": Need(("strace",), packages="strace"),
 }

@@ -40,7 +40,7 @@ class Fault(Protocol):
         """Arguments to put before the command. The launcher must `exec` it, so that signals reach the node."""
 
 
-def _with_faults(environment: Mapping[str, str], faults: Iterable[Fault]) -> dict[str, str]:
+def with_faults(environment: Mapping[str, str], faults: Iterable[Fault]) -> dict[str, str]:
     layers = [environment, *(fault.environment for fault in faults)]
     merged = {name: value for layer in layers for name, value in layer.items()}
     if preloaded := [library for layer in layers for library in layer.get("LD_PRELOAD", "").split(":") if library]:
@@ -91,7 +91,7 @@ class Node:
         # The test may have replaced the file.
         self._config_file.write_text(completed(self._config_file.read_text(), self._is_member))
         launchers = [argument for fault in self.faults for argument in fault.launcher]
-        environment = _with_faults(self.environment, self.faults)
+        environment = with_faults(self.environment, self.faults)
         self.process = subprocess.Popen([*launchers, *self.command], env=environment, stderr=subprocess.PIPE, text=True, encoding="utf-8")
         self.told, self.url = threading.Event(), ""
         self.follower = threading.Thread(target=self._follow, daemon=True)

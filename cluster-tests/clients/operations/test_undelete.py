@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 from harness import uploads
+from harness.backups import IDENTITY, RECIPIENT
 from harness.cli import cli_output, run_cli
 from harness.cluster import leader_and_follower, start_cluster
 from harness.formats import FORMAT_4, WRITERS_OF_FORMAT_4, upgrade_from_format_4
@@ -14,9 +15,6 @@ from harness.node import OLD, Node, jid
 from harness.rest import create_user
 from harness.waiting import eventually
 from harness.xmpp.client import Raw, wait_for_pubsub
-
-IDENTITY = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
-RECIPIENT = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
 
 
 def populate(node):
