@@ -13,6 +13,7 @@ LONG_FILES = (
     "directory/test_directory_samba.py",
     "inputs/test_api.py",
     "inputs/test_command_line.py",
+    "operations/test_continuous_backup.py",
     "operations/test_crash_loop.py",
     "operations/test_divergence.py",
     "operations/test_incidents.py",

@@ -1,0 +1,64 @@
+"""An archive whose log begins in the store format of the last release, and ends in the newest."""
+
+import json
+import os
+
+import pytest
+
+from harness.backups import Archive, BackupFollower, applied_index, backup_key
+from harness.chat_api import get
+from harness.cli import cli_output
+from harness.cluster import start_cluster
+from harness.contents.run import KEEPING, Contents
+from harness.formats import NEWEST_FORMAT, RELEASED_FORMAT
+from harness.node import OLD
+from harness.offline import create_group, groups
+from harness.waiting import eventually
+
+
+def upgrade(node):
+    node.halt()
+    node.resume(os.environ["HEARTH_BIN"])
+    eventually(lambda: node.api("GET", "/system/readiness"), "readiness")
+
+
+@pytest.mark.needs("release")
+def test_a_log_that_spans_the_upgrade_is_replayed(cleanup, tmp_path):
+    nodes = start_cluster(config=KEEPING, binary=OLD)
+    for node in nodes:
+        cleanup.callback(node.kill)
+    eventually(lambda: get(nodes[0], "/cluster")["format"] == RELEASED_FORMAT, "the released format")
+
+    # The follower has to wait for an upgraded node, which is the last that it tries.
+    archive = Archive(tmp_path / "archive")
+    cleanup.enter_context(BackupFollower(archive, nodes, backup_key(nodes[0])))
+    upgrade(nodes[2])
+    archive.wait_for_bases()
+
+    Contents("old", store_format=RELEASED_FORMAT).fill(nodes)
+    create_group(nodes[0], "Old")
+    old_groups, old_index = groups(nodes[0]), applied_index(nodes[0])
+    archive.catch_up(nodes[0])
+
+    for node in nodes[:2]:
+        upgrade(node)
+    eventually(lambda: get(nodes[0], "/cluster")["format"] == NEWEST_FORMAT, "the newest format")
+    Contents("new", store_format=RELEASED_FORMAT).fill(nodes)
+    create_group(nodes[0], "New")
+
+    summary = json.loads(cli_output(nodes[0], "backup", tmp_path / "backup", "--json"))
+    archive.catch_up(nodes[0])
+    eventually(lambda: get(nodes[0], "/backup/followers")["followers"], "the follower's report")
+
+    (base,) = archive.files("base/*")
+    assert json.loads(cli_output(None, "backup", "verify", archive.target / base, "--json"))["format"] == RELEASED_FORMAT
+    with archive.restored(config=KEEPING) as (restored, _):
+        assert groups(restored) == groups(nodes[0])
+    with archive.restored("--to-index", old_index, config=KEEPING) as (restored, _):
+        assert groups(restored) == old_groups
+        assert get(restored, "/cluster")["format"] == NEWEST_FORMAT
+
+    # The replay from the old base must reach the very state that the cluster has.
+    archive.add_base(tmp_path / "backup", summary)
+    report = archive.verify("--replay")
+    assert ([period["bases"] for period in report["periods"]], report["gaps"], report["problems"]) == ([2], [], [])
