@@ -51,6 +51,8 @@ class Company:
         self.archived_chats = Gate()
         # The readers behind a feed or another server's queue. Archiving is switched off only when they have all their messages.
         self.queued_readers: set[str] = set()
+        # All workloads, by name.
+        self.workloads: dict = {}
         self.is_upgraded = asyncio.Event()
         self.background: set[asyncio.Task] = set()
         self._tasks, self._serials, self._addresses = tasks, itertools.count(), itertools.cycle(CLIENT_NETWORK.hosts())

@@ -12,6 +12,7 @@ from stress.api import HEARTH, OPENFIRE, request
 from stress.checkers import notifications
 from stress.company import Company
 from stress.deployment import Member
+from stress.restoring import RestoredNode
 
 RECOVERY_TIMEOUT, CONVERGENCE_TIMEOUT = 240, 120
 MEMORY_INTERVAL, METRICS_TIMEOUT = 5, 2
@@ -134,8 +135,12 @@ def change_statuses(company: Company) -> None:
 async def inspect_replicas(company: Company) -> None:
     members = (await company.api.get(f"{HEARTH}/cluster", checksum="true"))["nodes"]
     for node, member in zip(company.nodes, members, strict=True):
-        api = company.api.at(node)
-        is_intact = (await api.get(f"{HEARTH}/audit/verification"))["intact"]
+        is_intact = (await company.api.at(node).get(f"{HEARTH}/audit/verification"))["intact"]
         company.history.record("replica", checksum=(member.get("checksum") or {}).get("value"), is_audit_intact=is_intact)
-        for owner in sorted(company.archives):
-            company.history.record("stored", store=owner, node=node.index, texts=[message["body"] for message in await api.archive(owner)])
+        await read_archives(company, node)
+
+
+async def read_archives(company: Company, node: Member | RestoredNode) -> None:
+    for owner in sorted(company.archives):
+        texts = [message["body"] for message in await company.api.at(node).archive(owner)]
+        company.history.record("stored", store=owner, node=node.index, texts=texts)

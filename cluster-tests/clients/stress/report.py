@@ -22,6 +22,9 @@ def figures(history: History) -> Iterator[str]:
     yield ", ".join(f"{len(history.of(kind))} {kind}" for kind in COUNTED)
     resumed = sum(event.is_resumed for event in history.of("resumption"))
     yield f"Sleeping phones: {resumed} resumed, {len(history.of('resumption')) - resumed} had lost their session"
+    for report in history.of("replayed"):
+        bases = sum(period["bases"] for period in report.periods) - 1
+        yield f"Continuous backup: {report.index} entries, {bases} bases, {len(report.gaps)} gaps, {len(history.of('follower killed'))} kills"
     for is_old in (True, False):
         for node in range(history.nodes):
             if samples := [one for one in history.of("memory") if (one.node, one.is_old) == (node, is_old)]:

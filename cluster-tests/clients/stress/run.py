@@ -39,7 +39,7 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
     for node in company.nodes:
         company.spawn(node.supervise())
     company.spawn(monitor.record_notifications(company))
-    workloads = {name: module.Workload(company) for name, module in modules("workloads").items()}
+    workloads = company.workloads = {name: module.Workload(company) for name, module in modules("workloads").items()}
     company.history.announce(f"setting up {company.options.users} users{' on the last release' if plan.upgrades else ''}")
     async with asyncio.timeout(SETUP_TIMEOUT):
         if not await monitor.recovers(company):
@@ -64,7 +64,7 @@ async def conduct(company: Company, plan: schedule.Schedule) -> None:
     await monitor.until(lambda: not any(progress.violations(company.history)), PROGRESS_TIMEOUT)
     for task in working:
         task.cancel()
-    company.history.announce("reading the final state and restoring the last backup")
+    company.history.announce("reading the final state and restoring the backups")
     async with asyncio.timeout(INSPECTION_TIMEOUT):
         await asyncio.gather(*(workload.stop() for workload in workloads.values()))
         await monitor.until(lambda: not any(messages.undelivered(company.history)), DELIVERY_TIMEOUT)

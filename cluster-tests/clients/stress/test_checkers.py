@@ -83,6 +83,9 @@ CORRECT = {
     "replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
     "other replica": {"kind": "replica", "checksum": "a", "is_audit_intact": True},
     "backup": {"kind": "restored", "since": 3, "error": None, "store": "archive", "texts": ["one"]},
+    "restored archive": {"kind": "archive restored", "error": None, "is_audit_intact": True},
+    "restored messages": {"kind": "stored", "store": "archive", "node": "restored", "texts": ["one", "two", "three"]},
+    "replay": {"kind": "replayed", "index": 90, "periods": [{"firstIndex": 5, "lastIndex": 91, "bases": 2}], "gaps": [], "problems": []},
     "draft": CHANGE | {"at": 1, "done": 2, "id": "a", "content": DRAFT},
     "edit": CHANGE | {"at": 3, "done": 6, "id": "a", "content": EDITED},
     "mistake": CHANGE | {"at": 7, "done": 8, "id": "b", "content": {"body": "oops"}},
@@ -138,6 +141,10 @@ MISTAKES = [
     ("bookmarks", "former member's bookmarks", {"is_member": True}),
     ("bookmarks", "former member's bookmarks", {"seen": []}),
     ("bookmarks", "former member's bookmarks", {"seen": [("tea", "Mine")] * 2}),
+    ("continuous_backup", "restored archive", {"error": "a file is missing"}),
+    ("continuous_backup", "restored archive", {"is_audit_intact": False}),
+    ("continuous_backup", "replay", {"problems": ["the replay differs from the next base"]}),
+    ("continuous_backup", "replay", {"periods": [{"firstIndex": 5, "lastIndex": 80}, {"firstIndex": 90, "lastIndex": 91}]}),
     ("files", "download", {"digest": "b"}),
     ("files", "download", {"status": 404, "is_final": False}),
     ("files", "download", {"status": 503}),
@@ -155,6 +162,7 @@ MISTAKES = [
     ("messages", "archive", {"texts": ["one"]}),
     ("messages", "archive", {"texts": ["two", "one"]}),
     ("messages", "archive", {"texts": ["one", "two", "three", "three"]}),
+    ("messages", "restored messages", {"texts": ["one"]}),
     ("presence", "views", {"differences": {"bob": "lacks ann"}}),
     ("processes", "exit", {"node": 0}),
     ("processes", "exit", {"at": 200}),
@@ -232,6 +240,7 @@ def test_the_report_has_the_peak_of_each_node_and_its_parts():
     parts = memory_parts('hearth_memory_bytes{part="sessions"} 100\nhearth_memory_bytes{part="unexplained"} 6e2\nhearth_other 1\n')
     assert parts == CORRECT["burst"]["parts"]
     assert list(figures(history_of(CORRECT)))[2:] == [
+        "Continuous backup: 90 entries, 1 bases, 0 gaps, 0 kills",
         "Peak memory of node 1 on the last release: 710 MiB resident (by 0 s), 800 MiB mapped",
         "Peak memory of node 0: 710 MiB resident (by 100 s), 800 MiB mapped",
         "  Parts of the highest sample (700 MiB at 100 s): unexplained 600, sessions 100",

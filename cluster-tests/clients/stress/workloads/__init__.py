@@ -5,6 +5,7 @@ from collections.abc import Callable, Coroutine
 from stress.api import OPENFIRE, tolerate
 from stress.client import Client
 from stress.company import Company
+from stress.restoring import RestoredNode
 
 WEEK = 7 * 24 * 3600
 
@@ -30,6 +31,9 @@ class Base:
 
     async def inspect(self) -> None:
         """Records the final state, while no other workload is active."""
+
+    async def inspect_restored(self, node: RestoredNode) -> None:
+        """Records what a node that was restored from the continuous backup has, apart from the archives of messages."""
 
     async def repeat(self, mean_pause: float, action: Callable[..., Coroutine], *arguments: object) -> None:
         while True:

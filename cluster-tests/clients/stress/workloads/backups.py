@@ -4,9 +4,9 @@ import asyncio
 import pathlib
 import subprocess
 
+from harness.backups import Archive
 from harness.cli import run_cli
-from harness.node import Node
-from stress.api import HEARTH, RETRIED, request
+from stress.restoring import RestoreFailed, restored
 from stress.workloads import Base
 from stress.workloads.feeds import MAILBOX
 
@@ -39,15 +39,9 @@ class Workload(Base):
         self.history.record("backup")
 
     async def inspect(self) -> None:
-        node = Node(start=False, faults=[self.company.site.clock])
-        done = await asyncio.to_thread(run_cli, None, "restore", self.file, "--data-dir", node.data, timeout=None)
-        if done.returncode:
-            self.history.record("restored", since=self.since, error=done.stderr)
-            return
-        await asyncio.to_thread(node.resume)
-        # It responds with 503 until it has indexed the archive, which must not count as a failure.
-        while (response := await request(node, "GET", f"{HEARTH}/users/{MAILBOX}/messages")) is not None and response.status_code in RETRIED:
-            await asyncio.sleep(1)
-        texts = [message["body"] for message in await self.api.at(node).archive(f"users/{MAILBOX}")]
-        self.history.record("restored", since=self.since, error=None, store=f"users/{MAILBOX}", texts=texts)
-        node.kill()
+        try:
+            async with restored(self.company, Archive(self.file)) as node:
+                texts = [message["body"] for message in await self.api.at(node).archive(f"users/{MAILBOX}")]
+                self.history.record("restored", since=self.since, error=None, store=f"users/{MAILBOX}", texts=texts)
+        except RestoreFailed as error:
+            self.history.record("restored", since=self.since, error=str(error))

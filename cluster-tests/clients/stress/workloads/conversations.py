@@ -191,10 +191,16 @@ class Workload(Base):
 
     async def inspect(self) -> None:
         for node in self.company.nodes:
-            for conversation in self.conversations:
-                await self.count(self.api.at(node), conversation)
-                for owner in {conversation.archive(conversation.author), conversation.archive(conversation.reader)}:
-                    route, since = f"{owner} at node {node.index}", self.history.now()
-                    messages = await self.api.at(node).archive(owner, updates="true")
-                    self.record_shown(route, since, "", messages)
-                    self.history.record("listed", route=route, conversation=str(conversation), ids=[message["id"] for message in messages])
+            await self.read_all(node)
+
+    async def inspect_restored(self, node) -> None:
+        await self.read_all(node)
+
+    async def read_all(self, node) -> None:
+        for conversation in self.conversations:
+            await self.count(self.api.at(node), conversation)
+            for owner in {conversation.archive(conversation.author), conversation.archive(conversation.reader)}:
+                route, since = f"{owner} at node {node.index}", self.history.now()
+                messages = await self.api.at(node).archive(owner, updates="true")
+                self.record_shown(route, since, "", messages)
+                self.history.record("listed", route=route, conversation=str(conversation), ids=[message["id"] for message in messages])

@@ -3,6 +3,7 @@
 from harness.node import DOMAIN
 from harness.xmpp.pubsub import PUBSUB
 from harness.xmpp.streams import form
+from stress.api import HEARTH
 from stress.client import Client
 from stress.workloads import Base
 
@@ -41,3 +42,9 @@ class Workload(Base):
             items = await ask(self.subscriber, "get", f"<items node='{topic}'/>")
             texts = [] if items is None else [note.text for note in items.iterfind(".//{*}note")]
             self.history.record("stored", store=topic, node=self.subscriber.node.index, texts=texts)
+
+    async def inspect_restored(self, node) -> None:
+        """The id of an item is its text."""
+        for topic in self.topics:
+            items = (await self.api.at(node).get(f"{HEARTH}/pubsub/{SERVICE}/{topic}"))["items"]
+            self.history.record("stored", store=topic, node=node.index, texts=[item["id"] for item in items])

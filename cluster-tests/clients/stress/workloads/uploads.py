@@ -54,3 +54,7 @@ class Workload(Base):
         for file in self.history.of("uploaded"):
             for node in self.company.nodes:
                 await self.download(node, file.url, is_final=True)
+
+    async def inspect_restored(self, node) -> None:
+        for file in self.history.of("uploaded"):
+            await self.download(node, file.url, is_final=True)
