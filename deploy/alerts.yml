@@ -223,8 +223,19 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: The last backup has failed or is more than two days old
-          description: "Run `hearth backup`, and check why the nightly hearth-backup timer or CronJob failed."
+          summary: The last backup has failed or is more than two days old, or a backup follower has stopped
+          description: "`hearth cluster status` says which. Check the hearth-backup timer or CronJob, or the log of `hearth backup follow`."
+
+      - alert: HearthBackupLags
+        # The threshold is that of the health check. A node that is cut off no longer learns of the follower's progress.
+        expr: max by (job, follower) (hearth_backup_lag_seconds and on (job, instance) hearth_cluster_in_contact == 1) > 180
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup {{ $labels.follower }} is {{ $value | humanizeDuration }} behind"
+          description: >-
+            Newer writes are lost if all nodes are. `hearth backup followers` names the target, and the follower's log has the cause.
+            If it was stopped on purpose, run `hearth backup retire {{ $labels.follower }}`.
 
       - alert: HearthTracesDropped
         expr: rate(hearth_trace_spans_dropped_total[15m]) > 0

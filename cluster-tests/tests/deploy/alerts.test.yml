@@ -30,6 +30,7 @@ tests:
       - {series: 'process_open_fds{instance="a"}', values: 100x120}
       - {series: 'process_max_fds{instance="a"}', values: 1000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -100000x120}
+      - {series: 'hearth_backup_lag_seconds{instance="a", follower="f"}', values: 60x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 500x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="members"}', values: 0x60 3 0x59}
       - {series: 'hearth_health_finding_severity{instance="a", check="federation"}', values: 0x55 1x10 0x53}
@@ -66,6 +67,7 @@ tests:
       - {series: 'process_max_fds{instance="a"}', values: 1000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -200000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="b"}', values: -200000x120}
+      - {series: 'hearth_backup_lag_seconds{instance="a", follower="f"}', values: 0+60x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 0+60x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="members"}', values: 3x120}
       - {series: 'hearth_health_finding_severity{instance="a", check="clock"}', values: 1x120}
@@ -105,6 +107,7 @@ tests:
           - {labels: '{alertname="HearthLimitReached", instance="a"}', value: 1}
           - {labels: '{alertname="HearthFewFileDescriptors", instance="a"}', value: 1}
           - {labels: '{alertname="HearthBackupOld"}', value: 1}
+          - {labels: '{alertname="HearthBackupLags"}', value: 1}
           - {labels: '{alertname="HearthWebhookFails"}', value: 1}
           - {labels: '{alertname="HearthFederationDelayed"}', value: 1}
           - {labels: '{alertname="HearthPushFailing"}', value: 1}
@@ -143,3 +146,22 @@ tests:
         eval_time: 1h
         exp_samples:
           - {labels: '{alertname="HearthTracesDropped", instance="a"}', value: 1}
+
+  - name: A stopped backup follower raises one alert within five minutes, and the stale view of a cut-off node raises none
+    interval: 1m
+    input_series:
+      - {series: 'hearth_cluster_in_contact{job="chat", instance="a"}', values: 1x20}
+      - {series: 'hearth_cluster_in_contact{job="chat", instance="b"}', values: 1x20}
+      - {series: 'hearth_cluster_in_contact{job="chat", instance="cut off"}', values: 0x20}
+      - {series: 'hearth_backup_lag_seconds{job="chat", instance="a", follower="stopped"}', values: 0+60x10 stale}
+      - {series: 'hearth_backup_lag_seconds{job="chat", instance="b", follower="stopped"}', values: 0+60x10 stale}
+      - {series: 'hearth_backup_lag_seconds{job="chat", instance="a", follower="running"}', values: 30x20}
+      - {series: 'hearth_backup_lag_seconds{job="chat", instance="cut off", follower="running"}', values: 0+60x20}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="HearthBackupLags"}', eval_time: 3m}
+      - expr: 'count by (follower) (ALERTS{alertname="HearthBackupLags", alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{follower="stopped"}', value: 1}
+      # The follower has been retired.
+      - {expr: 'ALERTS{alertname="HearthBackupLags"}', eval_time: 12m}
