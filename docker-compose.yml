@@ -8,6 +8,14 @@
 #
 #   docker compose cp node1:/data/secrets.toml - | tar -xO
 #
+# `--profile backup` adds a continuous backup to the volume `archive`. Create its API key, and put that in .env as HEARTH_BACKUP_KEY:
+#
+#   docker compose exec node1 hearth key create follower --scope backup:read --expires never
+#   docker compose --profile backup up --detach --no-deps follower
+#
+# For S3, also set HEARTH_BACKUP_TARGET to s3://BUCKET/PREFIX, and the AWS_* variables below. HEARTH_BACKUP_OPTIONS replaces the
+# options of `hearth backup follow`.
+#
 # To upgrade, run `docker compose build`, and then these two commands for one node at a time. A plain `docker compose up` would
 # restart all nodes together.
 #
@@ -95,6 +103,28 @@ services:
     volumes: ["./deploy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     restart: unless-stopped
 
+  follower:
+    image: hearth
+    pull_policy: never
+    profiles: [backup]
+    depends_on: [node1, node2, node3]
+    command: backup follow ${HEARTH_BACKUP_TARGET:-/data} ${HEARTH_BACKUP_OPTIONS:---keep-days=7}
+    environment:
+      - HEARTH_URL=http://node1:9090,http://node2:9090,http://node3:9090
+      - HEARTH_API_SECRET=${HEARTH_BACKUP_KEY:-}
+      - AWS_ACCESS_KEY_ID
+      - AWS_SECRET_ACCESS_KEY
+      - AWS_SESSION_TOKEN
+      - AWS_REGION
+      - AWS_ENDPOINT_URL
+    # As process 1, the command would ignore the signal that stops it.
+    init: true
+    # The image's check is for a node. The cluster watches the follower, in its health check `backup`.
+    healthcheck:
+      disable: true
+    volumes: ["archive:/data"]
+    restart: unless-stopped
+
 networks:
   default:
     ipam:
@@ -102,6 +132,7 @@ networks:
         - subnet: 10.75.41.0/24
 
 volumes:
+  archive:
   data1:
   data2:
   data3:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Packs the static binary and its licences into a release archive in the directory $2, and prints the archive's path.
+# Packs the static binary, its licences and the systemd units into a release archive in the directory $2, and prints the archive's path.
 #
 # $1 is the root file system of the image, which deploy/image.sh leaves in target/image.
 set -euo pipefail
@@ -14,6 +14,7 @@ trap 'rm -rf "$staging"' EXIT
 
 install -D -m 755 "$image/hearth" "$staging/$name/hearth"
 install -m 644 "$image"/usr/share/doc/hearth/{LICENSE,THIRD-PARTY-NOTICES} CHANGELOG.md docs/operations/upgrading.md "$staging/$name"
+install -D -m 644 -t "$staging/$name/systemd" deploy/*.service deploy/*.timer deploy/backup-follow.env
 
 mkdir -p "$out"
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}

@@ -18,7 +18,7 @@ doc=$root/usr/share/doc/hearth
 put() { install -D -m "$1" "$2" "$root/$3"; }
 put 755 "$hearth" usr/bin/hearth
 strip --strip-debug "$root/usr/bin/hearth"
-for unit in hearth.service hearth-backup.service hearth-backup.timer; do
+for unit in hearth.service hearth-backup.service hearth-backup.timer hearth-backup-follow.service; do
     put 644 "deploy/$unit" "usr/lib/systemd/system/$unit"
 done
 put 644 deploy/debian/needrestart.conf etc/needrestart/conf.d/hearth.conf
@@ -26,7 +26,7 @@ put 644 deploy/debian/copyright usr/share/doc/hearth/copyright
 deploy/notices.py | gzip -9n >"$doc/THIRD-PARTY-NOTICES.gz"
 put 644 deploy/debian/lintian-overrides usr/share/lintian/overrides/hearth
 put 755 deploy/balancer-config.sh usr/share/doc/hearth/examples/balancer-config.sh
-for example in haproxy.cfg nginx.conf grafana.json alerts.yml; do
+for example in haproxy.cfg nginx.conf grafana.json alerts.yml backup-follow.env; do
     put 644 "deploy/$example" "usr/share/doc/hearth/examples/$example"
 done
 

@@ -48,6 +48,13 @@ backup:
   existingSecret: backup-key
   persistence: {storageClass: "-"}
   nodeSelector: {pool: backup}
+continuousBackup:
+  enabled: true
+  keepDays: 30
+  recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
+  existingSecret: backup-key
+  persistence: {size: 100Gi}
+  nodeSelector: {pool: backup}
 topologySpread: {kubernetes.io/hostname: DoNotSchedule, topology.kubernetes.io/zone: null}
 nodeSelector: {pool: chat}
 tolerations: [{key: dedicated, operator: Exists}]

@@ -11,6 +11,7 @@ import tomllib
 import pytest
 import yaml
 
+from deploy.follower import await_restorable, node_with_key, running
 from deploy.manifests import FOLDER, faults, model, objects
 from harness.needs import require
 from harness.node import Node
@@ -22,6 +23,7 @@ from harness.waiting import eventually
 ROOT = CHART.parents[2]
 VERSION = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 EVERYTHING = yaml.safe_load(pathlib.Path(__file__).with_name("chart_values.yaml").read_text())
+S3 = {"url": "s3://backups/chat", "existingSecret": "s3", "region": "eu-central-1", "endpoint": "https://s3.example.org", "caConfigMap": "ca"}
 COMBINATIONS = {
     "defaults": {},
     "everything": EVERYTHING,
@@ -30,6 +32,7 @@ COMBINATIONS = {
     "shared-port": {"metrics": {"separatePort": False, "serviceMonitor": {"enabled": True}}, "networkPolicy": {"enabled": True}},
     "federation": {"federation": {"enabled": True}, "xmppService": {"enabled": True}, "networkPolicy": {"enabled": True}},
     "own-claim": {"backup": {"enabled": True, "persistence": {"existingClaim": "mine"}}, "image": {"digest": "sha256:" + "0" * 64}},
+    "s3": {"continuousBackup": {"enabled": True, "keepDays": 0, "s3": S3}},
 }
 combinations = pytest.mark.parametrize("values", COMBINATIONS.values(), ids=COMBINATIONS)
 
@@ -99,6 +102,7 @@ def test_the_objects_are_valid_and_fit_each_other(values):
     assert sorted(int(address.rpartition(":")[2]) for address in listeners) == sorted(ports.values())
     assert {mount["name"] for mount in container["volumeMounts"]} == {"data", *(volume["name"] for volume in pod["spec"]["volumes"])}
     others = [parts["Pod", "hearth-test"], *(part["spec"]["jobTemplate"]["spec"]["template"] for part in built_in if part["kind"] == "CronJob")]
+    others += [part["spec"]["template"] for part in built_in if part["kind"] == "Deployment"]
     for service in (part["spec"] for part in built_in if part["kind"] == "Service"):
         assert service["selector"].items() <= pod["metadata"]["labels"].items()
         assert not any(service["selector"].items() <= other["metadata"]["labels"].items() for other in others)
@@ -197,6 +201,63 @@ def test_real_nodes_scale_from_one_to_three_and_back_as_documented():
     finally:
         for node in nodes:
             node.kill()
+
+
+def follower_pod(values: dict) -> dict:
+    return render(values)["Deployment", "hearth-follower"]["spec"]["template"]
+
+
+@pytest.mark.needs("helm")
+def test_the_follower_is_optional_and_may_reach_the_api():
+    assert ("Deployment", "hearth-follower") not in render({})
+    assert ("Deployment", "hearth-follower") not in render({"continuousBackup": None}), "as after --reuse-values from an older chart"
+    (rule,) = (rule for rule in render(EVERYTHING)["NetworkPolicy", "hearth"]["spec"]["ingress"] if {"port": "rest"} in rule["ports"])
+    labels = follower_pod(EVERYTHING)["metadata"]["labels"]
+    assert any(peer["podSelector"]["matchLabels"].items() <= labels.items() for peer in rule["from"] if "podSelector" in peer)
+
+
+@pytest.mark.needs("helm")
+def test_the_follower_fills_its_volume(tmp_path):
+    values = {"continuousBackup": {"enabled": True}}
+    pod = follower_pod(values)["spec"]
+    (container,), (volume,) = pod["containers"], pod["volumes"]
+    assert ("PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]) in render(values)
+    assert container["volumeMounts"] == [{"name": volume["name"], "mountPath": container["args"][-1]}]
+    assert container["env"] == [{"name": "HEARTH_API_SECRET", "valueFrom": {"secretKeyRef": {"name": "hearth", "key": "api-secret"}}}]
+
+    # A new ext4 volume is not empty.
+    (tmp_path / "lost+found").mkdir(mode=0)
+    with node_with_key() as (node, key):
+        arguments = [argument.replace("http://hearth:9090", node.url) for argument in container["args"][:-1]]
+        with running([os.environ["HEARTH_BIN"], *arguments, str(tmp_path)], {"HEARTH_API_SECRET": key}) as follower:
+            await_restorable(follower, tmp_path)
+
+
+@pytest.mark.needs("helm")
+def test_the_follower_needs_no_new_claim_with_s3_or_an_existing_one():
+    own = {"continuousBackup": {"enabled": True, "persistence": {"existingClaim": "mine"}}}
+    assert follower_pod(own)["spec"]["volumes"] == [{"name": "archive", "persistentVolumeClaim": {"claimName": "mine"}}]
+    for values in (own, COMBINATIONS["s3"]):
+        assert "PersistentVolumeClaim" not in {kind for kind, _ in render(values)}
+
+
+@pytest.mark.needs("helm")
+def test_the_follower_gets_its_options_and_the_settings_for_s3():
+    (recipient,) = EVERYTHING["continuousBackup"]["recipients"]
+    assert follower_pod(EVERYTHING)["spec"]["containers"][0]["args"][3:] == ["--keep-days=30", f"--recipient={recipient}", "/archive"]
+
+    pod = follower_pod(COMBINATIONS["s3"])["spec"]
+    (container,), (volume,) = pod["containers"], pod["volumes"]
+    (mount,) = container["volumeMounts"]
+    assert container["args"] == ["backup", "follow", "--url=http://hearth:9090", S3["url"]]
+    assert volume == {"name": mount["name"], "configMap": {"name": S3["caConfigMap"]}}
+    assert {one["name"]: one.get("value") or one["valueFrom"]["secretKeyRef"]["name"] for one in container["env"]} == {
+        "HEARTH_API_SECRET": "hearth",
+        **dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"), S3["existingSecret"]),
+        "AWS_REGION": S3["region"],
+        "AWS_ENDPOINT_URL": S3["endpoint"],
+        "AWS_CA_BUNDLE": f"{mount['mountPath']}/ca.crt",
+    }
 
 
 def service_ports(values: dict, name: str) -> list[int]:
@@ -306,6 +367,10 @@ def test_two_releases_in_a_namespace_share_no_name_and_no_pod():
         ({"ingress": {"enabled": True}}, "ingress.hosts is empty"),
         ({"xmppService": {"enabled": True, "nodePorts": {"rest": 30000}}}, "has only the ports xmpp, xmpps, files"),
         ({"metrics": {"prometheusRule": {"enabled": True, "disabled": ["Typo"]}}}, "no alert is named Typo"),
+        ({"continuousBackup": {"enabled": True, "s3": {"url": S3["url"]}}}, "s3.existingSecret is required"),
+        ({"continuousBackup": {"enabled": True, "s3": {"existingSecret": "s3"}}}, "unless continuousBackup.s3.url"),
+        ({"continuousBackup": {"enabled": True, "s3": S3 | {"url": "backups/chat"}}}, "url"),
+        ({"continuousBackup": {"enabled": True, "s3": S3, "persistence": {"existingClaim": "mine"}}}, "choose one target"),
         ({"fullnameOverride": "a" * 46}, "at most 45"),
     ],
 )

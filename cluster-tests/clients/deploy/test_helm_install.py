@@ -58,6 +58,10 @@ def test_every_feature_is_admitted_and_uninstalling_keeps_the_data(plane, namesp
     assert "PodSecurity" not in result.stderr
     assert "https://hearth.example.org/console/" in result.stdout and "WARNING" not in result.stdout
     eventually(lambda: namespace.names("pods") == {f"hearth-{n}" for n in range(5)}, "the pods of the nodes")
+    # The control plane has no controller for Deployments.
+    follower = namespace.api("GET", "deployments/hearth-follower", group="apps").json()["spec"]["template"]["spec"]
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "follower"}, "spec": follower}
+    namespace.kubectl("create", "--dry-run=server", "--filename", "-", stdin=yaml.safe_dump(pod))
     namespace.kubectl("create", "job", "now", "--from=cronjob/hearth-backup")
     eventually(lambda: any(name.startswith("now-") for name in namespace.names("pods")), "the pod of the backup")
     namespace.kubectl("create", "--filename", "-", stdin=namespace.helm("get", "hooks", "hearth").stdout)
@@ -65,7 +69,7 @@ def test_every_feature_is_admitted_and_uninstalling_keeps_the_data(plane, namesp
     assert namespace.names("services") == set()
     claims = namespace.api("GET", "persistentvolumeclaims").json()["items"]
     kept = {claim["metadata"]["name"] for claim in claims if "deletionTimestamp" not in claim["metadata"]}
-    assert kept == {"hearth-backups", *(f"data-hearth-{n}" for n in range(5))}
+    assert kept == {"hearth-backups", "hearth-archive", *(f"data-hearth-{n}" for n in range(5))}
 
 
 def test_the_namespace_really_enforces_the_restricted_level(namespace):

@@ -1,4 +1,4 @@
-"""The image, the release archive and the Debian package ship the third-party notices."""
+"""The image, the release archive and the Debian package ship the third-party notices. The last two also ship the systemd units."""
 
 import gzip
 import io
@@ -13,6 +13,7 @@ from deploy.image import make_image
 from harness.paths import ROOT
 
 NOTICES = "usr/share/doc/hearth/THIRD-PARTY-NOTICES"
+UNITS = ("hearth.service", "hearth-backup.service", "hearth-backup.timer", "hearth-backup-follow.service")
 
 
 def output(*command: str | Path, **variables: str) -> bytes:
@@ -45,6 +46,7 @@ def test_the_image_and_the_archive_contain_the_notices(tmp_path: Path) -> None:
     with tarfile.open(path) as archive:
         assert archive.extractfile(f"{name}/THIRD-PARTY-NOTICES").read() == notices
         assert {f"{name}/hearth", f"{name}/LICENSE"} <= set(archive.getnames())
+        assert {f"{name}/systemd/{file}" for file in (*UNITS, "backup-follow.env")} <= set(archive.getnames())
 
 
 @pytest.mark.needs("cargo", "dpkg")
@@ -52,3 +54,4 @@ def test_the_debian_package_contains_the_notices(tmp_path: Path) -> None:
     package = output(ROOT / "deploy/deb.sh", os.environ["HEARTH_BIN"], tmp_path, DPKG_DEB_COMPRESSOR_TYPE="none").decode().strip()
     with tarfile.open(fileobj=io.BytesIO(output("dpkg-deb", "--fsys-tarfile", package))) as files:
         assert b"Swagger UI" in gzip.decompress(files.extractfile(f"./{NOTICES}.gz").read())
+        assert {"./usr/share/doc/hearth/examples/backup-follow.env", *(f"./usr/lib/systemd/system/{unit}" for unit in UNITS)} <= set(files.getnames())

@@ -180,6 +180,39 @@ backup:
   tolerations: []
   affinity: {}
 
+# A Deployment that runs `hearth backup follow`, which copies every write to S3 or to a separate volume.
+continuousBackup:
+  enabled: false
+  # How many days back a restore can go. 0 keeps everything.
+  keepDays: 7
+  # age public keys to encrypt the archive to. Default: no encryption.
+  recipients: []
+  # A Secret whose key api-secret is an API key with the scope backup:read. Default: existingSecret.
+  existingSecret: ""
+  s3:
+    # s3://BUCKET/PREFIX. Default: the archive is on the volume below.
+    url: ""
+    # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_SESSION_TOKEN. Required with a url.
+    existingSecret: ""
+    # Default: us-east-1.
+    region: ""
+    # The URL of a service other than Amazon's.
+    endpoint: ""
+    # A ConfigMap whose key ca.crt has the certificates to trust for that service. Default: those of the image.
+    caConfigMap: ""
+  # Not used with S3. Choose storage that does not fail together with that of the nodes.
+  persistence:
+    # Default: the chart creates a claim, which `helm uninstall` keeps.
+    existingClaim: ""
+    size: 20Gi
+    storageClass: ""
+    accessModes: [ReadWriteOnce]
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
 # Allows one eviction at a time, and none while another pod is not ready.
 podDisruptionBudget:
   enabled: true

@@ -29,7 +29,7 @@ spec:
       {{- with .apiFrom }}
       from:
         {{- toYaml . | nindent 8 }}
-        {{- range list "" "-backup" "-test" }}
+        {{- range list "" "-backup" "-follower" "-test" }}
         - podSelector:
             matchLabels:
               {{- include "hearth.podSelector" (list $ .) | nindent 14 }}
