@@ -14,6 +14,7 @@ BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 PROCEDURES = {
     "first-start": "docs/getting-started/first-start.md",
     **{name: f"docs/operations/{name}.md" for name in ("cluster", "backup", "undelete", "quorum-loss")},
+    **{name: f"docs/operations/{name}.md" for name in ("continuous-backup", "point-in-time-restore", "disaster-recovery")},
 }
 
 

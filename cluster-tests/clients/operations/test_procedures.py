@@ -1,6 +1,7 @@
 """Follows the manual's main procedures with the commands that its pages print, and checks their output and their effect."""
 
 import asyncio
+import datetime
 import json
 import re
 import shutil
@@ -11,6 +12,7 @@ import types
 import pytest
 import requests
 
+from deploy.follower import assignments, await_restorable, running, unit_command
 from harness.machine import Machine, replacement_ports
 from harness.manual import BLOCK, PAGES, PROCEDURES, Example, following
 from harness.node import PASSWORD
@@ -18,6 +20,7 @@ from harness.waiting import TIMEOUT, eventually
 from harness.xmpp.client import logged_in
 
 CONFIG = dict(BLOCK.findall(PAGES[PROCEDURES["cluster"]]))["toml"]
+ARCHIVE = "var/lib/hearth-archive"
 
 
 @pytest.fixture
@@ -165,10 +168,92 @@ def test_a_cluster_is_backed_up_and_restored(machines):
         assert names(machine, "user") == {"admin", "mira"}
 
 
-def test_a_deletion_is_undone(new_machine):
+@pytest.fixture
+def standalone(new_machine):
     machine = new_machine(1)
     machine.configure(CONFIG.partition("[cluster]")[0])
     machine.run("systemctl start hearth")
+    return machine
+
+
+@pytest.fixture
+def start_follower(cleanup):
+    """Does what `systemctl start hearth-backup-follow` would on `host`, with the settings that continuous-backup.md shows first."""
+    settings = next(assignments(block) for language, block in BLOCK.findall(PAGES[PROCEDURES["continuous-backup"]]) if language == "ini")
+
+    def start(host, nodes, key=None):
+        key = key or nodes[0].run("hearth key create follower --scope backup:read --expires never")
+        variables = settings | {"HEARTH_URL": ",".join(node.url for node in nodes), "HEARTH_API_SECRET": re.search(r"hearth_follower_\S+", key)[0]}
+        follower = cleanup.enter_context(running(unit_command(variables, host.root), variables))
+        await_restorable(follower, host.root / ARCHIVE)
+        return follower
+
+    return start
+
+
+def await_archived(node, host):
+    """Waits until the archive on `host` has everything that the cluster has committed by now."""
+    cluster = overview(node)
+    committed = int(re.search(r"(?m)^committed +(\d+)", node.run("hearth cluster status || true"))[1])
+
+    def is_archived():
+        periods = host.query(f"hearth backup verify /{ARCHIVE}")["periods"]
+        return any(period["cluster"] == cluster["clusterId"] and period["lastIndex"] >= committed for period in periods)
+
+    eventually(is_archived, f"entry {committed} is in the archive")
+
+
+def test_a_continuous_backup_is_set_up(standalone, new_machine, start_follower):
+    vault = new_machine(4)
+    with following("continuous-backup") as step:
+        key = standalone.follow(step("hearth key create"))
+        step("systemctl enable --now hearth-backup-follow")
+        start_follower(vault, [standalone], key)
+        standalone.follow(step("hearth backup followers"), TIMEOUT)
+        vault.follow(step("hearth backup verify"))
+
+
+def test_a_cluster_returns_to_the_moment_before_a_mistake(standalone, start_follower):
+    start_follower(standalone, [standalone])
+    standalone.run("hearth user create mira; hearth user create tobias; hearth group create Sales")
+    before = datetime.datetime.now(datetime.UTC).isoformat()
+    standalone.run("hearth group delete Sales --yes; hearth user lock tobias")
+    await_archived(standalone, standalone)
+
+    with following("point-in-time-restore") as step:
+        standalone.follow(step("systemctl stop"))
+        standalone.follow(example._replace(command=re.sub(r"(?<=--to )\S+", before, example.command)) for example in step("install"))
+        standalone.follow(step("systemctl start"))
+    assert names(standalone, "group") == {"Sales"}
+    assert not standalone.query("hearth user show tobias")["locked"]
+    await_archived(standalone, standalone)
+
+
+def test_a_lost_cluster_is_rebuilt_from_its_archive(machines, new_machine, start_follower):
+    *main_site, survivor = machines
+    replacement = new_machine(4)
+    follower = start_follower(replacement, machines)
+    survivor.run("hearth user create mira")
+    await_archived(survivor, replacement)
+    old = cluster_id(machines)
+    for machine in main_site:
+        machine.destroy()
+    follower.kill()
+
+    with following("disaster-recovery") as step:
+        # The page begins with the restore, which is the last step here.
+        restore, start = step("hearth restore"), step("systemctl start")
+        assert old in survivor.follow(step("systemctl stop"))
+        assert old in replacement.follow(step("hearth backup verify"))
+        prepare_to_join(replacement, survivor)
+        replacement.follow(restore)
+        replacement.follow(start)
+    assert cluster_id([replacement]) != old
+    assert names(replacement, "user") == {"admin", "mira"}
+
+
+def test_a_deletion_is_undone(standalone, start_follower):
+    machine = standalone
     machine.run("hearth user create ann; hearth user create bob; hearth group create Pupils; hearth room create staff")
     machine.run("hearth group add Pupils ann bob; hearth backup /backup/hearth.backup; hearth user delete ann --confirm=ann")
 
@@ -181,7 +266,12 @@ def test_a_deletion_is_undone(new_machine):
         machine.run("hearth user delete bob --confirm=bob; hearth group delete Pupils --yes; hearth room delete staff --confirm=staff")
         machine.follow(step("hearth backup undelete"))
         machine.follow(step("hearth backup undelete"))
-    assert names(machine, "user") == {"admin", "ann"}
+
+        start_follower(machine, [machine])
+        machine.run("hearth user create carla; hearth user delete carla --confirm=carla")
+        await_archived(machine, machine)
+        machine.follow(step("hearth backup undelete"))
+    assert names(machine, "user") == {"admin", "ann", "carla"}
     assert names(machine, "room") == {"staff"}
     assert machine.query("hearth group show Pupils")["members"] == ["ann@example.org"]
 
