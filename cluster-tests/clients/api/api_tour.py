@@ -6,6 +6,7 @@ The data is chosen so that optional fields and lists are filled. A new operation
 import contextlib
 import dataclasses
 import functools
+import hashlib
 import json
 import pathlib
 import re
@@ -129,6 +130,7 @@ def main() -> Tour:
         start = own("GET /changes").body["next"]
         for part in (users, groups, rooms, clients, chat, system, keys, oidc, jobs, imports, personal_data, conditions, certificate):
             part(api, own)
+        continuous_backup(own)
         communication_rules(own)
         patches(own)
         shared_bookmarks(own)
@@ -329,6 +331,21 @@ def system(api, own):
     own("POST /backup")
     own("POST /undelete", data=bytes(4), headers={"Content-Type": "application/octet-stream"})
     own("GET /export")
+
+
+def continuous_backup(own):
+    status = own("GET /cluster").body
+    own("POST /files", params={"name": "notes.txt"}, data=b"Notes", headers={"Content-Type": "application/octet-stream"})
+
+    own("GET /backup/log")
+    own("GET /backup/log", params={"after": f"{status['clusterId']}:{status['applied']}"})
+    assert own("GET /backup/files/{hash}", hashlib.sha256(b"Notes").hexdigest()).body == "Notes"
+
+    for follower, index in (("current", status["applied"]), ("starting", None)):
+        position = {"cluster": status["clusterId"], "target": f"s3://backups/{follower}", "archivedIndex": index}
+        own("PUT /backup/followers/{follower}", follower, json=position)
+    for follower in own("GET /backup/followers").body["followers"]:
+        own("DELETE /backup/followers/{follower}", follower["id"])
 
 
 def keys(api, own):

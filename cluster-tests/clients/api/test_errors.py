@@ -37,6 +37,8 @@ def missing_things(api, own):
         api(operation, *values, status=[404])
     api("GET /chatrooms", params={"servicename": "none"}, status=[404])
     for operation, *values in [
+        ("GET /backup/files/{hash}", "none"),
+        ("DELETE /backup/followers/{follower}", "none"),
         ("DELETE /certificate",),
         ("DELETE /cluster/silences/{silence}", 1),
         ("DELETE /communication-rules/{rule}", 1),
@@ -95,6 +97,22 @@ def permissions(api, own):
     api("GET /groups", headers={"Authorization": "wrong"}, status=[401])
 
 
+def continuous_backup(api, own):
+    cluster, other = own("GET /cluster").body["clusterId"], "0b8e7b1e-2f5b-4c0e-9d8f-7a1c2d3e4f50"
+    own("GET /backup/log", params={"after": "1"}, status=[400])
+    own("GET /backup/log", params={"after": f"{other}:1"}, status=[410])
+    own("GET /backup/files/{hash}", "0" * 64, status=[410])
+
+    report, position = "PUT /backup/followers/{follower}", {"cluster": cluster, "target": "s3://backups", "archivedIndex": 1}
+    own(report, "not-an-id", json=position, status=[400])
+    for change in ({"cluster": other}, {"target": "two\nlines"}, {"archivedIndex": 2**40}):
+        own(report, "offsite", json=position | change, status=[400])
+
+    for number in range(16):
+        own(report, number, json=position)
+    own(report, "offsite", json=position, status=[409])
+
+
 def without_body(node, method, path, headers):
     """Sends only the headers of a request."""
     connection = http.client.HTTPConnection(node.url.removeprefix("http://"), timeout=TIMEOUT)
@@ -116,7 +134,7 @@ def test_every_error_of_the_catalogue_occurs_where_it_is_documented(cluster, cle
     api("POST /chatrooms", json={"roomName": "tea", "owners": [f"ann@{DOMAIN}"]})
     ann = Raw(node).start_tls().login("ann", "phone")
     ann.send("<iq type='set' id='p'><pubsub xmlns='http://jabber.org/protocol/pubsub'><create node='notes'/></pubsub></iq>").expect("iq", id="p")
-    for part in (missing_things, conflicts, bad_requests, permissions):
+    for part in (missing_things, conflicts, bad_requests, continuous_backup, permissions):
         part(api, own)
     Api(tour, cluster[1], HEARTH)("POST /cluster/drain")
     Api(tour, cluster[1], OPENFIRE)("GET /system/readiness", status=[503])

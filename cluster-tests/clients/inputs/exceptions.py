@@ -56,11 +56,14 @@ EXCEPTIONS = [
     Excepted("hearth certificate set", "--allow-plain-http", IGNORED, "it matters only for a node on another machine"),
     Excepted("hearth restore", "--resend-queued", IGNORED, "without federation, the backup has no stanzas for other servers"),
     Excepted("hearth import", "--security-xml", NEVER_ACCEPTED, "the dump has no encrypted passwords, so only an invalid file is tried"),
+    Excepted("hearth restore, hearth backup undelete", "--cluster", NEVER_ACCEPTED, "the archive has one cluster, so only an unknown id is tried"),
+    Excepted("hearth backup verify", "--replay", IGNORED, "the archive has no second base that could differ from the replay"),
     # The effect is one that these tests do not observe.
     Excepted("GET /changes, GET /messages", "?wait", IGNORED, "it only delays a response without events", beside=("", "?to")),
     Excepted("POST /backup", "?dryRun", IGNORED, "the real request records only the current time, which the comparison takes for noise"),
     Excepted("hearth job create", "--detach", IGNORED, "the proxy makes the job a dry run, which has ended when the response arrives"),
     Excepted("hearth audit follow", "--user, --since, --until", IGNORED, "they select later entries, which operations/test_command_line.py writes"),
+    Excepted("hearth backup follow", "*", NOT_RUN, "it runs until it is stopped; operations/test_continuous_backup.py tries its options"),
     Excepted("hearth serve", "*", NOT_RUN, "it runs until it is stopped; `hearth config check` reads the same options"),
     Excepted(
         "hearth config check",
@@ -95,6 +98,7 @@ EXCEPTIONS = [
     # The input has only one valid value in its request.
     Excepted("PUT /certificate", "chain, key", NEVER_ACCEPTED, "they must match, so neither can change alone"),
     Excepted("hearth config check", "--xmpp-cert, --xmpp-key", NEVER_ACCEPTED, "each requires the other"),
+    Excepted("PUT /backup/followers/{follower}", "cluster", NEVER_ACCEPTED, "it must be the id of this cluster"),
     Excepted("PUT /groups/{groupName}", "name", NEVER_ACCEPTED, "it must repeat the name in the path"),
     Excepted("hearth room edit", "--room-name", NEVER_ACCEPTED, "it must repeat the argument"),
     Excepted("PATCH /keys/{name}", "rate", NEVER_ACCEPTED, "a new limit needs `requests`, with which its fields are tried"),

@@ -1,5 +1,6 @@
 """Fills the node. The items of each list differ in what its filters select. Operations that write use other items where they can."""
 
+import hashlib
 import json
 
 from harness.node import DOMAIN, jid
@@ -13,7 +14,7 @@ from inputs.world import LINES, World
 def seed(world: World) -> World:
     eventually(lambda: world.api("GET /cluster")["nextFormat"] is None, "the newest storage format")
     world.ids |= {"receiver": world.receiver.url, "node": node_id(world.node), "changes": world.api("GET /changes")["next"]}
-    for part in (accounts, rooms, clients, messages, integrations, rules):
+    for part in (accounts, rooms, clients, messages, integrations, rules, backup_followers):
         part(world)
     return world
 
@@ -132,6 +133,18 @@ def integrations(world: World) -> None:
 
 def finished(world: World, job: str) -> dict:
     return eventually(lambda: (found := world.api(f"GET /jobs/{job}"))["state"] in ("done", "stopped") and found, "the end of the job")
+
+
+def backup_followers(world: World) -> None:
+    status = world.api("GET /cluster")
+    world.ids |= {"cluster": status["clusterId"], "applied": status["applied"], "hash": hashlib.sha256(b"Soup").hexdigest()}
+
+    for name in ("offsite", "vault"):
+        report_position(world, name)
+
+
+def report_position(world: World, follower: str) -> None:
+    world.api(f"PUT /backup/followers/{follower}", {"cluster": world.ids["cluster"], "target": f"s3://{follower}", "archivedIndex": None})
 
 
 def rules(world: World) -> None:

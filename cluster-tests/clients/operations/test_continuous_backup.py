@@ -209,6 +209,16 @@ def test_a_follower_that_has_stopped_is_a_finding_until_it_is_retired(cleanup, t
     assert run_cli(node, "backup", "retire", listed["id"]).returncode == 3
 
 
+def test_the_interval_sets_how_often_a_file_is_written(cleanup, tmp_path):
+    node, archive = standalone(cleanup), Archive(tmp_path / "archive")
+
+    with writing([node]), BackupFollower(archive, [node], backup_key(node), "--interval", 3):
+        eventually(lambda: len(archive.files("log/*")) >= 2, "two files")
+
+    first, second = (datetime.datetime.fromisoformat(file.stem.rpartition("-")[2]) for file in archive.files("log/*")[:2])
+    assert second - first > datetime.timedelta(seconds=1.5)
+
+
 def test_a_follower_exits_if_its_key_is_refused(cleanup, tmp_path):
     node = standalone(cleanup)
     weak = succeeds(call(node, "POST", "/keys", json={"name": "portal", "scopes": ["users:read"], "expires": None})).json()["key"]
@@ -525,7 +535,7 @@ def test_a_recovery_reuses_no_id(cleanup):
     preview = run_cli(survivor, "recover", via="data-dir", check=True).stdout
     run_cli(survivor, "recover", "--yes", via="data-dir", check=True)
     start_all([survivor])
-    assert_no_id_is_reused(survivor, kept, lost, re.search(r"data until +(\S+)", preview)[1])
+    assert_no_id_is_reused(survivor, kept, lost, re.search(r"data +until (\S+)", preview)[1])
 
 
 @pytest.mark.needs("seaweedfs")

@@ -47,6 +47,11 @@ WEBHOOK = Fixture(states.webhook, states.new_webhooks, forms=beside("types"), sa
 FIXTURES: dict[str, Fixture] = {
     "POST /archive/export": SEARCH,
     "POST /archive/search": SEARCH,
+    "GET /backup/followers": Fixture(volatile=("lagSeconds",)),
+    "/backup/followers/{follower}": Fixture(
+        states.backup_follower, samples={"cluster": ["$cluster", "other"], "archivedIndex": [1]}, volatile=("lagSeconds", "reportedDate")
+    ),
+    "GET /backup/log": Fixture(base={"?after": "$cluster:$applied"}, samples={"?after": ["$cluster:1"]}),
     "/bookmarks/{room}": Fixture(states.bookmark, base={"users": SAMPLE}, forms=({"everyone": True, "users": OMITTED},)),
     "DELETE /certificate": Fixture(states.certificate),
     "PUT /certificate": Fixture(states.certificate, base={"?force": True, "chain": "$chain", "key": "$private_key"}),

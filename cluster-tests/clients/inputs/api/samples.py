@@ -72,6 +72,7 @@ PATH_VALUES = {
     "component": "irc",
     "domain": "portal.example",
     "groupName": "Crew",
+    "hash": "$hash",
     "item": "phone",
     "job": "$job",
     "name": "portal",

@@ -274,6 +274,11 @@ def no_new_silences(world: World) -> None:
             world.api(f"DELETE /cluster/silences/{one['id']}")
 
 
+def backup_follower(world: World) -> dict:
+    seed.report_position(world, SCRATCH)
+    return {"follower": SCRATCH}
+
+
 def silence(world: World) -> dict:
     return {"silence": world.api("POST /cluster/silences", {"check": "clock"})["id"]}
 

@@ -1,8 +1,10 @@
 """Prepares the files and directories that commands work on."""
 
+import datetime
 import pathlib
 import shutil
 
+from harness.backups import Archive, BackupFollower, applied_index, backup_key
 from harness.cli import run_cli
 from harness.cluster import start_cluster
 from harness.node import DOMAIN, SECRET, jid
@@ -35,6 +37,20 @@ def items(world: World) -> None:
 
 def backups(world: World) -> None:
     """Each has a user, a group and a room that the node has deleted since."""
+    archive = Archive(world.folder / "archive")
+    world.ids["archive"] = archive.target
+
+    with BackupFollower(archive, [world.node], backup_key(world.node)):
+        archive.wait_for_bases()
+        backup_files(world)
+        world.ids |= {"archived_index": applied_index(world.node), "archived_time": datetime.datetime.now(datetime.UTC).isoformat()}
+        archive.catch_up(world.node)
+
+        with_deleted_items(world, world.folder)
+        archive.catch_up(world.node)
+
+
+def backup_files(world: World) -> None:
     world.openfire("POST /users", {"username": "gone", "password": "secret"})
     world.openfire("POST /groups", {"name": "gone"})
     world.openfire("POST /chatrooms", {"roomName": "gone", "persistent": True})
@@ -43,8 +59,6 @@ def backups(world: World) -> None:
         world.ids[name] = world.folder / name
         run_cli(world.node, "backup", world.ids[name], *options, check=True)
         world.openfire("POST /users/gone/groups/Late")
-
-    with_deleted_items(world, world.folder)
 
 
 def dumps(world: World) -> None:

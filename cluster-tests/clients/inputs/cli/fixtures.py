@@ -50,6 +50,8 @@ JOBS = [File(f'{{"method": "POST", "path": "groups", "body": {{"name": "{name}"}
 MANIFEST = {"FILE": [File(f"groups:\n  {name}: {{}}\nrooms:\n  {name}: {{}}\n") for name in NEW], "--only": ["rooms"]}
 BACKUPS = {"FILE": ["$backup", "$encrypted_backup"]}
 ENCRYPTED = {"FILE": "$encrypted_backup", "--identity": SAMPLE}
+ARCHIVE = {"FILE": "$archive"}
+OTHER_CLUSTER = {"--cluster": ["0b8e7b1e-2f5b-4c0e-9d8f-7a1c2d3e4f50"]}
 CONTEXT = Fixture(prepare=files.with_contexts)
 DESTINATION = Fixture(samples={"FILE": NEW})
 SETTINGS = {
@@ -67,13 +69,14 @@ FIXTURES: dict[str, Fixture] = {
     "audit follow": Fixture(follows=True),
     "audit list": Fixture(samples={"--user": ["ann"]}),
     "backup": Fixture(samples={"FILE": NEW}, prepare=files.with_old_backups, forms=({"FILE": "single.backup"},)),
+    "backup retire": Fixture(samples={"ID": ["offsite", "vault"]}),
     "backup undelete": Fixture(
         {"--user": "gone", "--yes": OMITTED},
-        ({"--user": OMITTED, "--missing": True}, ENCRYPTED),
-        BACKUPS | {"--user": ["gone", "ann"], "--group": ["gone"], "--room": ["gone"]},
+        ({"--user": OMITTED, "--missing": True}, ENCRYPTED, ARCHIVE),
+        BACKUPS | OTHER_CLUSTER | {"--user": ["gone", "ann"], "--group": ["gone"], "--room": ["gone"]},
         files.with_deleted_items,
     ),
-    "backup verify": Fixture(forms=(ENCRYPTED,), samples=BACKUPS),
+    "backup verify": Fixture(forms=(ENCRYPTED, ARCHIVE), samples=BACKUPS),
     "bookmark edit": Fixture(given("--name")),
     "bookmark set": Fixture({"--user": "dan"}, forms=({"--user": OMITTED, "--everyone": "true"},)),
     "certificate set": Fixture(given("--cert", "--key"), samples={"--cert": ["$cert", "$other_cert"], "--key": ["$cert_key", "$other_cert_key"]}),
@@ -128,7 +131,7 @@ FIXTURES: dict[str, Fixture] = {
     "pubsub remove": Fixture(samples=NODES),
     "pubsub show": Fixture(samples=NODES),
     "recover": dataclasses.replace(STOPPED, samples=STOPPED.samples | {"--skip-entry": ["1000000"]}),
-    "restore": Fixture(forms=(ENCRYPTED,), samples=BACKUPS),
+    "restore": Fixture(forms=(ENCRYPTED, ARCHIVE), samples=BACKUPS | OTHER_CLUSTER | {"--to": ["$archived_time"], "--to-index": ["$archived_index"]}),
     "room create": Fixture(given("ROOM"), samples=ROOM | {"ROOM": NEW, "--file": json_files({"roomName": "filed"})}),
     "room create-many": Fixture(samples={"--file": json_files(*({"chatRooms": [{"roomName": name}]} for name in NEW))}),
     "room delete": Fixture(given("--confirm"), UNCONFIRMED, {"--confirm": ["tea"]}),
