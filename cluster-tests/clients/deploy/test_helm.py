@@ -32,7 +32,7 @@ COMBINATIONS = {
     "shared-port": {"metrics": {"separatePort": False, "serviceMonitor": {"enabled": True}}, "networkPolicy": {"enabled": True}},
     "federation": {"federation": {"enabled": True}, "xmppService": {"enabled": True}, "networkPolicy": {"enabled": True}},
     "own-claim": {"backup": {"enabled": True, "persistence": {"existingClaim": "mine"}}, "image": {"digest": "sha256:" + "0" * 64}},
-    "s3": {"continuousBackup": {"enabled": True, "keepDays": 0, "s3": S3}},
+    "s3": {"continuousBackup": {"enabled": True, "keepDays": None, "s3": S3}},
 }
 combinations = pytest.mark.parametrize("values", COMBINATIONS.values(), ids=COMBINATIONS)
 

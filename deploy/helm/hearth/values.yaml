@@ -183,7 +183,7 @@ backup:
 # A Deployment that runs `hearth backup follow`, which copies every write to S3 or to a separate volume.
 continuousBackup:
   enabled: false
-  # How many days back a restore can go. 0 keeps everything.
+  # How many days back a restore can go. null keeps everything.
   keepDays: 7
   # age public keys to encrypt the archive to. Default: no encryption.
   recipients: []
