@@ -209,15 +209,17 @@ def test_a_continuous_backup_is_set_up(standalone, new_machine, start_follower):
         key = standalone.follow(step("hearth key create"))
         step("systemctl enable --now hearth-backup-follow")
         start_follower(vault, [standalone], key)
-        standalone.follow(step("hearth backup followers"), TIMEOUT)
+        # The target is a temporary directory on this host, and the table cuts it short.
+        standalone.follow([one._replace(output=re.sub(r"\S+:/\S+", "…", one.output)) for one in step("hearth backup followers")], TIMEOUT)
         vault.follow(step("hearth backup verify"))
 
 
 def test_a_cluster_returns_to_the_moment_before_a_mistake(standalone, start_follower):
     start_follower(standalone, [standalone])
     standalone.run("hearth user create mira; hearth user create tobias; hearth group create Sales")
+    standalone.run("hearth key create portal --scope users:read --expires never")
     before = datetime.datetime.now(datetime.UTC).isoformat()
-    standalone.run("hearth group delete Sales --yes; hearth user lock tobias")
+    standalone.run("hearth group delete Sales --yes; hearth user lock tobias; hearth key delete portal --yes")
     await_archived(standalone, standalone)
 
     with following("point-in-time-restore") as step:
