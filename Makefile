@@ -332,7 +332,7 @@ $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes --only-binary :all: --requirement $<
 	touch $@
 
-bench bench-cluster bench-overload bench-storage: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(DIST)))
+bench bench-cluster bench-overload bench-storage bench-backup: export HEARTH_BIN := $(abspath $(or $(HEARTH_BIN),$(DIST)))
 
 bench-binaries:
 	$(CARGO) build --profile dist --locked --package hearth --package benchmarks --bins
@@ -351,6 +351,9 @@ bench-overload: bench-binaries venv ## Benchmark a login wave and a rolling rest
 
 bench-storage: bench-binaries venv ## Benchmark the archive's disk use and a cold search (MESSAGES)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
+
+bench-backup: bench-binaries venv ## Benchmark continuous backup: its delay, its cost and the replay (IDLE, SCALE)
+	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_backup.py
 
 clean: ## Remove the build output
 	$(CARGO) clean

@@ -36,6 +36,24 @@ pub struct Identity {
     /// explain a conflict between two clusters, so they are not part of the fingerprint.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub predecessors: Vec<Uuid>,
+    /// Set on the node that a restore or a recovery has made the first of its cluster. It records that in the log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rewind: Option<Rewind>,
+}
+
+/// How a cluster has lost the end of its history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rewind {
+    pub cause: RewindCause,
+    /// The time up to which data has survived, if that is known.
+    pub survived_until: Option<Timestamp>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum RewindCause {
+    Restore,
+    Recovery,
 }
 
 impl Identity {
@@ -55,6 +73,7 @@ impl Identity {
             uuid: uuid()?,
             created: Timestamp::now().to_stamp(),
             predecessors: Vec::new(),
+            rewind: None,
         })
     }
 
@@ -67,6 +86,7 @@ impl Identity {
             uuid,
             created: Timestamp::now().to_stamp(),
             predecessors: Vec::new(),
+            rewind: None,
         }
     }
 
@@ -125,7 +145,19 @@ impl Identity {
         Self {
             cluster_id,
             predecessors,
+            rewind: None,
             ..self.clone()
+        }
+    }
+
+    pub(crate) fn rewound(self, cause: RewindCause, survived_until: Option<Timestamp>) -> Self {
+        let rewind = Rewind {
+            cause,
+            survived_until,
+        };
+        Self {
+            rewind: Some(rewind),
+            ..self
         }
     }
 

@@ -26,7 +26,7 @@
 //! small_file                a value in a file, with a checksum
 //! log_repair                verifies the log of a running node, and rewrites a damaged one
 //! set_aside                 moves damaged data out of the way
-//! backup                    writes and restores backups
+//! backup                    writes and restores backups; reads the log for a backup follower
 //! recovery                  disaster recovery after the quorum or the only copy is lost
 //! divergence                stops a node whose committed entries the leader does not have
 //! divergence_guard          remembers that finding, also across restarts
@@ -76,7 +76,7 @@ pub use election_hints::ElectionHints;
 pub use entry_info::EntryInfo;
 pub use hearth_store::engine::{Engine, init_recovery_trials, report_sled_panic};
 pub use hearth_store::segments::Damage;
-pub use identity::Identity;
+pub use identity::{Identity, Rewind, RewindCause};
 pub use known_gaps::suspect_at_start;
 pub use network::CommitDemand;
 pub(crate) use node::RaftNode;

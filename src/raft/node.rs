@@ -28,6 +28,7 @@ use super::crash_loop::ApplyTracker;
 use super::divergence_guard::DivergenceGuard;
 use super::election_hints::ElectionHints;
 use super::identity::Identity;
+use super::log_store::LogStore;
 use super::network::CommitDemand;
 use super::peer_addresses::PeerAddresses;
 use super::progress::ApplyProgress;
@@ -54,6 +55,7 @@ impl<R: Replica> Clone for RaftNode<R> {
 pub(super) struct Inner<R: Replica> {
     pub dir: PathBuf,
     pub raft: Raft<R>,
+    pub log: LogStore,
     pub replica: Arc<R>,
     pub tables: Tables,
     pub checked: CheckedTables,

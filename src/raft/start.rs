@@ -231,7 +231,7 @@ async fn start<R: Replica>(
         identity.node_id,
         Arc::new(raft_config),
         network,
-        log,
+        log.clone(),
         machine,
     )
     .await
@@ -256,6 +256,7 @@ async fn start<R: Replica>(
         expired: deps.expired,
         payloads: deps.payloads,
         raft,
+        log,
         replica: deps.replica,
         tables: deps.tables,
         checked: deps.checked,

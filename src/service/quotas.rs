@@ -90,6 +90,7 @@ impl QuotaManager {
     /// The context of an entry that would follow `state`, for checks before a proposal.
     pub(super) fn next_context(&self, state: &State) -> Context {
         Context {
+            id_offset: 0,
             index: state.index + 1,
             at: Timestamp::now(),
             domain: self.backend.domain().clone(),

@@ -352,6 +352,10 @@ since! {
     ignores_unchanged_updates,
     /// The state has the best failure tolerance that the cluster has had.
     records_tolerance,
+    /// A restore or a recovery is recorded, and no id of the lost history is issued again.
+    records_rewinds,
+    /// The state has the position of each backup follower.
+    records_backup_followers,
 }
 
 #[cfg(test)]

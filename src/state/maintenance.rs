@@ -111,6 +111,7 @@ mod tests {
 
     fn at(second: u32) -> Context {
         Context {
+            id_offset: 0,
             index: second.into(),
             at: Timestamp(i64::from(second) * 1000),
             domain: Domain::localhost(),

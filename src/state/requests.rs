@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +37,8 @@ enum Record {
         fingerprint: Fingerprint,
         outcome: Outcome,
     },
+    #[serde(serialize_with = "Since::<6>::variant")]
+    IdOffset(u64),
 }
 
 /// An outcome in memory. Bulk commands have one result per item, and most items succeed, so only
@@ -101,6 +104,8 @@ pub struct Requests {
     /// The ids and sizes of the large outcomes, by log index. Derived from the above.
     large: OrdMap<u64, (RequestId, usize)>,
     large_bytes: usize,
+    /// See [`Context::new_id`](crate::Context::new_id). It is here because every entry needs it before its first step.
+    pub(crate) id_offset: u64,
 }
 
 impl Requests {
@@ -190,7 +195,10 @@ impl Requests {
         };
         let kept = self.own.kept.iter().chain(&self.keyed.kept);
         let evicted = Record::Evicted(self.own.evicted, self.keyed.evicted);
-        let records = std::iter::once(evicted).chain(kept.filter_map(outcome));
+        let id_offset = (self.id_offset > 0).then_some(Record::IdOffset(self.id_offset));
+        let records = std::iter::once(evicted)
+            .chain(kept.filter_map(outcome))
+            .chain(id_offset);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -209,6 +217,7 @@ impl Requests {
                 fingerprint,
                 outcome,
             } => self.remember(index, id, fingerprint, outcome),
+            Record::IdOffset(offset) => self.id_offset = offset,
         }
         Ok(())
     }

@@ -214,6 +214,7 @@ mod tests {
 
     fn cx() -> Context {
         Context {
+            id_offset: 0,
             index: 1,
             at: Timestamp(0),
             domain: server(),

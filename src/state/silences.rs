@@ -70,13 +70,13 @@ impl Silences {
         }
         self.0 = others;
         self.put(Silence {
-            id: cx.index,
+            id: cx.new_id(),
             matcher: new.matcher,
             comment: new.comment,
             start: cx.at,
             end: cx.at.later(Duration::from_secs(new.seconds.into())),
         });
-        Ok(cx.index)
+        Ok(cx.new_id())
     }
 
     pub(crate) fn end(&mut self, cx: &Context, id: u64) -> Result<(), Refusal> {
@@ -102,6 +102,7 @@ mod tests {
         let mut add = |check: usize, millis| {
             index += 1;
             let cx = Context {
+                id_offset: 0,
                 index,
                 at: Timestamp(millis),
                 domain: Domain::localhost(),

@@ -98,6 +98,14 @@ fn pack(buffer: &mut BytesMut, value: Vec<u8>) -> Bytes {
     buffer.split().freeze()
 }
 
+/// The record as a table, a snapshot transfer and a backup have it.
+pub fn stored_value(put: TablePut) -> Vec<u8> {
+    match put.table {
+        Table::Audit | Table::Payloads | Table::Changes => put.value,
+        Table::Archive => index_keys::append(put.value, &put.index_keys),
+    }
+}
+
 impl Tables {
     pub fn new(engine: Arc<dyn TableReader>) -> Self {
         Self {
@@ -145,11 +153,7 @@ impl Tables {
         staged.next_number += 1;
         for put in puts {
             let (space, key) = (keyspace_of(put.table), put.key);
-            let value = match put.table {
-                Table::Audit | Table::Payloads | Table::Changes => put.value,
-                Table::Archive => index_keys::append(put.value, &put.index_keys),
-            };
-            let value = pack(&mut packed, value);
+            let value = pack(&mut packed, stored_value(put));
             staged.values.insert(space, key, (number, value.clone()));
             keys.push((space, key));
             ops.push(Op::Put { space, key, value });

@@ -21,6 +21,7 @@ const RULES_ON_OTHER_METRICS: &[(&str, Result<Check, &str>)] = &[
         Err("any client can reach a limit; `memory` and `listeners` cover a node's exhaustion"),
     ),
     ("HearthFewFileDescriptors", Ok(Check::Listeners)),
+    ("HearthBackupLags", Ok(Check::Backup)),
     (
         "HearthTracesDropped",
         Err("it is a fault of the monitoring system, and affects no user"),

@@ -102,8 +102,9 @@ fn the_journal_gets_no_secret() {
 }
 
 /// The units of the package.
-const UNITS: [&str; 3] = [
+const UNITS: [&str; 4] = [
     "hearth.service",
+    "hearth-backup-follow.service",
     "hearth-backup.service",
     "hearth-backup.timer",
 ];
@@ -157,6 +158,7 @@ fn the_services_have_no_unneeded_privileges() {
         .args(["--threshold", MAX_EXPOSURE])
         .arg(file("deploy/hearth.service"))
         .arg(file("deploy/hearth-backup.service"))
+        .arg(file("deploy/hearth-backup-follow.service"))
         .output()
         .unwrap();
     assert!(rated.status.success(), "{}", said(&rated));

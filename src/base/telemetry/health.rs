@@ -178,8 +178,9 @@ checks! {
         "Look up the failed requests in the node's log, and check the node's load.";
     /// The last complete backup is more than two days old, the last `hearth backup` failed, or an
     /// installation that is more than a week old has never had one.
+    /// Also raised when a backup follower has not reported, or has lacked a write, for three minutes.
     Backup = "backup", Warning, about Cluster by AnyNode, impact None,
-        "Run `hearth backup`, and check the timer or CronJob that should run it every night.";
+        "Check the service that runs `hearth backup follow`, or the timer that runs `hearth backup`. Remove a follower that is gone for good with `hearth backup retire`.";
     /// A running node gets no answer from another, or has no contact with the leader. IQ requests
     /// between their clients get `service-unavailable`, and chat states are lost. It is critical if the
     /// quorum then depends on one node.

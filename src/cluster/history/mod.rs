@@ -67,6 +67,8 @@ impl Event {
     pub const DAMAGE: &str = "damage";
     /// A client has reported a failed backup.
     pub const BACKUP: &str = "backup";
+    /// A restore or a recovery has created the cluster.
+    pub const REWIND: &str = "rewind";
 
     /// The text of a restart after an unclean exit. It is stored, and identifies such an event.
     pub(crate) const CRASH_TEXT: &str = "Restarted after a crash or power loss";

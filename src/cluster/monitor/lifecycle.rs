@@ -35,6 +35,11 @@ impl Cluster {
         self.history.mark_failed();
     }
 
+    /// `summary` says what the operator has done.
+    pub fn record_rewind(&self, summary: &str) {
+        self.record_event(Event::REWIND, format!("An operator {summary}"));
+    }
+
     /// Records only the first failure after a complete backup, so that retries displace no other events.
     pub fn record_backup_failure(&self) {
         let last_backup = self.views.load().nodes.backed_up();

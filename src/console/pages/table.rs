@@ -327,7 +327,11 @@ const SERVER: Group = Group {
         Entry::new(
             "Backup and export",
             "Download, schedule and restore backups, and export all data",
-            &[page!("backup", read(Area::Backup); backup::show).forms_require(read(Area::Backup))],
+            &[
+                page!("backup", read(Area::Backup); backup::show, backup::act)
+                    .forms_require(read(Area::Backup))
+                    .actions_require(&[("retire", write(Area::Cluster))]),
+            ],
         ),
         Entry::new(
             "Import",

@@ -69,7 +69,7 @@ enum Command {
     /// Nothing is applied, so it also works on a node in a crash loop. The arguments of commands,
     /// such as secrets and message texts, are never shown.
     Log(commands::log::Log),
-    /// Back up a running cluster, or verify a backup.
+    /// Back up a running cluster, once or continuously, or verify a backup.
     Backup(Box<commands::backup::Backup>),
     /// Create the data directory of a new cluster from a backup.
     Restore(commands::restore::Restore),

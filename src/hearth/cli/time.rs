@@ -13,6 +13,16 @@ pub(crate) fn seconds(text: &str) -> Result<i64, String> {
     })
 }
 
+/// Parses an RFC 3339 timestamp, with its milliseconds.
+///
+/// # Errors
+/// The text is none.
+pub(crate) fn timestamp(text: &str) -> Result<Timestamp, &'static str> {
+    let time = DateTime::parse_from_rfc3339(text);
+    let time = time.map_err(|_| "expected a timestamp with a time zone, such as 2027-03-01T09:30:00Z or 2027-03-01T10:30:00+01:00")?;
+    Ok(Timestamp(time.timestamp_millis()))
+}
+
 /// Parses a duration such as `10m`, or a plain number, into seconds.
 ///
 /// # Errors

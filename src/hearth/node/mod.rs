@@ -227,6 +227,13 @@ impl Node {
         }
         let certificates = NodeCertificates::load(&backend.config, &backend.domain)?;
         let service = Arc::new(Service::new(backend, certificates)?);
+        if let Some(rewind) = raft.identity().rewind.filter(|_| raft.is_only_voter()) {
+            tokio::select! {
+                reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
+                reason = cluster.stopped() => return Err(StartError::Join(reason)),
+                recorded = service.backup.record_rewind(rewind) => recorded?,
+            }
+        }
         hearth_service::properties::warn_about_invalid_values(&service.local());
         domain::start_repair(&service);
         if let Some(secret) = access {

@@ -55,6 +55,16 @@ pub struct BackupHeader {
     pub counts: BTreeMap<String, u64>,
 }
 
+impl BackupHeader {
+    pub fn point(&self) -> super::RestorePoint {
+        super::RestorePoint {
+            cluster: self.cluster,
+            index: self.index,
+            time: self.time,
+        }
+    }
+}
+
 /// One record of a backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
@@ -102,12 +112,12 @@ impl Record {
 }
 
 /// Writes a backup.
-pub(crate) struct BackupWriter<W: Write>(SnapshotWriter<BlockWriter<W>>);
+pub struct BackupWriter<W: Write>(SnapshotWriter<BlockWriter<W>>);
 
 impl<W: Write> BackupWriter<W> {
     /// # Errors
     /// The stream failed.
-    pub(crate) fn begin(mut out: W, header: &BackupHeader) -> io::Result<Self> {
+    pub fn begin(mut out: W, header: &BackupHeader) -> io::Result<Self> {
         let json = serde_json::to_vec(header)?;
         let length = u32::try_from(json.len()).map_err(io::Error::other)?;
         let mut bytes = [&MAGIC[..], &CONTAINER_VERSION.to_be_bytes()].concat();
@@ -125,26 +135,26 @@ impl<W: Write> BackupWriter<W> {
 
     /// # Errors
     /// The stream failed, or the record is too long.
-    pub(crate) fn state(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
+    pub fn state(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
         self.0.push(collection, record)
     }
 
     /// # Errors
     /// As [`BackupWriter::state`].
-    pub(crate) fn table(&mut self, space: Keyspace, key: u64, value: &[u8]) -> io::Result<()> {
+    pub fn table(&mut self, space: Keyspace, key: u64, value: &[u8]) -> io::Result<()> {
         let record = [&key.to_be_bytes(), value].concat();
         self.0.push(TABLE | space as u8, &record)
     }
 
     /// # Errors
     /// As [`BackupWriter::state`].
-    pub(crate) fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> io::Result<()> {
+    pub fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> io::Result<()> {
         self.0.push(FILE_TAG, &[&hash.0, chunk].concat())
     }
 
     /// # Errors
     /// The stream failed.
-    pub(crate) fn finish(self) -> io::Result<()> {
+    pub fn finish(self) -> io::Result<()> {
         self.0.finish()?.0.finish()
     }
 }

@@ -7,10 +7,11 @@
 //! state and tables ── source ──▶ bytes ── reader ──▶ records ── restore ──▶ a new data directory
 //! ```
 //!
-//! [`format`](mod@format) describes the bytes.
+//! [`format`](mod@format) describes the bytes. A backup and the later [log](LogBatch) entries give any later state.
 
 mod blocks;
 mod format;
+mod log;
 mod reader;
 pub mod restore;
 mod source;
@@ -18,10 +19,11 @@ mod stream;
 
 use std::io;
 
-pub use format::{BackupHeader, Record};
+pub use format::{BackupHeader, BackupWriter, Record};
 use hearth_state::Table;
+pub use log::{LogBatch, LogReader};
 pub use reader::BackupReader;
-pub use restore::{RestoreError, restore};
+pub use restore::{RestoreError, RestorePoint, check_destination, restore};
 pub use source::Backups;
 
 /// The tables that a backup has. A restore ends all cursors of the change feed.

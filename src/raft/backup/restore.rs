@@ -12,6 +12,7 @@ use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::config::Store;
 use hearth_store::engine::{Engine, Keyspace, Op};
 use hearth_store::files::{FileRestorer, FileStore};
@@ -25,7 +26,7 @@ use uuid::Uuid;
 use super::{BackupError, Record};
 use crate::BOOTSTRAP_NODE_ID;
 use crate::data_dir::{DataDir, OpenError, STAGING_DIR, sync_with_ancestors};
-use crate::identity::{self, Identity};
+use crate::identity::{self, Identity, RewindCause};
 use crate::log_store::META_IDENTITY;
 use crate::storage::needs_segments;
 use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
@@ -49,15 +50,34 @@ pub enum RestoreError {
     Disk { dir: PathBuf, error: io::Error },
 }
 
-/// Restores the state of the cluster `source` at log index `index` and returns the new cluster's id.
+/// A point in the history of a cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RestorePoint {
+    pub cluster: Uuid,
+    /// The last log entry that it includes.
+    pub index: u64,
+    pub time: Timestamp,
+}
+
+/// Checks early what [`restore`] checks again, for a caller that has much to do before.
+///
+/// # Errors
+/// The directory is not empty, or in use.
+pub fn check_destination(dir: &Path) -> Result<(), RestoreError> {
+    match dir.exists() {
+        true => lock_empty_dir(dir).map(drop),
+        false => Ok(()),
+    }
+}
+
+/// Restores the records of `source` and returns the new cluster's id.
 /// On failure the directory is left empty, as before. Blocks.
 ///
 /// # Errors
 /// See [`RestoreError`].
 pub fn restore(
     dir: &Path,
-    source: Uuid,
-    index: u64,
+    source: RestorePoint,
     records: impl Iterator<Item = Result<Record, BackupError>>,
 ) -> Result<Uuid, RestoreError> {
     let disk = |error| RestoreError::Disk {
@@ -68,7 +88,7 @@ pub fn restore(
     fs::create_dir_all(dir).map_err(disk)?;
     let _lock = lock_empty_dir(dir)?;
     let staging = dir.join(STAGING_DIR);
-    let restored = fill(&staging, source, index, records).and_then(|cluster| {
+    let restored = fill(&staging, source, records).and_then(|cluster| {
         chown_to_dir_owner(dir, &staging).map_err(disk)?;
         publish(dir, &staging).map_err(disk)?;
         Ok(cluster)
@@ -127,8 +147,7 @@ fn clear(dir: &Path) -> io::Result<()> {
 
 fn fill(
     dir: &Path,
-    source: Uuid,
-    index: u64,
+    source: RestorePoint,
     records: impl Iterator<Item = Result<Record, BackupError>>,
 ) -> Result<Uuid, RestoreError> {
     let disk = |error| RestoreError::Disk {
@@ -141,9 +160,10 @@ fn fill(
         .map_err(disk)?;
     let cache_bytes = Store::default().page_cache_bytes();
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
-        Identity::restored(BOOTSTRAP_NODE_ID, Some(source))
+        let identity = Identity::restored(BOOTSTRAP_NODE_ID, Some(source.cluster))?;
+        Ok(identity.rewound(RewindCause::Restore, Some(source.time)))
     })?;
-    let written = write(dir, &data, index, records, &runtime);
+    let written = write(dir, &data, source.index, records, &runtime);
     let stopped = runtime.block_on(data.writer.stop());
     written?;
     stopped.map_err(disk)?;

@@ -17,6 +17,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use uuid::Uuid;
 
 use super::format::{BackupHeader, BackupWriter};
+use super::log::LogReader;
 use super::stream::{ChunkSender, stream_from_thread};
 use crate::RaftNode;
 use crate::progress::ApplyProgress;
@@ -31,6 +32,7 @@ const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct Backups {
     /// The cluster of this node.
     pub cluster: Uuid,
+    pub log: LogReader,
     tables: Tables,
     checked: CheckedTables,
     files: FileStore,
@@ -52,6 +54,7 @@ impl<R: Replica> RaftNode<R> {
     pub fn backups(&self) -> Backups {
         Backups {
             cluster: self.identity().cluster_id,
+            log: LogReader::new(self.identity().cluster_id, self.inner.log.clone()),
             tables: self.inner.tables.clone(),
             checked: self.inner.checked.clone(),
             files: self.inner.files.clone(),

@@ -57,7 +57,7 @@ impl LogStore {
 
     /// The first entries in `range`, at least one if there are any. The last one may exceed `max_bytes`: it has been read
     /// by then, and the next call would read it again.
-    async fn read(&self, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<Entry>> {
+    pub(crate) async fn read(&self, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<Entry>> {
         loop {
             let CacheLookup { older, newer } = self.look_up(&range, max_bytes);
             if older.is_empty() {

@@ -3,6 +3,7 @@
 use std::io;
 use std::ops::Range;
 
+use hearth_base::clock::Timestamp;
 use hearth_store::engine::{Keyspace, Order, TableReader};
 
 use super::StoppedNode;
@@ -10,6 +11,7 @@ use crate::codec;
 use crate::crash_loop::Crash;
 use crate::data_dir::OpenError;
 use crate::entry_info::EntryInfo;
+use crate::snapshot::SnapshotStore;
 use crate::types::Entry;
 
 /// How many entries are in memory at a time. An entry can be many megabytes.
@@ -26,6 +28,11 @@ impl StoppedNode {
     pub fn committed(&self) -> Option<u64> {
         let known = [self.data.log.committed(), super::snapshot_end(&self.data)];
         known.into_iter().flatten().map(|id| id.index).max()
+    }
+
+    /// The time of the newest data that this node has. `None` if it cannot be read. Blocks.
+    pub fn data_until(&self) -> Option<Timestamp> {
+        data_until(&*self.data.reader, &self.data.snapshots)
     }
 
     /// Where the last run ended, if it crashed while applying entries.
@@ -55,6 +62,24 @@ impl StoppedNode {
         let first = self.log_indexes().start.max(indexes.start);
         each_entry(&*self.data.reader, first..indexes.end, visit)
     }
+}
+
+/// When the last command of the log was proposed or, if all are purged, when the snapshot was written.
+pub(super) fn data_until(log: &dyn TableReader, snapshots: &SnapshotStore) -> Option<Timestamp> {
+    let mut indexes = 0..u64::MAX;
+    while let Some((index, bytes)) = log
+        .range(Keyspace::Log, indexes.clone(), Order::Descending, 1)
+        .ok()?
+        .pop()
+    {
+        let entry = codec::decode_entry(index, &bytes).ok()?;
+        if let Some(proposed) = EntryInfo::of(&entry).proposed {
+            return Some(proposed);
+        }
+        indexes.end = index;
+    }
+
+    snapshots.newest()?.file.written_at()
 }
 
 pub(super) fn each_entry(

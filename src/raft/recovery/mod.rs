@@ -26,7 +26,7 @@ pub use self::salvage::{Salvage, salvage};
 use super::codec;
 use super::data_dir::{DataDir, OpenError};
 use super::divergence_guard;
-use super::identity::Identity;
+use super::identity::{Identity, RewindCause};
 use super::log_store::{META_IDENTITY, META_RECOVERED};
 use super::types::{LogId, Membership, NodeId};
 
@@ -135,9 +135,11 @@ impl StoppedNode {
     /// The node is the only voter already, or has no data; or the disk failed.
     pub async fn recover(self) -> Result<Uuid, OpenError> {
         let disk = |error| OpenError::disk(&self.dir, error);
+        let survived_until = self.data_until();
         let changed = self.change_log().await;
         self.data.writer.stop().await.map_err(disk)?;
-        let identity = changed?;
+
+        let identity = changed?.rewound(RewindCause::Recovery, survived_until);
         divergence_guard::clear(&self.dir).map_err(disk)?;
         identity.write(&self.dir).map_err(disk)?;
         Ok(identity.cluster_id)

@@ -7,6 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::config::Store;
 use hearth_base::sync::Mutex;
 use hearth_state::Table;
@@ -17,12 +18,13 @@ use hearth_store::segments::{Damage, FlushScope, Segments, TABLES_DIR, unless_da
 use hearth_store::tables::keyspace_of;
 use openraft::impls::BasicNode;
 
+use super::entries::data_until;
 use super::losses::find_damage;
 use super::rewind::snapshot_state;
 use super::{READ_BATCH, put_identity};
 use crate::data_dir::{LOG_DIR, OpenError, SNAPSHOTS_DIR, delete_index, lock};
 use crate::entry_info::EntryInfo;
-use crate::identity::Identity;
+use crate::identity::{Identity, RewindCause};
 use crate::log_store::{CacheLimits, META_IDENTITY, META_PURGED, META_RECOVERED, RecoveredLog};
 use crate::snapshot::SnapshotStore;
 use crate::types::{Entry, LogId};
@@ -38,6 +40,8 @@ pub struct Salvage {
     pub last_index: u64,
     /// That entry, unless only the snapshot has it.
     pub last_entry: Option<EntryInfo>,
+    /// The time of the newest data that is saved.
+    pub data_until: Option<Timestamp>,
     /// The records of tables that are lost.
     pub damage: Vec<Damage>,
     /// Where the damaged log is, unless this was a dry run.
@@ -113,7 +117,9 @@ async fn run(
         segments.apply(&Op::DeleteRange { space, keys })?;
     }
     let damage = find_damage(&segments, state, snapshot, &*log().engine.reader())?;
+    let data_until = data_until(&*log().engine.reader(), &snapshots);
     let salvage = Salvage {
+        data_until,
         last_index: last.index,
         last_entry: log().last.as_ref().map(EntryInfo::of),
         damage,
@@ -127,6 +133,7 @@ async fn run(
         unless_damaged(Identity::read(dir))?.flatten(),
         last,
     )?;
+    let identity = identity.rewound(RewindCause::Recovery, data_until);
 
     write_tables(dir, &segments).await?;
     known_gaps::accept(dir, &salvage.damage)?;

@@ -70,6 +70,13 @@ impl SnapshotFile {
         self.size
     }
 
+    /// The modification time of its file.
+    pub(crate) fn written_at(&self) -> Option<hearth_base::clock::Timestamp> {
+        let modified = self.file.metadata().ok()?.modified().ok()?;
+        let since_epoch = modified.duration_since(std::time::UNIX_EPOCH).ok()?;
+        Some(hearth_base::clock::Timestamp(0).later(since_epoch))
+    }
+
     /// Whether another node has just sent it.
     pub const fn is_received(&self) -> bool {
         self.received.is_some()

@@ -13,7 +13,9 @@ use uuid::Uuid;
 
 use super::Values;
 use super::node::{SLED, TestNode, no_snapshots, start};
-use crate::backup::{BackupError, BackupHeader, BackupReader, Record, RestoreError, restore};
+use crate::backup::{
+    BackupError, BackupHeader, BackupReader, Record, RestoreError, RestorePoint, restore,
+};
 
 fn header(format: u8, index: u64) -> BackupHeader {
     BackupHeader {
@@ -67,7 +69,15 @@ async fn a_restored_node_has_a_point_in_time_state_and_accepts_writes() {
     let to = new.clone();
     let restored = move || {
         let reader = BackupReader::open(&bytes[..]).unwrap();
-        restore(&to, reader.header().cluster, index, reader).unwrap()
+        restore(
+            &to,
+            RestorePoint {
+                index,
+                ..reader.header().point()
+            },
+            reader,
+        )
+        .unwrap()
     };
     let cluster = tokio::task::spawn_blocking(restored).await.unwrap();
     let restored = start(&new, SLED, &no_snapshots()).await;
@@ -133,7 +143,14 @@ fn a_restore_is_all_or_nothing() {
         })
     };
     let truncated = || [record(1), Err(BackupError::Truncated)].into_iter();
-    let failed = restore(&new, uuid::Uuid::nil(), 5, truncated());
+    let failed = restore(
+        &new,
+        RestorePoint {
+            index: 5,
+            ..RestorePoint::default()
+        },
+        truncated(),
+    );
     assert!(matches!(
         failed,
         Err(RestoreError::Backup(BackupError::Truncated))
@@ -143,10 +160,26 @@ fn a_restore_is_all_or_nothing() {
     // Leftovers of a killed restore and `lost+found` do not count as content.
     fs::create_dir_all(new.join("restoring/log")).unwrap();
     fs::create_dir_all(new.join("lost+found")).unwrap();
-    restore(&new, uuid::Uuid::nil(), 5, truncated()).unwrap_err();
+    restore(
+        &new,
+        RestorePoint {
+            index: 5,
+            ..RestorePoint::default()
+        },
+        truncated(),
+    )
+    .unwrap_err();
     let names = || fs::read_dir(&new).unwrap().map(|file| file.unwrap());
     assert_eq!(names().count(), 1);
-    restore(&new, uuid::Uuid::nil(), 5, [record(1)].into_iter()).unwrap();
+    restore(
+        &new,
+        RestorePoint {
+            index: 5,
+            ..RestorePoint::default()
+        },
+        [record(1)].into_iter(),
+    )
+    .unwrap();
     let mut names: Vec<_> = names().map(|file| file.file_name()).collect();
     names.sort();
     let own = ["files", "index", "lock", "log", "lost+found", "node.json"];
@@ -154,7 +187,14 @@ fn a_restore_is_all_or_nothing() {
 
     // A complete directory is never emptied.
     fs::create_dir(new.join("restoring")).unwrap();
-    let refused = restore(&new, uuid::Uuid::nil(), 5, [record(1)].into_iter());
+    let refused = restore(
+        &new,
+        RestorePoint {
+            index: 5,
+            ..RestorePoint::default()
+        },
+        [record(1)].into_iter(),
+    );
     assert!(matches!(refused, Err(RestoreError::NotEmpty(_))));
     assert!(new.join("node.json").exists());
 }

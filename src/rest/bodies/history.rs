@@ -52,7 +52,7 @@ pub struct HistorySeries {
 pub struct HistoryEvent {
     /// When the node recorded it, in Unix milliseconds.
     pub event_date: i64,
-    /// `election`, `quorum`, `finding`, `cleared`, `restart`, `upgrade`, `repair`, `backup` or `damage`. Later releases may add kinds.
+    /// `election`, `quorum`, `finding`, `cleared`, `restart`, `upgrade`, `repair`, `backup`, `rewind` or `damage`. Later releases may add kinds.
     pub kind: String,
     /// A description for people.
     pub text: String,

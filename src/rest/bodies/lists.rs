@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::backup_followers::{BackupFollower, BackupFollowers};
 use super::cluster::{ClusterMember, ClusterMembers};
 use super::communication_rules::{CommunicationRule, CommunicationRules};
 use super::components::{Component, Components};
@@ -54,6 +55,7 @@ json_list!(PermissionsList, rights, UserPermissions);
 json_list!(PushRegistrations, registrations, PushRegistration);
 json_list!(SharedBookmarks, bookmarks, SharedBookmark);
 json_list!(ClusterIncidents, incidents, ClusterIncident);
+json_list!(BackupFollowers, followers, BackupFollower);
 json_list!(Silences, silences, Silence);
 json_list!(Webhooks, webhooks, Webhook);
 

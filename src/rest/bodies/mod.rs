@@ -9,6 +9,7 @@
 
 pub(crate) mod archive_search;
 pub mod audit;
+pub mod backup_followers;
 pub mod certificate;
 pub(crate) mod changes;
 pub mod chat;

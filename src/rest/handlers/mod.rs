@@ -7,6 +7,7 @@ pub mod archive_search;
 pub mod archives;
 pub mod audit;
 pub mod backup;
+pub mod backup_followers;
 pub mod certificate;
 pub mod chat;
 pub mod cluster;

@@ -23,6 +23,7 @@ const fn unscoped(heading: &'static str) -> Section {
 pub(crate) const ARCHIVE_SEARCH: Section = scoped("Compliance Search", Area::Archive);
 pub(crate) const AUDIT: Section = scoped("Security Audit Log", Area::Audit);
 pub(crate) const BACKUP: Section = scoped("Backup", Area::Backup);
+pub(crate) const BACKUP_FOLLOWERS: Section = scoped("Backup", Area::Cluster);
 pub(crate) const BOOKMARKS: Section = scoped("Shared Bookmarks", Area::Rooms);
 pub(crate) const BROADCAST: Section = scoped("Message", Area::Messages);
 /// No scope is enough: the service layer admits only administrators.

@@ -61,6 +61,7 @@ impl Server {
         let at = LIVE + i64::try_from(self.sent.len()).unwrap();
         self.sent.push((user, user, at));
         let cx = Context {
+            id_offset: 0,
             index: 0,
             at: Timestamp(at),
             domain: message(0, 0, 0).from.bare.to_domain(),

@@ -3,6 +3,9 @@
 //! Messages are numbered in one sequence for all users. The number would reveal how much others
 //! write, so it is encrypted (XEP-0313 §3, XEP-0359 §6). An id can be decoded without a lookup
 //! table.
+//!
+//! A restore or a recovery rewinds the numbers. The ids of later messages therefore also depend on the new cluster's id,
+//! which makes the id of a lost message invalid.
 
 use hearth_state::State;
 use hearth_state::messages::Messages;
@@ -39,8 +42,11 @@ impl<'s> ArchiveIds<'s> {
         if self.messages.is_known_by_number(number) {
             return number.to_string();
         }
+
+        let epoch = self.messages.epoch_of(number);
+        let epoch = epoch.as_ref().map_or(&[][..], |cluster| cluster.as_bytes());
         let number = number.to_be_bytes();
-        let tag = self.hash("seal of a message", number);
+        let tag = self.hash("seal of a message", &[&number, epoch]);
         let hidden = self.xor_mask(tag, number);
         data_encoding::HEXLOWER.encode(&[tag, hidden].concat())
     }
@@ -60,16 +66,16 @@ impl<'s> ArchiveIds<'s> {
 
     /// Masks or unmasks the number with a keystream derived from the tag.
     fn xor_mask(&self, tag: [u8; SIZE], number: [u8; SIZE]) -> [u8; SIZE] {
-        let mask = self.hash("number of a message", tag);
+        let mask = self.hash("number of a message", &[&tag]);
         std::array::from_fn(|at| number[at] ^ mask[at])
     }
 
-    fn hash(&self, purpose: &str, bytes: [u8; SIZE]) -> [u8; SIZE] {
+    fn hash(&self, purpose: &str, parts: &[&[u8]]) -> [u8; SIZE] {
         let Some(mut hash) = self.key.clone() else {
             return [0; SIZE];
         };
         hash.update(purpose.as_bytes());
-        hash.update(&bytes);
+        parts.iter().for_each(|part| hash.update(part));
         let hash = hash.finalize().into_bytes();
         std::array::from_fn(|at| hash[at])
     }

@@ -84,6 +84,7 @@ fn jid(name: usize, client: usize) -> Jid {
 
 fn cx(index: u64, at: i64) -> Context {
     Context {
+        id_offset: 0,
         index,
         at: Timestamp(at),
         domain: Domain::parse("example.org").unwrap(),

@@ -99,6 +99,7 @@ mod tests {
         let upto = last_before(&book, &audit, 700_000).unwrap().unwrap();
         assert_eq!(upto.id, 700);
         let cx = Context {
+            id_offset: 0,
             index: 2000,
             at: Timestamp(0),
             domain: Domain::parse("example.org").unwrap(),

@@ -233,7 +233,19 @@ fn search(
         0 => last,
         before => last.min(before - 1),
     };
-    let end = next.saturating_sub(MAX_SEARCHED).max(ids.start - 1);
+
+    // Numbers without an entry do not count towards the limit.
+    let existing = table.lost(Keyspace::Audit).gaps(ids.start..next + 1);
+    let mut budget = MAX_SEARCHED;
+    let mut end = ids.start - 1;
+    for part in existing.iter().rev() {
+        if part.end - part.start >= budget {
+            end = part.end - 1 - budget;
+            break;
+        }
+        budget -= part.end - part.start;
+    }
+
     let mut found = Vec::new();
     while next > end {
         for mut entry in chunk(table, end + 1, std::mem::replace(&mut next, end))? {
@@ -413,7 +425,7 @@ pub fn verify(table: &dyn TableReader, head: &Audit) -> Result<u64, AuditError> 
                 table.range(Keyspace::Audit, part.clone(), Order::Ascending, CHUNK_SIZE)?;
             for entry in entries(part, records)? {
                 let (id, hash) = (entry.id, entry.hash);
-                if id > previous.id + 1 {
+                if id > previous.id + 1 && !head.skipped().covers(&(previous.id + 1..id)) {
                     lost.get_or_insert(previous.id + 1..id);
                 } else if !entry.follows(&previous.hash) {
                     return Err(damaged(format!(

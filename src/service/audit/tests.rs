@@ -41,6 +41,7 @@ pub(crate) fn sample_log(n: u64) -> (MemoryAuditTable, Audit) {
     let (mut table, mut audit) = (MemoryAuditTable::default(), Audit::default());
     for index in 1..=n {
         let cx = Context {
+            id_offset: 0,
             index,
             at: Timestamp(i64::try_from(index).unwrap() * 1000),
             domain: Domain::parse("example.org").unwrap(),

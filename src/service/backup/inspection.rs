@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::ops::Range;
 
+use hearth_base::jid::Domain;
 use hearth_raft::Damage;
 use hearth_raft::backup::{BackupError, BackupHeader, BackupReader, Record, TABLES};
 use hearth_state::audit::{Audit, Entry, Link};
 use hearth_state::files::FileHash;
-use hearth_state::tables::{RequiredKeys, intersection};
+use hearth_state::tables::{KeyRanges, RequiredKeys, intersection};
 use hearth_state::{Checksum, State, Table, encoding};
 use hearth_store::Keyspace;
 use hearth_store::tables::keyspace_of;
@@ -26,11 +27,15 @@ pub struct Inspection<R: Read> {
     audit: Audit,
     /// The newest audit entry read so far.
     last_audit_link: Link,
+    /// The audit entries that never existed, which are no loss.
+    skipped_entries: KeyRanges,
     tables: [TableCheck; TABLES.len()],
     /// The file that is being read.
     current_file: Option<(FileHash, Sha256)>,
     /// The files that the state refers to and that have not been read yet.
     expected_files: BTreeSet<FileHash>,
+    /// The record that has ended [`Inspection::read_state`].
+    unread: Option<Record>,
     is_finished: bool,
 }
 
@@ -87,15 +92,45 @@ impl<R: Read> Inspection<R> {
             checksum: Checksum::default(),
             audit: Audit::default(),
             last_audit_link: Link::default(),
+            skipped_entries: KeyRanges::default(),
             tables: TABLES.map(TableCheck::new),
             current_file: None,
             expected_files: BTreeSet::new(),
+            unread: None,
             is_finished: false,
         }
     }
 
     pub fn head(&self) -> &BackupHeader {
         self.records.header()
+    }
+
+    /// Reads the records of the state, which come first. Also returns the backup's domain.
+    ///
+    /// # Errors
+    /// See [`BackupError`].
+    pub fn read_state(&mut self) -> Result<(State, Domain), BackupError> {
+        let domain = Domain::parse(&self.head().domain).map_err(|_| BackupError::NotABackup)?;
+        let mut state = State {
+            index: self.head().index,
+            ..State::default()
+        };
+
+        while let Some(record) = self.next().transpose()? {
+            let Record::State { collection, bytes } = &record else {
+                self.unread = Some(record);
+                break;
+            };
+            state
+                .restore(*collection, bytes)
+                .map_err(|error| contradiction(error.to_string()))?;
+        }
+        Ok((state, domain))
+    }
+
+    /// Whether the backup lacks nothing, once all of it has been read.
+    pub fn is_complete(&self) -> bool {
+        self.missing_files() == 0 && self.missing_records().is_empty()
     }
 
     /// How many uploaded files the backup lacks, once all of it has been read. Such a backup can
@@ -115,14 +150,20 @@ impl<R: Read> Inspection<R> {
 
     /// The accepted losses that have not expired.
     pub fn accepted_losses(&self) -> Vec<Damage> {
-        let all = self.tables.iter().flat_map(|check| {
-            check
-                .required
-                .lost
-                .iter()
-                .map(|keys| check.damage(intersection(&keys, &check.required.range)))
-        });
-        all.filter(|loss| !loss.keys.is_empty()).collect()
+        let mut losses = Vec::new();
+        for check in &self.tables {
+            for keys in check.required.lost.iter() {
+                let keys = intersection(&keys, &check.required.range);
+                let lost = match check.table {
+                    Table::Audit => self.skipped_entries.gaps(keys),
+                    _ => vec![keys],
+                };
+                losses.extend(lost.into_iter().map(|keys| check.damage(keys)));
+            }
+        }
+
+        losses.retain(|loss| !loss.keys.is_empty());
+        losses
     }
 
     /// The checksum of the state, as `hearth state` shows it.
@@ -148,6 +189,9 @@ impl<R: Read> Inspection<R> {
             check.required.merge(partial.required_keys(check.table));
         }
         self.expected_files.extend(partial.files.hashes());
+        for ids in partial.audit.skipped().iter() {
+            self.skipped_entries.insert(ids);
+        }
         if partial.audit.last() > 0 {
             (self.last_audit_link, self.audit) = (partial.audit.expired(), partial.audit);
         }
@@ -221,6 +265,10 @@ impl<R: Read> Iterator for Inspection<R> {
     type Item = Result<Record, BackupError>;
 
     fn next(&mut self) -> Option<Self::Item> {
+        if let Some(record) = self.unread.take() {
+            return Some(Ok(record));
+        }
+
         let record = match self.records.next() {
             Some(record) => record,
             None if self.is_finished => return None,

@@ -1,19 +1,31 @@
 //! Backups of the whole cluster, which any node can create.
+//!
+//! ```text
+//! inspection   validates a backup while it is read
+//! log          the log entries and uploaded files that a backup follower pulls
+//! followers    how far behind each backup follower is
+//! rewind       records a restore or a recovery
+//! ```
 
+pub mod followers;
 mod inspection;
+mod log;
+mod rewind;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use hearth_base::clock::{DAY, Timestamp};
+use hearth_base::sync::Mutex;
 use hearth_raft::backup::{BackupHeader, Record};
 pub use hearth_raft::backup::{BackupReader, RestoreError, restore};
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::{Command, State, Table, audit, federation};
 pub use inspection::Inspection;
+use tokio::sync::Semaphore;
 
 use super::{AuditText, Caller, ServiceError};
 use crate::Backend;
@@ -49,6 +61,9 @@ pub(crate) fn too_many_backups() -> ServiceError {
 pub struct BackupManager {
     backend: Arc<Backend>,
     files: Arc<FileManager>,
+    log_permits: Arc<Semaphore>,
+    /// The callers whose reading of the log this process has audited.
+    log_readers: Mutex<HashSet<String>>,
 }
 
 impl BackupManager {
@@ -56,6 +71,8 @@ impl BackupManager {
         Arc::new(Self {
             backend: Arc::clone(backend),
             files: Arc::clone(files),
+            log_permits: Arc::new(Semaphore::new(log::CONCURRENT_READS_MAX)),
+            log_readers: Mutex::default(),
         })
     }
 

@@ -81,7 +81,7 @@ pub enum Turn {
     Blocked(String),
 }
 
-pub(super) fn invalid(reason: String) -> ServiceError {
+pub(crate) fn invalid(reason: String) -> ServiceError {
     Invalid::Cluster(reason).into()
 }
 

@@ -92,6 +92,13 @@ impl ClusterManager {
             [],
             backed_up.try_into().unwrap_or(0),
         );
+        for status in self.backup_followers.lock().iter() {
+            page.count(
+                catalog::BACKUP_LAG_SECONDS,
+                [&status.follower.id],
+                status.lag.as_secs(),
+            );
+        }
         page.number(catalog::CHANGES_STREAMS, self.feed.streams());
 
         for (id, webhook) in state.webhooks.iter() {

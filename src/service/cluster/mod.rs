@@ -83,6 +83,8 @@ pub struct ClusterManager {
     health: Health,
     notifier: Arc<Notifier>,
     startup_state: Arc<State>,
+    /// As the `backup` check last saw them.
+    backup_followers: Arc<hearth_base::sync::Mutex<Vec<crate::backup::followers::FollowerStatus>>>,
 }
 
 impl ClusterManager {
@@ -102,6 +104,7 @@ impl ClusterManager {
             health: Health::default(),
             notifier: Notifier::new(backend, messages),
             startup_state: backend.local(),
+            backup_followers: Arc::default(),
         })
     }
 

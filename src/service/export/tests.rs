@@ -80,6 +80,7 @@ fn source() -> ExportSource {
         author: None,
     };
     let cx = Context {
+        id_offset: 0,
         index: 99,
         at: Timestamp(1_700_000_000_000),
         domain: ann.to_domain(),

@@ -42,6 +42,7 @@ impl TableReader for MemoryFeedTable {
 
 fn cx(index: u64) -> Context {
     Context {
+        id_offset: 0,
         index,
         at: Timestamp(i64::try_from(index * 100).unwrap()),
         domain: Domain::parse("example.org").unwrap(),

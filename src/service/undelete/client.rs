@@ -1,11 +1,10 @@
-//! The client's side of an undeletion. It reads the backup once, from its start to its end, and blocks.
+//! The client's side of an undeletion. It plans with the state of a backup, then reads the other records once, and blocks.
 //!
 //! It holds the backup's state and one file in memory. The PubSub payloads that it needs wait in a temporary
 //! file, and messages are skipped.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
-use std::io::{self, Read};
-use std::iter::Peekable;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
@@ -19,11 +18,10 @@ use hearth_state::pubsub::Item;
 use hearth_state::undeletions::{Link, Name, Undeletion};
 use hearth_store::Keyspace;
 
-use super::extract::BackupState;
+use super::extract::{BackupState, is_undeletable, undeletable};
 use super::protocol::{MESSAGE_BYTES_MAX, Message, Outcome, PROBE, Status, Step, UndeleteResult};
 use super::report::{Report, ReportItem};
 use super::restrictions::lacks_group;
-use crate::backup::Inspection;
 
 /// How many names or files one request asks about.
 const SURVEY_SIZE: usize = 2000;
@@ -50,12 +48,17 @@ pub enum ClientError {
     Encoding(#[from] DecodeError),
     #[error("the backup has no {0}")]
     NotInBackup(String),
+    #[error("{0}")]
+    NotInArchive(String),
     #[error("several chat services have a room {0}; give its JID")]
     Ambiguous(String),
     #[error("cannot use a temporary file: {0}; set TMPDIR to a writable directory")]
     Temporary(#[from] io::Error),
     #[error("{0}")]
     Node(BoxError),
+    /// The archive of a continuous backup cannot be read.
+    #[error("{0}")]
+    Archive(BoxError),
 }
 
 /// What to undelete.
@@ -69,31 +72,69 @@ pub enum Selection {
         groups: Vec<String>,
         rooms: Vec<String>,
     },
+    /// Items that a search has found. If they were not named, those that the cluster has are not reported.
+    Resolved {
+        names: BTreeSet<Name>,
+        are_named: bool,
+    },
 }
 
 impl Selection {
-    fn names(&self, backup: &BackupState) -> Result<Vec<Name>, ClientError> {
+    /// One selection for each item that is named.
+    pub fn each(&self) -> Vec<Self> {
         let Self::Named {
             users,
             groups,
             rooms,
         } = self
         else {
-            return Ok(backup.names().collect());
+            return Vec::new();
         };
+
+        let only = |users: &[String], groups: &[String], rooms: &[String]| Self::Named {
+            users: users.to_vec(),
+            groups: groups.to_vec(),
+            rooms: rooms.to_vec(),
+        };
+        let users = users.chunks(1).map(|user| only(user, &[], &[]));
+        let groups = groups.chunks(1).map(|group| only(&[], group, &[]));
+        let rooms = rooms.chunks(1).map(|room| only(&[], &[], room));
+        users.chain(groups).chain(rooms).collect()
+    }
+
+    /// The selected items of a state.
+    ///
+    /// # Errors
+    /// The state lacks a named item, or has several rooms of that name.
+    pub fn names(&self, state: &State, domain: &Domain) -> Result<Vec<Name>, ClientError> {
+        let (users, groups, rooms) = match self {
+            Self::Missing => return Ok(undeletable(state).collect()),
+            Self::Resolved { names, .. } => {
+                return Ok(names
+                    .iter()
+                    .filter(|name| is_undeletable(state, name))
+                    .cloned()
+                    .collect());
+            }
+            Self::Named {
+                users,
+                groups,
+                rooms,
+            } => (users, groups, rooms),
+        };
+
         let absent = |kind, text: &String| ClientError::NotInBackup(format!("{kind} {text}"));
         let mut names = Vec::new();
         for text in users {
-            let by_jid = || BareJid::parse(text).ok()?.local_user(&backup.domain);
+            let by_jid = || BareJid::parse(text).ok()?.local_user(domain);
             let name = Localpart::parse(text)
                 .ok()
                 .or_else(by_jid)
-                .filter(|name| backup.state.users.contains(name));
+                .filter(|name| state.users.contains(name));
             names.push(Name::User(name.ok_or_else(|| absent("user", text))?));
         }
         for text in groups {
-            let (name, _) = backup
-                .state
+            let (name, _) = state
                 .groups
                 .find(text)
                 .ok_or_else(|| absent("group", text))?;
@@ -101,7 +142,7 @@ impl Selection {
         }
         for text in rooms {
             let (short, jid) = (Localpart::parse(text).ok(), BareJid::parse(text).ok());
-            let mut found = backup.names().filter(|name| match name {
+            let mut found = undeletable(state).filter(|name| match name {
                 Name::Room(id) => {
                     short.as_ref() == Some(&id.address.room) || jid == Some(id.address.jid())
                 }
@@ -123,8 +164,6 @@ impl Selection {
 /// An undeletion that the cluster has checked.
 pub struct Plan<'t> {
     transport: Transport<'t>,
-    /// The part of the backup that has not been read.
-    records: Peekable<Box<dyn Iterator<Item = Result<Record, BackupError>> + 't>>,
     backup: BackupState,
     outcomes: BTreeMap<Name, Outcome>,
     links: BTreeMap<Name, Vec<Arc<Link>>>,
@@ -135,33 +174,26 @@ pub struct Plan<'t> {
 }
 
 impl<'t> Plan<'t> {
-    /// Reads the state of a backup, and asks the cluster what can return. It changes nothing.
+    /// Checks that the cluster accepts undeletions from this caller, before a backup is read.
+    ///
+    /// # Errors
+    /// It does not, or it is unavailable.
+    pub fn probe(transport: Transport) -> Result<(), ClientError> {
+        transport(PROBE.into()).map(drop).map_err(ClientError::Node)
+    }
+
+    /// Asks the cluster what can return from the state of a backup. It changes nothing.
     ///
     /// # Errors
     /// See [`ClientError`].
     pub fn new(
-        backup: Inspection<impl Read + 't>,
+        state: State,
+        domain: Domain,
         selection: &Selection,
         transport: Transport<'t>,
     ) -> Result<Self, ClientError> {
-        transport(PROBE.into()).map_err(ClientError::Node)?;
-        let domain = Domain::parse(&backup.head().domain).map_err(|_| BackupError::NotABackup)?;
-        let mut state = State {
-            index: backup.head().index,
-            ..State::default()
-        };
-        let records: Box<dyn Iterator<Item = _>> = Box::new(backup);
-        let mut records = records.peekable();
-        while let Some(record) =
-            records.next_if(|next| matches!(next, Ok(Record::State { .. }) | Err(_)))
-        {
-            if let Record::State { collection, bytes } = record? {
-                state.restore(collection, &bytes)?;
-            }
-        }
         let mut plan = Self {
             transport,
-            records,
             backup: BackupState::new(state, domain),
             outcomes: BTreeMap::new(),
             links: BTreeMap::new(),
@@ -173,17 +205,33 @@ impl<'t> Plan<'t> {
         Ok(plan)
     }
 
-    /// Reads the rest of the backup, and undeletes what was planned. `on_progress` gets the number of
+    /// The numbers of the PubSub payloads that [`Plan::execute`] needs.
+    pub fn needed_payloads(&self) -> impl Iterator<Item = u64> {
+        self.payloads.iter().copied()
+    }
+
+    /// The uploaded files that [`Plan::execute`] needs.
+    pub fn needed_files(&self) -> impl Iterator<Item = FileHash> {
+        let planned = self
+            .files
+            .values()
+            .filter(|(_, outcome)| outcome.status == Status::Planned);
+        planned.map(|(file, _)| file.hash)
+    }
+
+    /// Reads the other records of the backup, and undeletes what was planned. `on_progress` gets the number of
     /// items that are done since its last call.
     ///
     /// # Errors
     /// See [`ClientError`]. What has returned stays, and a new plan has the rest.
-    pub fn execute(mut self, on_progress: OnProgress) -> Result<Report, ClientError> {
+    pub fn execute(
+        &mut self,
+        records: impl Iterator<Item = Result<Record, BackupError>>,
+        on_progress: OnProgress,
+    ) -> Result<(), ClientError> {
+        let mut records = records.peekable();
         let mut spool = Spool::new()?;
-        while let Some(record) = self
-            .records
-            .next_if(|next| !matches!(next, Ok(Record::File { .. })))
-        {
+        while let Some(record) = records.next_if(|next| !matches!(next, Ok(Record::File { .. }))) {
             if let Record::Table {
                 space: Keyspace::Payloads,
                 key,
@@ -199,19 +247,22 @@ impl<'t> Plan<'t> {
             &mut |item| spool.read(item.number),
             on_progress,
         )?;
-        self.send_files(on_progress)?;
-        Ok(self.report())
+        self.send_files(records, on_progress)
     }
 
-    pub fn report(&self) -> Report {
-        let returning = self.with_status(&[
+    /// One report for plans that are carried out together.
+    pub fn report(plans: &[Self]) -> Report {
+        let statuses = [
             Status::Planned,
             Status::Undeleted,
             Status::Returned,
             Status::Present,
-        ]);
-        let returning: HashSet<String> = returning.iter().map(Name::to_string).collect();
-        let named = self.outcomes.iter().map(|(name, outcome)| {
+        ];
+        let returning = plans.iter().flat_map(|plan| plan.with_status(&statuses));
+        let returning: HashSet<String> = returning.map(|name| name.to_string()).collect();
+
+        let outcomes = plans.iter().flat_map(|plan| &plan.outcomes);
+        let named = outcomes.map(|(name, outcome)| {
             let ((kind, name), mut outcome) = (name.kind_and_text(), outcome.clone());
             if outcome.status == Status::Planned {
                 // Groups return before accounts and rooms.
@@ -232,9 +283,9 @@ impl<'t> Plan<'t> {
                 outcome,
             }
         });
-        let files = self
-            .files
+        let files = plans
             .iter()
+            .flat_map(|plan| &plan.files)
             .map(|(number, (file, outcome))| ReportItem {
                 kind: "file",
                 name: format!("{number} of {}", file.owner.name()),
@@ -263,8 +314,18 @@ impl<'t> Plan<'t> {
     }
 
     fn survey(&mut self, selection: &Selection) -> Result<(), ClientError> {
-        let is_named = matches!(selection, Selection::Named { .. });
-        for names in selection.names(&self.backup)?.chunks(SURVEY_SIZE) {
+        let is_named = matches!(
+            selection,
+            Selection::Named { .. }
+                | Selection::Resolved {
+                    are_named: true,
+                    ..
+                }
+        );
+        for names in selection
+            .names(&self.backup.state, &self.backup.domain)?
+            .chunks(SURVEY_SIZE)
+        {
             let outcomes = names
                 .iter()
                 .cloned()
@@ -371,7 +432,11 @@ impl<'t> Plan<'t> {
         ))
     }
 
-    fn send_files(&mut self, on_progress: OnProgress) -> Result<(), ClientError> {
+    fn send_files(
+        &mut self,
+        mut records: impl Iterator<Item = Result<Record, BackupError>>,
+        on_progress: OnProgress,
+    ) -> Result<(), ClientError> {
         let mut wanted = HashMap::<FileHash, Vec<(u64, Arc<File>)>>::new();
         for (number, (file, outcome)) in &mut self.files {
             if outcome.status == Status::Planned {
@@ -384,7 +449,7 @@ impl<'t> Plan<'t> {
         }
         let mut content = Vec::new();
         while !wanted.is_empty()
-            && let Some(record) = self.records.next()
+            && let Some(record) = records.next()
         {
             let Record::File { hash, chunk } = record? else {
                 continue;

@@ -9,6 +9,7 @@ use hearth_base::formats::NEWEST;
 use hearth_base::jid::{BareJid, Domain, Localpart};
 use hearth_state::groups::Sharing;
 use hearth_state::pubsub::{Affiliation, Host, ImportedItem, Item};
+use hearth_state::rooms::Room;
 use hearth_state::shared_bookmarks::Bookmark;
 use hearth_state::undeletions::{
     Account, DeletedGroup, DeletedRoom, HostedNode, Link, Name, Object, RoomId,
@@ -21,6 +22,41 @@ use crate::properties::catalog::OIDC_EXCLUDED_USERS;
 
 /// How many bytes of PubSub items return with one account, so that it fits into a log entry.
 const PAYLOAD_BYTES_MAX: u64 = 16 << 20;
+
+/// Everything that can be undeleted from a state, in order.
+pub(super) fn undeletable(state: &State) -> impl Iterator<Item = Name> {
+    let groups = state
+        .groups
+        .iter()
+        .map(|(name, _)| Name::Group(Arc::clone(name)));
+    let users = state
+        .users
+        .after(None)
+        .map(|(name, _)| Name::User(name.clone()));
+
+    let rooms = state.rooms.iter().filter(|(_, room)| is_lasting(room));
+    let rooms = rooms.map(|(address, room)| {
+        Name::Room(RoomId {
+            address,
+            since: room.since,
+        })
+    });
+    groups.chain(users).chain(rooms)
+}
+
+/// Whether this item can be undeleted from a state.
+pub fn is_undeletable(state: &State, name: &Name) -> bool {
+    match name {
+        Name::Group(name) => state.groups.contains(name),
+        Name::User(name) => state.users.contains(name),
+        Name::Room(id) => id.find(&state.rooms).is_some_and(|room| is_lasting(room)),
+    }
+}
+
+/// A room that is not persistent ends by itself.
+fn is_lasting(room: &Room) -> bool {
+    room.settings.persistent && !room.is_locked
+}
 
 pub(super) struct BackupState {
     pub state: State,
@@ -67,32 +103,6 @@ impl BackupState {
             proposal,
         };
         self.state.apply(self.state.index + 1, entry);
-    }
-
-    /// Everything that can be undeleted, in order. A room that is not persistent ends by itself.
-    pub(super) fn names(&self) -> impl Iterator<Item = Name> {
-        let groups = self
-            .state
-            .groups
-            .iter()
-            .map(|(name, _)| Name::Group(Arc::clone(name)));
-        let users = self
-            .state
-            .users
-            .after(None)
-            .map(|(name, _)| Name::User(name.clone()));
-        let rooms = self
-            .state
-            .rooms
-            .iter()
-            .filter(|(_, room)| room.settings.persistent && !room.is_locked);
-        let rooms = rooms.map(|(address, room)| {
-            Name::Room(RoomId {
-                address,
-                since: room.since,
-            })
-        });
-        groups.chain(users).chain(rooms)
     }
 
     /// The links of each of these names.

@@ -70,6 +70,7 @@ impl History {
     pub(super) fn check(&self, audit: &Audit) -> Result<(), Unusable> {
         match self.problem {
             _ if self.anchor.id == 0 || self.anchor.id > audit.last() => Err(Unusable::Foreign),
+            _ if audit.skipped().locate(self.anchor.id).is_ok() => Err(Unusable::Foreign),
             _ if self.anchor.id < audit.expired().id => Err(Unusable::Expired),
             Some(problem) => Err(problem),
             None if self.last.id < audit.last() => Err(Unusable::Gap(self.last.id + 1)),

@@ -15,6 +15,7 @@
 
 mod client;
 mod extract;
+mod from_backup;
 mod grants;
 mod history;
 mod holders;
@@ -42,6 +43,8 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 pub use self::client::{ClientError, Plan, Selection, Transport};
+pub use self::extract::is_undeletable;
+pub use self::from_backup::BackupPlan;
 use self::history::History;
 use self::planner::Planner;
 use self::protocol::{MESSAGE_BYTES_MAX, Message, PROBE, Step};

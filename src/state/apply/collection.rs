@@ -30,9 +30,17 @@ pub struct Context {
     /// The format of the entry. A behaviour change must be tied to a new format, because releases
     /// that know only the old behaviour must get the same result from the same entry.
     pub format: u8,
+    /// See [`Context::new_id`].
+    pub id_offset: u64,
 }
 
 impl Context {
+    /// The id of something that the entry creates and that clients refer to. It is the log index until a
+    /// [rewind](crate::nodes::Rewind), after which indexes repeat.
+    pub fn new_id(&self) -> u64 {
+        self.index.saturating_add(self.id_offset)
+    }
+
     /// The rules by which the entry is applied.
     pub fn rules(&self) -> FormatRules {
         FormatRules::of(self.format)

@@ -254,6 +254,8 @@ pub enum Effect {
         from: FormatRules,
         to: FormatRules,
     },
+    /// A restore or a recovery has lost the end of the history, whose ids must not be issued again.
+    Rewound(crate::nodes::Rewind),
     /// PubSub items of an account or a room were changed through a legacy protocol.
     ItemsRevised {
         host: Host,
@@ -466,6 +468,7 @@ impl Effect {
             Self::FormatRaised { .. } => &[
                 Properties, Changes, Users, Webhooks, Jobs, Rooms, Audit, Keys,
             ],
+            Self::Rewound(_) => &[Audit, Messages, CommunicationRules],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } => &[PubSub],
             Self::RoomEnded(_) => &[PubSub, SharedBookmarks],

@@ -168,6 +168,7 @@ impl Transaction {
             at,
             domain,
             format,
+            id_offset: requests.id_offset,
         };
         let mut lookups = match is_new {
             true => lookups(&command, &authority, precondition.as_deref(), &cx),
@@ -389,6 +390,9 @@ impl Transaction {
             if let Effect::GroupRenamed { from, to, .. } = &effect {
                 self.appends.origin.renamed_group = Some((from.to_string(), to.to_string()));
             }
+            if let Effect::Rewound(rewind) = &effect {
+                self.cx.id_offset = rewind.first_id.saturating_sub(self.cx.index);
+            }
             self.has_pending_cleanup |= matches!(effect, Effect::CleanupPending(_));
             let followers = effect.followers();
             let copies = std::iter::repeat_n(effect, followers.len());
@@ -403,6 +407,7 @@ impl Transaction {
 
     /// Ends the transaction and remembers its outcome for retries.
     pub fn finish(self, requests: &mut Requests) -> Executed {
+        requests.id_offset = self.cx.id_offset;
         if let Some(id) = self.id {
             let outcome = self.applied.outcome.clone();
             requests.remember(self.cx.index, id, self.fingerprint, outcome);

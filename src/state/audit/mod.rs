@@ -10,6 +10,7 @@ mod personal;
 mod receipt;
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::formats::{self, OLDEST, Since};
@@ -21,6 +22,7 @@ use self::personal::{AccountKeys, KeyRecord};
 pub use self::personal::{Field, KeyBytes, PersonalDetails, Sealed, Span};
 pub use self::receipt::Receipt;
 use super::encoding::{self, DecodeError};
+use super::tables::KeyRanges;
 use super::undeletions::{Journal, journal};
 use super::util::text::truncate;
 use super::{
@@ -80,7 +82,7 @@ impl NewEntry {
 /// An entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// Entries are counted from 1, without gaps.
+    /// Entries are counted from 1. The only gaps are the [skipped](Audit::skipped) numbers.
     pub id: u64,
     pub at: Timestamp,
     /// It lacks the personal details until [`Audit::reveal`] puts them back.
@@ -183,6 +185,9 @@ pub struct Audit {
     /// It has snapshot records of its own.
     #[serde(skip)]
     journal: Journal,
+    /// Each range is a snapshot record of its own.
+    #[serde(skip)]
+    skipped: KeyRanges,
 }
 
 /// A snapshot record from format 4 on. Older formats have only the first, without this enum.
@@ -194,6 +199,8 @@ enum Record<Chain> {
     Receipt(Vec<u64>),
     #[serde(serialize_with = "Since::<6>::variant")]
     Journal(journal::Record),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Skipped(Range<u64>),
 }
 
 impl Audit {
@@ -225,7 +232,19 @@ impl Audit {
 
     /// How many entries there are.
     pub fn count(&self) -> u64 {
-        self.last.saturating_sub(self.expired.id)
+        let used = self.skipped.gaps(self.first()..self.last + 1);
+        used.iter().map(|ids| ids.end - ids.start).sum()
+    }
+
+    /// The numbers that a [rewind](crate::nodes::Rewind) has left out. The hash chain continues across them.
+    pub fn skipped(&self) -> &KeyRanges {
+        &self.skipped
+    }
+
+    /// The log entry that causes this also appends the audit entry `next`.
+    fn skip_to(&mut self, next: u64) {
+        self.skipped.insert(self.last + 1..next);
+        self.last = self.last.max(next - 1);
     }
 
     fn expire(&mut self, upto: Link) {
@@ -310,6 +329,7 @@ impl Collection for Audit {
         let mut output = Output::default();
         match effect {
             Effect::Audited(entry) => output.table.push(self.append(cx, *entry)),
+            Effect::Rewound(rewind) => self.skip_to(rewind.first_id),
             Effect::UserRenamed { from, to } => self.keys.rename(&from, to),
             Effect::Undeleted(new) => {
                 if let Some(account) = new.account() {
@@ -338,7 +358,8 @@ impl Collection for Audit {
         let records = std::iter::once(Record::Chain(self))
             .chain(self.keys.records().map(Record::Key))
             .chain(self.receipt.records().map(Record::Receipt))
-            .chain(self.journal.records().map(Record::Journal));
+            .chain(self.journal.records().map(Record::Journal))
+            .chain(self.skipped.iter().map(Record::Skipped));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -353,6 +374,7 @@ impl Collection for Audit {
             Record::Key(key) => self.keys.restore(key),
             Record::Receipt(digests) => self.receipt.restore(digests),
             Record::Journal(record) => self.journal.restore(record),
+            Record::Skipped(ids) => self.skipped.insert(ids),
         }
         Ok(())
     }

@@ -200,6 +200,7 @@ fn the_lists_of_a_user_do_not_apply_to_a_namesake_in_another_domain() {
     // Entries of older formats keep their results.
     for (format, finds_lists) in [(2, true), (3, false)] {
         let cx = Context {
+            id_offset: 0,
             index: 9,
             at: hearth_base::clock::Timestamp(0),
             domain: domain(),

@@ -305,6 +305,9 @@ impl Collection for CommunicationRules {
             _ => None,
         };
         self.presumed.follow(cx, &effect);
+        if let Effect::Rewound(rewind) = &effect {
+            self.last_id = self.last_id.max(rewind.first_id);
+        }
 
         let mut output = match &effect {
             Effect::Undeleted(new) => self.undelete(new),

@@ -160,7 +160,7 @@ pub struct Upload {
     pub limits: Limits,
 }
 
-/// All uploaded files. A file's number is the log index of its entry, so newer files have greater
+/// All uploaded files. A file's number comes from [`Context::new_id`], so newer files have greater
 /// numbers.
 #[derive(Clone, Debug, Default)]
 pub struct Files {
@@ -249,7 +249,7 @@ impl Files {
             };
         }
         self.admit(&file.owner, file.size, &limits, cx.at)?;
-        self.insert(cx.index, file.into());
+        self.insert(cx.new_id(), file.into());
         Ok(())
     }
 
@@ -350,9 +350,9 @@ impl Collection for Files {
                 if let Object::File(file) = &new.object
                     && self.with_id(&file.id).is_none()
                 {
-                    self.insert(cx.index, Arc::clone(file));
+                    self.insert(cx.new_id(), Arc::clone(file));
                     return Output {
-                        note: Some(format!("{FILE_NUMBER_LABEL}{}", cx.index)),
+                        note: Some(format!("{FILE_NUMBER_LABEL}{}", cx.new_id())),
                         ..Output::default()
                     };
                 }

@@ -184,6 +184,16 @@ impl Groups {
         self.by_name.get(name)
     }
 
+    /// The names that a later version of the collection lacks. It skips what the two share.
+    pub fn removed_in<'s>(&'s self, later: &'s Self) -> impl Iterator<Item = &'s Arc<str>> {
+        self.by_name
+            .diff(&later.by_name)
+            .filter_map(|item| match item {
+                imbl::ordmap::DiffItem::Remove(name, _) => Some(name),
+                _ => None,
+            })
+    }
+
     /// A group with its name.
     pub fn find(&self, name: &str) -> Option<(&Arc<str>, &Arc<Group>)> {
         self.by_name.get_key_value(name)

@@ -143,6 +143,7 @@ fn settings_from_before_they_were_guarded_are_dropped() {
     let mut world = World::default();
     world.apply(set_issuer()).outcome.unwrap();
     let cx = Context {
+        id_offset: 0,
         index: 2,
         at: Timestamp(0),
         domain: hearth_base::jid::Domain::localhost(),

@@ -161,9 +161,9 @@ impl Jobs {
     fn begin(&mut self, cx: &Context, new: NewJob) -> Result<Output, Refusal> {
         self.admit(cx.rules(), &new.issuer.authority)?;
         self.by_number
-            .insert(cx.index, Arc::new(Job::new(new, cx.at)));
+            .insert(cx.new_id(), Arc::new(Job::new(new, cx.at)));
         Ok(Output {
-            reply: Some(Reply::Number(cx.index)),
+            reply: Some(Reply::Number(cx.new_id())),
             ..Output::default()
         })
     }

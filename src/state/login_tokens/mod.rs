@@ -40,7 +40,7 @@ const SWEEP: usize = 4;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoginToken {
-    /// The log index at which it was issued.
+    /// See [`Context::new_id`].
     pub id: u64,
     /// A token with a name is an app password.
     pub name: Option<Arc<str>>,
@@ -156,7 +156,7 @@ impl LoginTokens {
             tokens.remove(oldest);
         }
         tokens.push(LoginToken {
-            id: cx.index,
+            id: cx.new_id(),
             name: new.name,
             created: cx.at,
             expires: Timestamp(cx.at.0.saturating_add_unsigned(new.lifetime_ms)),
@@ -167,7 +167,7 @@ impl LoginTokens {
         self.replace(&new.user, tokens);
         self.sweep(cx.at);
         Ok(Output {
-            reply: Some(Reply::Number(cx.index)),
+            reply: Some(Reply::Number(cx.new_id())),
             ..Output::default()
         })
     }

@@ -66,6 +66,7 @@ pub use retraction::{
 use serde::{Deserialize, Serialize};
 pub use skipped::ArchiveOwner;
 pub use times::{ArchiveClock, MAX_CLOCK_JUMP_MS};
+use uuid::Uuid;
 pub use visibility::Audience;
 
 use super::communication_rules::Target;
@@ -155,6 +156,8 @@ pub struct Messages {
     pub times: ArchiveClock,
     /// The newest message that clients may know by its number. Format 1 exposed all numbers.
     last_exposed_number: Option<u64>,
+    /// The id of the cluster that each rewind has created, by the number of its first message.
+    epochs: OrdMap<u64, Uuid>,
     /// The numbers of each user's offline messages, oldest first.
     offline: OrdMap<Localpart, Vector<u64>>,
     /// For each offline user who has been online before: the number of messages with a body
@@ -189,6 +192,12 @@ impl Messages {
     /// The range of message numbers in the archive, including erased messages.
     pub fn archived(&self) -> Range<u64> {
         self.purged + 1..self.last + 1
+    }
+
+    /// The cluster that has numbered a message, if a rewind has created it. It tells the message from a lost one with the
+    /// same number.
+    pub fn epoch_of(&self, message: u64) -> Option<Uuid> {
+        self.epochs.get_prev(&message).map(|(_, cluster)| *cluster)
     }
 
     /// Whether clients may know this message by its number.
@@ -568,6 +577,10 @@ impl Collection for Messages {
             Effect::MessageLeaving(message) => {
                 let output = self.send_out(cx, Message::clone(&message), None);
                 return self.index_on_behalf(cx, output);
+            }
+            Effect::Rewound(rewind) => {
+                self.last_exposed_number.get_or_insert(self.last);
+                self.epochs.insert(self.last + 1, rewind.cluster);
             }
             Effect::SendingOnBehalf(user) => self.on_behalf_of = Some((cx.index, user)),
             Effect::SessionAvailable(session) => {

@@ -246,7 +246,7 @@ impl Push {
             one.target.service == target.service && one.target.node == target.node
         };
         let old = all.iter().position(is_same).map(|at| all.remove(at));
-        let (id, created) = old.map_or((cx.index, cx.at), |old| (old.id, old.created));
+        let (id, created) = old.map_or((cx.new_id(), cx.at), |old| (old.id, old.created));
         all.drain(..all.len().saturating_sub(MAX_REGISTRATIONS.get() - 1));
         all.push(Registration {
             id,

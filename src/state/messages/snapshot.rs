@@ -61,6 +61,8 @@ enum Record {
     Visibility(super::visibility::Record),
     #[serde(serialize_with = "Since::<6>::variant")]
     RetentionHold(super::RetentionHold),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Epoch((u64, uuid::Uuid)),
 }
 
 impl Messages {
@@ -107,6 +109,7 @@ impl Messages {
         let records = records.chain(self.coverage.records().map(Record::Coverage));
         let records = records.chain(self.visibility.records().map(Record::Visibility));
         let records = records.chain(self.retention_hold.map(Record::RetentionHold));
+        let records = records.chain(self.epochs.clone().into_iter().map(Record::Epoch));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -143,6 +146,7 @@ impl Messages {
             Record::Push((user, all)) => self.push.set(&user, all),
             Record::Coverage(record) => self.coverage.restore(record),
             Record::RetentionHold(hold) => self.retention_hold = Some(hold),
+            Record::Epoch((first, cluster)) => drop(self.epochs.insert(first, cluster)),
             Record::Visibility(record) => self.visibility.restore(record),
             Record::Import(record) => self.load_import_record(record),
             Record::Archive(username, number) => self.archives.restore(username, number),

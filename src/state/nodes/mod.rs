@@ -3,7 +3,9 @@
 //! Every start of a process writes an entry. Its log index is the node's incarnation, so no clock
 //! decides who is senior.
 
+mod backup_followers;
 mod retention;
+mod rewind;
 #[cfg(test)]
 mod tests;
 mod tolerance;
@@ -17,7 +19,11 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use self::backup_followers::{
+    BackupFollower, BackupFollowers, FollowerReport, MAX_BACKUP_FOLLOWERS,
+};
 pub use self::retention::{ArchiveLimits, Retention, RetentionChange, longest};
+pub use self::rewind::Rewind;
 pub use self::tolerance::{ExpectedTolerance, Tolerance};
 use super::changes::{ItemChange, Kind, TrackedMap, item_changes};
 use super::encoding::{self, DecodeError};
@@ -94,6 +100,15 @@ pub enum Command {
     RecordSync(u64),
     #[serde(serialize_with = "Since::<6>::variant")]
     ExpectTolerance(ExpectedTolerance),
+    /// A restore or a recovery has created the cluster with this id. Refused with [`Refusal::PreconditionFailed`] if that
+    /// is recorded already.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    RecordRewind(Uuid),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    RecordFollower(FollowerReport),
+    /// Refused with [`Refusal::PreconditionFailed`] if no backup follower has this id.
+    #[serde(serialize_with = "Since::<6>::variant")]
+    RetireFollower(String),
 }
 
 /// All nodes that are up, the format that they write, the limits of their archive, and when they were backed up.
@@ -114,6 +129,8 @@ pub struct Nodes {
     silences: Silences,
     synced_users: Option<u64>,
     expected_tolerance: Option<ExpectedTolerance>,
+    last_rewind: Option<Rewind>,
+    pub backup_followers: BackupFollowers,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -138,6 +155,10 @@ enum Record {
     SyncedUsers(u64),
     #[serde(serialize_with = "Since::<6>::variant")]
     ExpectedTolerance(ExpectedTolerance),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    Rewind(Rewind),
+    #[serde(serialize_with = "Since::<6>::variant")]
+    BackupFollower(BackupFollower),
 }
 
 impl Default for Nodes {
@@ -155,6 +176,8 @@ impl Default for Nodes {
             silences: Silences::default(),
             synced_users: None,
             expected_tolerance: None,
+            last_rewind: None,
+            backup_followers: BackupFollowers::default(),
         }
     }
 }
@@ -192,6 +215,22 @@ impl Nodes {
     pub fn expected_tolerance(&self, cluster: Uuid) -> Tolerance {
         let own = self.expected_tolerance.filter(|one| one.cluster == cluster);
         own.map(|one| one.tolerance).unwrap_or_default()
+    }
+
+    /// Whether the restore or the recovery that created this cluster is recorded.
+    pub fn has_recorded_rewind(&self, cluster: Uuid) -> bool {
+        self.last_rewind.is_some_and(|last| last.cluster == cluster)
+    }
+
+    fn record_rewind(&mut self, cx: &Context, cluster: Uuid) -> Result<Output, Refusal> {
+        if self.has_recorded_rewind(cluster) {
+            return Err(Refusal::PreconditionFailed);
+        }
+
+        let rewind = Rewind::new(cx, cluster);
+        self.last_rewind = Some(rewind);
+        self.backup_followers.start_over(cx);
+        Ok(Output::with_effect(Effect::Rewound(rewind)))
     }
 
     /// Whether `xmpp.archive_days` differs from its default.
@@ -376,6 +415,15 @@ impl Collection for Nodes {
                 self.expected_tolerance = Some(expected);
                 Ok(Output::default())
             }
+            Command::RecordRewind(cluster) => self.record_rewind(cx, cluster),
+            Command::RecordFollower(report) => {
+                self.backup_followers.record(cx, report)?;
+                Ok(Output::default())
+            }
+            Command::RetireFollower(id) => {
+                self.backup_followers.retire(&id)?;
+                Ok(Output::default())
+            }
             Command::RecordSync(users) => {
                 self.synced_users = Some(users);
                 Ok(Output::default())
@@ -441,6 +489,13 @@ impl Collection for Nodes {
                 .chain(self.retention.map(Record::Retention))
                 .chain(self.synced_users.map(Record::SyncedUsers))
                 .chain(self.expected_tolerance.map(Record::ExpectedTolerance))
+                .chain(self.last_rewind.map(Record::Rewind))
+                .chain(
+                    self.backup_followers
+                        .iter()
+                        .cloned()
+                        .map(Record::BackupFollower),
+                )
                 .chain(self.all_maintenance().copied().map(Record::Maintenance))
                 .chain(self.zones.iter().map(|(node, zone)| {
                     let (node, zone) = (*node, Some(zone.clone()));
@@ -463,6 +518,8 @@ impl Collection for Nodes {
             Record::Silence(silence) => self.silences.put(silence),
             Record::Lost(loss) => self.accept_loss(loss),
             Record::ExpectedTolerance(expected) => self.expected_tolerance = Some(expected),
+            Record::Rewind(rewind) => self.last_rewind = Some(rewind),
+            Record::BackupFollower(follower) => self.backup_followers.put(follower),
             Record::SyncedUsers(users) => self.synced_users = Some(users),
             Record::Retention(retention) => self.retention = Some(retention),
         }
@@ -517,6 +574,15 @@ pub mod arbitrary {
                 .prop_map(|(node, zone)| Command::SetZone(NodeZone { node, zone })),
             proptest::option::of(1..12u64).prop_map(Command::PinLeader),
             Just(Command::RecordBackup),
+            ("[ab]", proptest::option::of(1..12u64)).prop_map(|(id, archived)| {
+                let target = "s3://bucket".into();
+                Command::RecordFollower(FollowerReport {
+                    id,
+                    target,
+                    archived,
+                })
+            }),
+            "[ab]".prop_map(Command::RetireFollower),
             (prop::sample::select(Table::ALL.to_vec()), 1..9u64).prop_map(|(table, key)| {
                 Command::AcceptLoss(Loss {
                     table,

@@ -9,6 +9,7 @@ use super::*;
 fn at(index: u64) -> Context {
     let at = Timestamp(i64::try_from(index).unwrap() * 1000);
     Context {
+        id_offset: 0,
         index,
         at,
         domain: Domain::parse("example.org").unwrap(),

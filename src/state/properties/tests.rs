@@ -9,6 +9,7 @@ use super::*;
 
 fn cx() -> Context {
     Context {
+        id_offset: 0,
         index: 1,
         at: Timestamp(0),
         domain: Domain::parse("example.org").unwrap(),

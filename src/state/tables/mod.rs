@@ -33,7 +33,7 @@ pub struct Loss {
 pub struct RequiredKeys {
     /// From the oldest key that has not expired to the newest.
     pub range: Range<u64>,
-    /// The losses that an operator has accepted.
+    /// The losses that an operator has accepted, and the audit entries that a rewind has skipped.
     pub lost: KeyRanges,
     erased: Erased,
     retracted: Erased,
@@ -63,7 +63,12 @@ impl State {
             ..RequiredKeys::default()
         };
         match table {
-            Table::Audit | Table::Changes => {}
+            Table::Changes => {}
+            Table::Audit => {
+                for ids in self.audit.skipped().iter() {
+                    required.lost.insert(ids);
+                }
+            }
             Table::Archive => {
                 required.erased = self.messages.erased.clone();
                 required.retracted = self.messages.retracted.clone();

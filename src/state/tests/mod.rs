@@ -148,7 +148,7 @@ proptest! {
     fn only_followers_react_to_an_effect(proposals in arbitrary::proposals(60), effect in arbitrary::effect()) {
         let _limits = crate::limit::reduce();
         let mut state = applied(&proposals);
-        let cx = Context { index: 1000, at: Timestamp(0), domain: Domain::parse("example.org").unwrap(), format: NEWEST };
+        let cx = Context { id_offset: 0, index: 1000, at: Timestamp(0), domain: Domain::parse("example.org").unwrap(), format: NEWEST };
         let others = CollectionId::ALL.iter().filter(|collection| !effect.followers().contains(collection));
         for collection in others {
             let before = records(&state);

@@ -348,9 +348,9 @@ impl Collection for Webhooks {
                     limit: Reach::Unlimited,
                     last_owner_reach: None,
                 };
-                self.by_id.insert(cx.index, Arc::new(webhook));
+                self.by_id.insert(cx.new_id(), Arc::new(webhook));
                 return Ok(Output {
-                    reply: Some(Reply::Number(cx.index)),
+                    reply: Some(Reply::Number(cx.new_id())),
                     ..Output::default()
                 });
             }

@@ -25,6 +25,8 @@ const NOT_DRAWN: [(&str, &[&str]); 9] = [
         &[
             "POST /hearth/v1/backup",
             "POST /hearth/v1/backup/failure",
+            "PUT /hearth/v1/backup/followers/{follower}",
+            "DELETE /hearth/v1/backup/followers/{follower}",
             "PUT /hearth/v1/certificate",
             "DELETE /hearth/v1/certificate",
             "POST /hearth/v1/cluster/compact",

@@ -9,7 +9,7 @@ mod restrictions;
 
 use hearth_service::backup::{BackupReader, Inspection};
 use hearth_service::undelete::{
-    ClientError, Plan, Report, Selection, Status, Transport, UndeleteResult,
+    BackupPlan, ClientError, Report, Selection, Status, Transport, UndeleteResult,
 };
 use serde_json::{Value, json};
 
@@ -45,8 +45,8 @@ impl Backup {
         &'t self,
         selection: &Selection,
         transport: Transport<'t>,
-    ) -> Result<Plan<'t>, ClientError> {
-        Plan::new(
+    ) -> Result<BackupPlan<'t>, ClientError> {
+        BackupPlan::new(
             Inspection::new(BackupReader::open(&self.0[..])?),
             selection,
             transport,

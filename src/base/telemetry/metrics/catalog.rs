@@ -148,6 +148,8 @@ metrics! {
     /// When `hearth backup` last made a complete backup, as a Unix timestamp, or 0. All nodes
     /// report the same value.
     LAST_BACKUP_TIME_SECONDS: Gauge = "hearth_last_backup_time_seconds";
+    /// The age of the oldest write that is not yet in the archive of `hearth backup follow`, or 0, by the follower's id.
+    BACKUP_LAG_SECONDS: Gauge = "hearth_backup_lag_seconds" [follower];
     /// Users.
     USERS: Gauge = "hearth_users";
     /// Groups.

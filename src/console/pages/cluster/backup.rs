@@ -5,11 +5,12 @@ use actix_web::http::{StatusCode, header};
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use hearth_service::ServiceError;
+use hearth_service::backup::followers::FollowerStatus;
 use hearth_service::backup::{Download, MAX_BACKUP_AGE};
 use maud::{Markup, html};
 
 use crate::context::call::Call;
-use crate::context::content::PageContent;
+use crate::context::content::{FormOutcome, PageContent};
 use crate::context::errors::PageError;
 use crate::http::headers::response;
 use crate::ui::format::{span, time};
@@ -27,10 +28,63 @@ pub(crate) fn status(call: &Call) -> Markup {
     }
 }
 
+/// The backup followers, and how much each archive lacks.
+fn follower_table(call: &Call, followers: &[FollowerStatus]) -> Markup {
+    let now = Timestamp::now();
+    html! {
+        div.scroll { table {
+            thead { tr { th { "Archive" } th { "Oldest write not archived" } th { "Last report" } td {} } }
+            tbody { @for status in followers { tr {
+                td.rest { (status.follower.target) " " code { (status.follower.id) } }
+                td { span.tag.(if status.problem(now).is_some() { "warn" } else { "good" }) {
+                    @if status.follower.archived.is_none() { "No base backup yet" }
+                    @else if status.lag.as_secs() == 0 { "None" }
+                    @else { (span(now.earlier(status.lag), now)) " ago" }
+                } }
+                td.time { (time(status.follower.reported)) }
+                td { (call.action_button("backup", "retire", &[("follower", &status.follower.id)], "Retire")) }
+            } } }
+        } }
+    }
+}
+
+pub(crate) async fn act(call: &Call) -> Result<FormOutcome, PageError> {
+    if call.form.get("do") != "retire" {
+        return Err(PageError::unknown_form());
+    }
+
+    let id = call.form.get("follower");
+    match call
+        .service()
+        .backup
+        .retire_follower(&call.caller(), id)
+        .await?
+    {
+        true => Ok(FormOutcome::flash(
+            "backup",
+            "The follower is retired. If it still runs, it returns within a minute.",
+        )),
+        false => Err(PageError::new(
+            StatusCode::CONFLICT,
+            "This follower is already retired.",
+        )),
+    }
+}
+
 pub(crate) async fn show(call: &Call) -> Result<PageContent, PageError> {
+    let followers = call.service().backup.followers(&call.state).await;
     let main = html! {
         h1 { "Backup and export" }
         p.lead { "A backup restores this cluster, and an export moves its data to another server. Both contain password hashes and all messages, so protect them like the server itself." }
+        section.panel id="continuous" {
+            h2 { "Continuous backup" }
+            @if followers.is_empty() {
+                p { "If all nodes are lost, so is everything since the last backup. To lose only seconds, and to be able to restore any earlier moment, run this on another machine:" }
+                pre { "hearth backup follow --keep-days 7 s3://bucket/hearth" }
+            } @else {
+                (follower_table(call, &followers))
+            }
+        }
         div.panels {
             section.panel {
                 h2 { "Back up now" }

@@ -56,6 +56,8 @@ pub(crate) struct ApiRequest {
     pub condition: Option<(HeaderName, String)>,
     /// Extra time allowed for the response, beyond the usual timeout.
     pub extra_time: Duration,
+    /// Replaces the usual timeout.
+    pub timeout: Option<Duration>,
 }
 
 #[derive(Clone, Debug)]
@@ -88,12 +90,18 @@ impl ApiRequest {
             body: None,
             condition: None,
             extra_time: Duration::ZERO,
+            timeout: None,
         }
     }
 
     /// Allows extra time for the response.
     pub(crate) fn with_extra_time(self, extra_time: Duration) -> Self {
         Self { extra_time, ..self }
+    }
+
+    pub(crate) fn with_timeout(self, timeout: Duration) -> Self {
+        let timeout = Some(timeout);
+        Self { timeout, ..self }
     }
 
     pub(crate) fn json(self, value: &serde_json::Value) -> Self {
@@ -157,6 +165,16 @@ impl Client {
             probes: false,
             ..self
         }
+    }
+
+    /// A client for each address, for a caller that chooses the node itself.
+    pub(crate) fn each_node(&self) -> Vec<Self> {
+        let only = |node: &Node| Self {
+            nodes: vec![node.clone()],
+            probes: false,
+            ..self.clone()
+        };
+        self.nodes.iter().map(only).collect()
     }
 
     pub(crate) fn addresses(&self) -> impl Iterator<Item = &Address> {
@@ -261,21 +279,28 @@ impl Client {
             Some(body) => {
                 let request = request.header(header::CONTENT_TYPE, body.content_type);
                 let request = request.body(body.bytes.as_slice())?;
-                run(agent, request, api_request.extra_time + body.extra_time())
+                run(agent, request, api_request)
             }
-            None => run(agent, request.body(())?, api_request.extra_time),
+            None => run(agent, request.body(())?, api_request),
         };
         response.map(ApiResponse)
     }
 }
 
-/// Runs the request with its timeouts extended by `extra_time`.
+/// Runs the request with the timeouts of `api_request`.
 fn run(
     agent: &Agent,
     request: Request<impl AsSendBody>,
-    extra_time: Duration,
+    api_request: &ApiRequest,
 ) -> Result<Response<ureq::Body>, ureq::Error> {
-    let timeout = agent.config().timeouts().recv_response;
+    let extra_time = api_request.extra_time
+        + api_request
+            .body
+            .as_ref()
+            .map_or(Duration::ZERO, Body::extra_time);
+    let timeout = api_request
+        .timeout
+        .or(agent.config().timeouts().recv_response);
     let timeout = timeout.map(|timeout| timeout + extra_time);
     let request = agent
         .configure_request(request)

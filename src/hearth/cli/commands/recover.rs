@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use hearth_base::clock::Timestamp;
 use hearth_raft::{Damage, LogId, NodeId, OpenError, StoppedNode};
 
 use crate::cli::{Failure, print_stdout};
@@ -52,7 +53,8 @@ impl Recover {
             |entry| entry.to_string(),
         );
         print_stdout(&format!(
-            "saved     all writes up to log {last}\nlost      any later writes\n"
+            "saved     all writes up to log {last}\n{}lost      any later writes\n",
+            data_until(salvage.data_until)
         ))?;
         list_lost(&salvage.damage)?;
         print_stdout(&match salvage.set_aside {
@@ -188,13 +190,22 @@ fn describe(node: &StoppedNode) -> Result<(), Failure> {
             )
         },
     );
-    print_stdout(&format!("last log  {end}\n"))?;
+    print_stdout(&format!(
+        "last log  {end}\n{}",
+        data_until(node.data_until())
+    ))?;
     if let Some(index) = node.last_crash().and_then(|crash| crash.index()) {
         for entry in node.describe(index..index.saturating_add(1))? {
             print_stdout(&format!("crashed   at {entry}\n"))?;
         }
     }
     Ok(())
+}
+
+/// The line with the time up to which data survives.
+fn data_until(time: Option<Timestamp>) -> String {
+    let time = time.map_or_else(|| "an unknown time".to_owned(), Timestamp::to_stamp);
+    format!("data      until {time}\n")
 }
 
 fn list(voters: &[NodeId]) -> String {

@@ -1,18 +1,28 @@
-//! `hearth restore`: creates a new cluster from a backup.
+//! `hearth restore`: creates a new cluster from a backup, or from a point of an archive.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
+use hearth_backup::{Archive, Goal, Restoration};
+use hearth_base::clock::Timestamp;
+use hearth_raft::Damage;
+use hearth_raft::backup::{BackupError, Record, RestorePoint, check_destination};
 use hearth_service::backup::{RestoreError, is_queued_stanza, restore};
+use uuid::Uuid;
 
-use super::backup::{Source, incomplete};
-use crate::cli::{Failure, print_stdout};
+use super::backup::{Source, lacking};
+use crate::cli::failure::warn;
+use crate::cli::output::sanitize;
+use crate::cli::progress::Ticker;
+use crate::cli::{Failure, print_stdout, time};
 
 /// Create the data directory of a new single-node cluster from a backup.
 ///
 /// Start the node afterwards. Other nodes join it with empty data directories. The cluster gets a
 /// new id, so nodes of the old one are rejected. A backup does not contain hearth.toml,
 /// certificates or the cluster secret.
+///
+/// From the archive of `hearth backup follow`, it restores the latest state or an earlier one.
 #[derive(Args, Debug)]
 pub(crate) struct Restore {
     #[command(flatten)]
@@ -20,41 +30,162 @@ pub(crate) struct Restore {
     /// An empty directory. The restored files get the same owner.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
+    /// Restore the state of an archive at this time (RFC 3339).
+    #[arg(long, value_name = "TIME", value_parser = time::timestamp)]
+    to: Option<Timestamp>,
+    /// Restore the state of an archive after the log entry with this index.
+    #[arg(long, value_name = "INDEX", conflicts_with = "to")]
+    to_index: Option<u64>,
+    /// The cluster id to restore, if an archive has several that fit.
+    #[arg(long, value_name = "ID")]
+    cluster: Option<Uuid>,
     /// Send the stanzas that were waiting for other servers when the backup was taken. Most have arrived since.
     #[arg(long)]
     resend_queued: bool,
 }
 
+/// A data directory that has been written.
+struct Restored {
+    cluster: Uuid,
+    /// How many stanzas for other servers were left out.
+    unsent: u64,
+}
+
 impl Restore {
     pub(crate) fn run(self) -> Result<(), Failure> {
+        let options = [
+            ("--to", self.to.is_some()),
+            ("--to-index", self.to_index.is_some()),
+            ("--cluster", self.cluster.is_some()),
+        ];
+
+        match self.source.archive(&options)? {
+            Some(archive) => self.restore_archive(&archive),
+            None => self.restore_file(),
+        }
+    }
+
+    fn restore_file(&self) -> Result<(), Failure> {
         let mut records = self.source.open("restoring")?;
-        let (index, time) = (records.head().index, records.head().time.to_stamp());
-        let source = records.head().cluster;
+        let point = records.head().point();
+        let restored = self
+            .write(point, &mut records)
+            .map_err(|error| match error {
+                RestoreError::Backup(error) => self.source.named(&error),
+                error => error.into(),
+            })?;
+
+        let (missing_records, missing_files) = (records.missing_records(), records.missing_files());
+        drop(records); // clears the progress line
+
+        let what = format!("the backup of {}", point.time.to_stamp());
+        self.finish(&what, &restored, &missing_records, missing_files)
+    }
+
+    fn restore_archive(&self, archive: &Archive) -> Result<(), Failure> {
+        check_destination(&self.data_dir)?;
+        let goal = self
+            .to
+            .map(Goal::Time)
+            .or(self.to_index.map(Goal::Index))
+            .unwrap_or(Goal::Latest);
+
+        // The disk that will hold the data has room for it, and is as private.
+        let data_dir = std::path::absolute(&self.data_dir)?;
+        let temp_dir = data_dir
+            .ancestors()
+            .find(|dir| dir.is_dir())
+            .unwrap_or(Path::new("/"));
+
+        let mut ticker = Ticker::new();
+        let mut on_progress =
+            |time: Timestamp| drop(ticker.show(|| format!("replaying: {}", time.to_stamp())));
+        let restoration = Restoration::new(archive, goal, self.cluster, temp_dir, &mut on_progress);
+        let mut restoration = restoration.map_err(Source::archive_failure)?;
+
+        let point = restoration.point();
+        let (restored, shortfall) =
+            restoration.with_records(|records| self.write(point, records))?;
+        drop(ticker);
+        Source::warn_if_unused(&archive.keys);
+
+        let RestorePoint {
+            cluster,
+            index,
+            time,
+        } = point;
+        let what = format!(
+            "the state of {} (log index {index} of cluster {cluster})",
+            time.to_stamp()
+        );
+        self.finish(&what, &restored?, &shortfall.records, shortfall.files)?;
+
+        match goal {
+            Goal::Latest => Ok(()),
+            _ => self.list_undone(archive, &restoration),
+        }
+    }
+
+    fn write(
+        &self,
+        point: RestorePoint,
+        records: impl Iterator<Item = Result<Record, BackupError>>,
+    ) -> Result<Restored, RestoreError> {
         let mut unsent = 0;
-        let kept = records.by_ref().filter(|record| {
+        let kept = records.filter(|record| {
             let is_left_out = !self.resend_queued && record.as_ref().is_ok_and(is_queued_stanza);
             unsent += u64::from(is_left_out);
             !is_left_out
         });
-        let cluster = restore(&self.data_dir, source, index, kept);
-        let cluster = cluster.map_err(|error| match error {
-            RestoreError::Backup(error) => self.source.named(&error),
-            error => error.into(),
-        })?;
-        hearth_raft::suspect_at_start(&self.data_dir, &records.missing_records())?;
-        let failure = incomplete(&records);
-        drop(records); // clears the progress line
-        if unsent > 0 {
+
+        let cluster = restore(&self.data_dir, point, kept)?;
+        Ok(Restored { cluster, unsent })
+    }
+
+    fn finish(
+        &self,
+        what: &str,
+        restored: &Restored,
+        missing_records: &[Damage],
+        missing_files: usize,
+    ) -> Result<(), Failure> {
+        hearth_raft::suspect_at_start(&self.data_dir, missing_records)?;
+
+        let Restored { cluster, unsent } = restored;
+        if *unsent > 0 {
             eprintln!(
                 "hearth: {unsent} stanzas for other servers were left out; restore with --resend-queued to send them"
             );
         }
-        if let Some(failure) = failure {
+        if let Some(failure) = lacking(missing_records, missing_files) {
             eprintln!("hearth: warning: {failure}");
         }
+
         print_stdout(&format!(
-            "restored the backup of {time} to {}, as the only member of the new cluster {cluster}. Start this node, wait until it is ready, then start the other nodes with empty data directories\n",
+            "restored {what} to {}, as the only member of the new cluster {cluster}. Start this node, wait until it is ready, then start the other nodes with empty data directories\n",
             self.data_dir.display()
         ))
+    }
+
+    /// The restore is complete by now, and damage later in the archive may be the reason for it.
+    fn list_undone(&self, archive: &Archive, restoration: &Restoration) -> Result<(), Failure> {
+        let undone = match hearth_backup::undone_by(archive, restoration, self.cluster) {
+            Ok(undone) => undone,
+            Err(error) => {
+                warn(&format!(
+                    "cannot list the later erasures, lockouts and revocations that this undoes: {error}"
+                ));
+                return Ok(());
+            }
+        };
+        if undone.is_empty() {
+            return print_stdout("the archive has no later erasure, lockout or revocation\n");
+        }
+
+        let lines: String = undone
+            .iter()
+            .map(|one| format!("    {}\n", sanitize(one)))
+            .collect();
+        print_stdout(&format!("this undoes:\n{lines}"))
     }
 }

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::panics;
+use hearth_base::sync::Mutex;
 use hearth_base::telemetry::health::Check;
 use hearth_base::telemetry::metrics::requests;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
@@ -19,6 +20,7 @@ use hearth_state::State;
 use self::rules::{Elections, RequestCounts, ServerErrors};
 use super::{ClusterManager, tolerance};
 use crate::Backend;
+use crate::backup::followers::{self, FollowerStatus};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -26,6 +28,7 @@ struct ReliabilityChecks {
     backend: Arc<Backend>,
     elections: Elections,
     errors: ServerErrors,
+    followers: Arc<Mutex<Vec<FollowerStatus>>>,
 }
 
 impl ClusterManager {
@@ -36,6 +39,7 @@ impl ClusterManager {
             backend: Arc::clone(&self.backend),
             elections: Elections::default(),
             errors: ServerErrors::default(),
+            followers: Arc::clone(&self.backup_followers),
         };
         let worker = Worker::per_node("reliability")
             .checks(&[Check::Backup, Check::Redundancy])
@@ -63,14 +67,24 @@ impl ReliabilityChecks {
     }
 
     /// The results of the checks that depend on replicated data.
-    fn replicated(&self, state: &State, lifecycle: &Lifecycle) -> [(Check, Option<String>); 2] {
+    async fn replicated(
+        &self,
+        state: &State,
+        lifecycle: &Lifecycle,
+    ) -> [(Check, Option<String>); 2] {
         let now = Timestamp::now();
         let voters = self.backend.gauges.read().voters;
         let expected = self.backend.config().cluster.bootstrap_expect;
+
+        let followers = followers::statuses(&self.backend, state).await;
+        let mut backup = Vec::from_iter(followers.iter().filter_map(|status| status.problem(now)));
+        backup.extend(rules::backup(state.nodes.backed_up(), lifecycle, now));
+        *self.followers.lock() = followers;
+
         [
             (
                 Check::Backup,
-                rules::backup(state.nodes.backed_up(), lifecycle, now),
+                (!backup.is_empty()).then(|| backup.join("; ")),
             ),
             (
                 Check::Redundancy,
@@ -91,7 +105,7 @@ impl Task for ReliabilityChecks {
             rules::panics(panics::last(), Timestamp::now()),
         );
 
-        let mut results = self.replicated(&self.backend.local(), &lifecycle);
+        let mut results = self.replicated(&self.backend.local(), &lifecycle).await;
         // This node may be behind, so a new finding needs the current state.
         if results
             .iter()
@@ -100,7 +114,7 @@ impl Task for ReliabilityChecks {
             let Ok(state) = self.backend.read().await else {
                 return Ok(Next::Skipped); // the quorum check reports that
             };
-            results = self.replicated(&state, &lifecycle);
+            results = self.replicated(&state, &lifecycle).await;
         }
         for (check, message) in results {
             findings.set_warning(check, message);

@@ -59,6 +59,11 @@ impl fmt::Display for Exceeded {
                 f,
                 "bookmarks in the account: the property xmpp.pubsub.items.max sets the limit"
             ),
+            Self::BackupFollowers => write!(
+                f,
+                "backup followers: the limit is {}",
+                crate::nodes::MAX_BACKUP_FOLLOWERS
+            ),
             Self::Silences => write!(f, "silences: the limit is {}", silences::MAX_SILENCES),
             Self::PrivateElements => write!(
                 f,

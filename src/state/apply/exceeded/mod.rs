@@ -95,6 +95,7 @@ stored_as! {
     LinkQueue = "stanzas waiting for this server",
     RemoteMessageBytes = "message bytes from your server today",
     RemoteSenders = "servers that have sent messages today",
+    BackupFollowers = "backup followers",
 }
 
 impl Serialize for Exceeded {

@@ -185,6 +185,7 @@ fn a_message_to_a_namesake_in_another_domain_does_not_reach_the_local_user() {
 
     // Messages of rooms and the server are routed by effects.
     let cx = Context {
+        id_offset: 0,
         index: 9,
         at: Timestamp(0),
         domain: crate::testing::domain(),

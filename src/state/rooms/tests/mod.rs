@@ -70,6 +70,7 @@ impl Fixture {
 
     fn cx(&self) -> Context {
         Context {
+            id_offset: 0,
             index: self.at.unsigned_abs(),
             at: Timestamp(self.at),
             domain: Domain::parse("example.org").unwrap(),

@@ -1,21 +1,26 @@
-//! `hearth backup`: writes a backup of a running cluster to a file, and verifies backups.
+//! `hearth backup`: writes a backup of a running cluster to a file. Its subcommands follow a cluster, and read backups and
+//! archives.
 
-mod encryption;
+mod follow;
+mod followers;
+mod source;
 pub(crate) mod target;
 pub(crate) mod undelete;
+mod verify;
 
 use std::cell::RefCell;
-use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use data_encoding::HEXLOWER;
+use hearth_backup::encryption;
 use hearth_raft::Damage;
 use hearth_rest::handlers as api;
 use hearth_service::backup::{BackupReader, Inspection};
 use rustix::process::setpriority_process;
 use serde_json::Value;
+pub(crate) use source::Source;
 use target::OutputFile;
 
 use crate::cli::client::Client;
@@ -59,63 +64,19 @@ pub(crate) struct Backup {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Verify a backup and print a summary of its contents.
-    Verify(Verify),
+    Follow(Box<follow::Follow>),
+    Followers(followers::List),
+    Retire(followers::Retire),
+    Verify(verify::Verify),
     Undelete(Box<undelete::Undelete>),
-}
-
-#[derive(Args, Debug)]
-struct Verify {
-    #[command(flatten)]
-    source: Source,
-    #[command(flatten)]
-    output: Output,
-}
-
-/// A backup file to read.
-#[derive(Args, Debug)]
-pub(crate) struct Source {
-    /// The backup; - is standard input.
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
-    /// The file with the secret age key, if the backup is encrypted.
-    #[arg(long, value_name = "FILE")]
-    identity: Option<PathBuf>,
-}
-
-impl Source {
-    /// Opens the backup for reading and verification. `label` is shown in the progress line.
-    ///
-    /// # Errors
-    /// The file is not a backup, or this release cannot read it.
-    pub(crate) fn open(
-        &self,
-        label: &'static str,
-    ) -> Result<Inspection<impl Read + use<>>, Failure> {
-        let named = |error: &dyn std::fmt::Display| self.named(error);
-        let (file, size): (Box<dyn Read>, _) = match self.file == Path::new("-") {
-            true => (Box::new(io::stdin()), None),
-            false => {
-                let file = File::open(&self.file).map_err(|error| named(&error))?;
-                let size = file.metadata().map_err(|error| named(&error))?.len();
-                (Box::new(file), Some(size))
-            }
-        };
-        let file = Progress::new(file, label, size);
-        let file = encryption::decrypt_if_needed(file, self.identity.as_deref());
-        let reader = BackupReader::open(file.map_err(|error| named(&error))?);
-        Ok(Inspection::new(reader.map_err(|error| named(&error))?))
-    }
-
-    /// Prefixes an error with the file name.
-    pub(crate) fn named(&self, error: &dyn std::fmt::Display) -> Failure {
-        format!("{}: {error}", self.file.display()).into()
-    }
 }
 
 impl Backup {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match &self.other {
+            Some(Command::Follow(follow)) => follow.run(),
+            Some(Command::Followers(list)) => list.run(),
+            Some(Command::Retire(retire)) => retire.run(),
             Some(Command::Verify(verify)) => verify.run(),
             Some(Command::Undelete(undelete)) => undelete.run(),
             None => self.make(),
@@ -128,7 +89,7 @@ impl Backup {
             let text = format!("--keep needs a directory, which {} is not", file.display());
             return Err(refusal(Status::Usage, text));
         }
-        let recipients = encryption::recipients(&self.recipient)?;
+        let recipients = recipients(&self.recipient)?;
         let client = self.connection.client()?;
         // Lower the priority, since the node may be serving clients on the same machine.
         let _ = setpriority_process(None, NICENESS);
@@ -155,7 +116,7 @@ impl Backup {
         &self,
         client: &Client,
         file: &Path,
-        recipients: &[age::x25519::Recipient],
+        recipients: &[encryption::Recipient],
     ) -> Result<(Option<PathBuf>, Fields), Failure> {
         let out = encryption::Output::new(OutputFile::open(file)?, recipients)?;
         let response = client.send(&request::to(&api::backup::READ))?;
@@ -188,23 +149,19 @@ fn report_failure(client: &Client, error: &Failure) {
     }
 }
 
-impl Verify {
-    fn run(&self) -> Result<(), Failure> {
-        let mut inspection = self.source.open("reading")?;
-        let read = inspection.try_for_each(|record| record.map(drop));
-        read.map_err(|error| self.source.named(&error))?;
-        let failure = incomplete(&inspection);
-        let shown = show(&self.output, contents(inspection));
-        failure.map_or(shown, Err)
-    }
+fn recipients(keys: &[String]) -> Result<Vec<encryption::Recipient>, Failure> {
+    encryption::recipients(keys).map_err(|reason| refusal(Status::Usage, reason))
 }
 
 /// The failure of a backup that can be restored but lacks records or uploaded files.
-pub(crate) fn incomplete(inspection: &Inspection<impl Read>) -> Option<Failure> {
-    let (records, files) = (inspection.missing_records(), inspection.missing_files());
+fn incomplete(inspection: &Inspection<impl Read>) -> Option<Failure> {
+    lacking(&inspection.missing_records(), inspection.missing_files())
+}
+
+pub(crate) fn lacking(records: &[Damage], files: usize) -> Option<Failure> {
     let (mut lacks, mut advice) = (Vec::new(), String::new());
     if !records.is_empty() {
-        lacks.push(Damage::summary(&records));
+        lacks.push(Damage::summary(records));
         advice += ". `hearth cluster losses` lists the records that no node has";
     }
     if files > 0 {

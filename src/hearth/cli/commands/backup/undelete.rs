@@ -4,8 +4,13 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use hearth_backup::{Archive, Undeletions};
+use hearth_base::clock::Timestamp;
 use hearth_rest::handlers as api;
-use hearth_service::undelete::{ClientError, Plan, Report, Selection, Status, UndeleteResult};
+use hearth_service::undelete::{
+    BackupPlan, ClientError, Plan, Report, Selection, Status, Transport, UndeleteResult,
+};
+use uuid::Uuid;
 
 use super::Source;
 use crate::cli::client::{Body, Client};
@@ -14,7 +19,7 @@ use crate::cli::failure::{Status as Exit, refusal};
 use crate::cli::output::Output;
 use crate::cli::progress::Ticker;
 use crate::cli::request::{self, stored_username};
-use crate::cli::{Failure, print_stdout};
+use crate::cli::{Failure, print_stdout, time};
 
 /// A node may first have to read the audit log since the backup.
 const EXTRA_TIME: Duration = Duration::from_secs(120);
@@ -24,6 +29,8 @@ const EXTRA_TIME: Duration = Duration::from_secs(120);
 /// Prints its plan, and changes nothing without --yes. Everything else stays as it is now.
 /// Administrative rights and issued credentials do not return. You can repeat the command, and an
 /// interrupted one resumes.
+///
+/// From the archive of `hearth backup follow`, each item returns as it was just before its deletion.
 ///
 /// The exit status is 6 if something that you have named is left alone, because it was renamed or
 /// erased, or its name has a new holder.
@@ -44,6 +51,12 @@ pub(super) struct Undelete {
     /// Undelete all accounts, groups and persistent rooms that the cluster lacks.
     #[arg(long, group = "selection", conflicts_with_all = ["users", "groups", "rooms"])]
     missing: bool,
+    /// In an archive, search only for deletions since this time: a timestamp, a date, or an age such as 2h.
+    #[arg(long, value_name = "TIME", value_parser = time::seconds)]
+    since: Option<i64>,
+    /// The cluster id to search, if an archive has several [default: the one that was followed last].
+    #[arg(long, value_name = "ID")]
+    cluster: Option<Uuid>,
     /// Carry out the plan.
     #[arg(long)]
     yes: bool,
@@ -57,9 +70,50 @@ impl Undelete {
     pub(super) fn run(&self) -> Result<(), Failure> {
         let client = self.connection.client()?;
         let transport = |bytes| send(&client, bytes);
-        let plan = Plan::new(self.source.open("reading")?, &self.selection(), &transport);
+        let options = [
+            ("--since", self.since.is_some()),
+            ("--cluster", self.cluster.is_some()),
+        ];
+
+        match self.source.archive(&options)? {
+            Some(archive) => self.undelete_from_archive(&archive, &transport),
+            None => self.undelete_from_file(&transport),
+        }
+    }
+
+    fn undelete_from_file(&self, transport: Transport) -> Result<(), Failure> {
+        let plan = BackupPlan::new(self.source.open("reading")?, &self.selection(), transport);
         let plan = plan.map_err(|error| self.failure(error))?;
-        let mut report = plan.report();
+
+        self.carry_out(plan.report(), |on_progress| plan.execute(on_progress))
+    }
+
+    fn undelete_from_archive(
+        &self,
+        archive: &Archive,
+        transport: Transport,
+    ) -> Result<(), Failure> {
+        Plan::probe(transport).map_err(|error| self.failure(error))?;
+
+        let since = self
+            .since
+            .map(|seconds| Timestamp(seconds.saturating_mul(1000)));
+        let plans = Undeletions::plan(archive, &self.selection(), (self.cluster, since), transport);
+        let mut plans = plans.map_err(|error| self.failure(error))?;
+        Source::warn_if_unused(&archive.keys);
+
+        self.carry_out(plans.report(), |on_progress| {
+            plans.execute(on_progress)?;
+            Ok(plans.report())
+        })
+    }
+
+    /// Prints the plan and, with --yes, executes it.
+    fn carry_out(
+        &self,
+        mut report: Report,
+        execute: impl FnOnce(&mut dyn FnMut(usize)) -> Result<Report, ClientError>,
+    ) -> Result<(), Failure> {
         self.say(&format!(
             "{report}To undelete: {}.\n",
             report.counts(Status::Planned)
@@ -70,7 +124,7 @@ impl Undelete {
                 self.say("Nothing was changed. Add --yes to carry out this plan.\n")?
             }
             total => {
-                let done = self.execute(plan, total)?;
+                let done = self.execute(execute, total)?;
                 self.say(&deviations(&report, &done))?;
                 self.say(&format!("Undeleted {}.\n", done.counts(Status::Undeleted)))?;
                 report = done;
@@ -94,9 +148,13 @@ impl Undelete {
         }
     }
 
-    fn execute(&self, plan: Plan, total: usize) -> Result<Report, Failure> {
+    fn execute(
+        &self,
+        execute: impl FnOnce(&mut dyn FnMut(usize)) -> Result<Report, ClientError>,
+        total: usize,
+    ) -> Result<Report, Failure> {
         let (mut ticker, mut done) = (Ticker::new(), 0);
-        let result = plan.execute(&mut |count| {
+        let result = execute(&mut |count| {
             done += count;
             let _ = ticker.show(|| format!("undeleting: {done} of {total}")); // no reason to stop
         });
@@ -134,8 +192,10 @@ impl Undelete {
 
     fn failure(&self, error: ClientError) -> Failure {
         match error {
-            ClientError::Node(failure) => failure,
-            ClientError::NotInBackup(_) => refusal(Exit::NotFound, error.to_string()),
+            ClientError::Node(failure) | ClientError::Archive(failure) => failure,
+            ClientError::NotInBackup(_) | ClientError::NotInArchive(_) => {
+                refusal(Exit::NotFound, error.to_string())
+            }
             ClientError::Ambiguous(_) => refusal(Exit::Usage, error.to_string()),
             ClientError::Backup(_) | ClientError::Encoding(_) => self.source.named(&error),
             ClientError::Temporary(_) => error.into(),

@@ -50,7 +50,8 @@ const FIXED_SIZE: &str = "Audit::WriteEntry Audit::Expire Audit::BeginImport Aud
     Users::UpgradeHash Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete \
     Audit::EraseDetails Cleanups::ContinueRevocation Components::ConfirmCancellations Keys::DeleteWithIssued \
     Rooms::Decline Webhooks::TakeOver Webhooks::TakeOverWithin Components::AllowUpload Components::Update \
-    Files::Delete Keys::TakeOver Messages::ReleaseRetention Nodes::RecordSync Nodes::ExpectTolerance Users::ForgetCredentials";
+    Files::Delete Keys::TakeOver Messages::ReleaseRetention Nodes::RecordSync Nodes::ExpectTolerance Users::ForgetCredentials \
+    Nodes::RecordRewind Nodes::RecordFollower Nodes::RetireFollower";
 
 /// What a command is built from: lists of `count` items, and `text` bytes of text in all.
 #[derive(Clone, Copy, Debug)]

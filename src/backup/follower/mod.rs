@@ -1,0 +1,446 @@
+//! Pulls the log of a cluster into an archive.
+//!
+//! The follower keeps nothing but the archive: after a kill, the names of the files say where to continue. It only adds
+//! files, and every copy of an entry is the same, so a second follower on the same target does no harm.
+//!
+//! Base backups are taken in a [thread of their own](upkeep), because a large one lasts longer than a node keeps its log.
+
+mod expiry;
+mod upkeep;
+
+use std::io::Read;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use hearth_base::clock::Timestamp;
+use hearth_raft::backup::LogBatch;
+use hearth_service::backup::followers::REPORT_INTERVAL;
+use hearth_state::files::FileHash;
+use hearth_state::nodes::FollowerReport;
+use uuid::Uuid;
+
+use self::upkeep::Upkeep;
+use crate::archive::{ArchiveWriter, read_id};
+use crate::encryption::Recipient;
+use crate::names::{Segment, SegmentKind, UploadedFile};
+use crate::{BoxError, Catalog, Target};
+
+/// How long bookkeeping entries wait for a write to be stored with. A node keeps its log for twice as long.
+const IDLE_FLUSH_INTERVAL: Duration = Duration::from_secs(300);
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(3600);
+/// The delay after a failed upkeep doubles up to the maximum, since each attempt makes a node read all its data.
+const UPKEEP_RETRY_MIN: Duration = Duration::from_secs(2);
+const UPKEEP_RETRY_MAX: Duration = Duration::from_secs(900);
+const ID_CHARS: usize = 12;
+
+/// The cluster that is followed.
+pub trait Cluster: Send + Sync {
+    /// The entries after a position. Without one, an empty batch at the end of the log. `None` if no node has them.
+    fn read_log(&self, after: Option<(Uuid, u64)>) -> Result<Option<LogBatch>, BoxError>;
+
+    /// `None` if the cluster no longer has the file.
+    fn read_file(&self, hash: FileHash) -> Result<Option<Box<dyn Read>>, BoxError>;
+
+    fn read_backup(&self) -> Result<Box<dyn Read>, BoxError>;
+
+    /// Says whether the archive has a complete base of the current data.
+    fn record_backup(&self, is_complete: bool) -> Result<(), BoxError>;
+
+    fn report(&self, cluster: Uuid, report: &FollowerReport) -> Result<(), BoxError>;
+
+    /// Tells the operator.
+    fn say(&self, text: &str);
+}
+
+pub struct FollowerOptions {
+    pub target: Target,
+    /// How the cluster shows the target to its operators.
+    pub label: String,
+    pub recipients: Vec<Recipient>,
+    /// For how long every point stays restorable. `None` keeps everything.
+    pub keep: Option<Duration>,
+}
+
+pub struct Follower {
+    cluster: Arc<dyn Cluster>,
+    writer: ArchiveWriter,
+    label: String,
+    keep: Option<Duration>,
+    /// `None` until the target and the cluster have been read.
+    position: Option<Position>,
+    upkeep: Option<JoinHandle<Result<(), BoxError>>>,
+    upkeep_retry: Duration,
+    /// The last error that was reported, of the log and of the upkeep.
+    last_error: Option<String>,
+    last_upkeep_error: Option<String>,
+}
+
+/// How far the log of one cluster has been followed.
+struct Position {
+    archive_id: String,
+    /// The entries that are fetched but not stored. It is empty if there are none.
+    pending: LogBatch,
+    /// Whether a chain leads up to `pending`.
+    has_chain: bool,
+    /// Whether the running upkeep began at this position, so that its result holds for it.
+    owns_upkeep: bool,
+    upkeep_due: Instant,
+    flush_due: Instant,
+    report_due: Instant,
+    probe_due: Instant,
+}
+
+impl Follower {
+    pub fn new(cluster: Arc<dyn Cluster>, options: FollowerOptions) -> Self {
+        let FollowerOptions {
+            target,
+            label,
+            recipients,
+            keep,
+        } = options;
+        Self {
+            cluster,
+            writer: ArchiveWriter { target, recipients },
+            label,
+            keep,
+            position: None,
+            upkeep: None,
+            upkeep_retry: UPKEEP_RETRY_MIN,
+            last_error: None,
+            last_upkeep_error: None,
+        }
+    }
+
+    /// Follows for ever, with one step in each `interval` once it has caught up.
+    pub fn run(mut self, interval: Duration) -> ! {
+        loop {
+            let started = Instant::now();
+            let has_more = match self.step() {
+                Ok(has_more) => {
+                    if self.last_error.take().is_some() {
+                        self.cluster.say("following again");
+                    }
+                    has_more
+                }
+                Err(error) => {
+                    say_once(
+                        &*self.cluster,
+                        &mut self.last_error,
+                        format!("{error}; trying again"),
+                    );
+                    false
+                }
+            };
+
+            if !has_more {
+                thread::sleep(interval.saturating_sub(started.elapsed()));
+            }
+        }
+    }
+
+    /// Fetches and stores the next entries, and returns whether more are waiting. It can be repeated after an error.
+    pub(crate) fn step(&mut self) -> Result<bool, BoxError> {
+        let mut position = match self.position.take() {
+            Some(position) => position,
+            None => self.resume()?,
+        };
+
+        // First, because expiring old chains may be what frees a full target.
+        self.run_upkeep(&mut position);
+
+        let advanced = self.advance(&mut position);
+        let has_more = position.pending.has_more;
+        if !matches!(advanced, Ok(false)) {
+            self.position = Some(position);
+        }
+        Ok(advanced? && has_more)
+    }
+
+    /// Finds out where the archive ends, and marks a gap if the cluster has purged what follows.
+    fn resume(&self) -> Result<Position, BoxError> {
+        let end = self.cluster.read_log(None)?.ok_or("the node has no log")?;
+        let archive_id = self.open_archive(end.cluster)?;
+
+        let catalog = Catalog::list(&self.writer.target)?;
+        let timeline = catalog.timeline(end.cluster).cloned().unwrap_or_default();
+        let stored = timeline
+            .log_end()
+            .or(timeline.bases.first().map(|base| base.index));
+
+        let mut after = stored.unwrap_or(end.last);
+        if self.cluster.read_log(Some((end.cluster, after)))?.is_none() {
+            self.mark_gap(after, timeline.end_time(), &end)?;
+            after = end.last;
+        } else {
+            let (cluster, target) = (end.cluster, &self.writer.target);
+            self.cluster.say(&format!(
+                "following cluster {cluster} from log index {after} to {target}, as {archive_id}"
+            ));
+        }
+
+        let now = Instant::now();
+        Ok(Position {
+            archive_id,
+            pending: LogBatch::empty(end.cluster, after, end.time),
+            has_chain: timeline
+                .newest_chain()
+                .is_some_and(|chain| chain.last_index() >= after),
+            owns_upkeep: false,
+            upkeep_due: now,
+            flush_due: now + IDLE_FLUSH_INTERVAL,
+            report_due: now,
+            probe_due: now + REPORT_INTERVAL,
+        })
+    }
+
+    /// Returns the id of the archive, which it creates if necessary.
+    fn open_archive(&self, cluster: Uuid) -> Result<String, BoxError> {
+        if let Some(id) = read_id(&self.writer.target)? {
+            return Ok(id);
+        }
+
+        // Not random, so that two copies that start together agree on it.
+        let mut id = Uuid::new_v5(&cluster, self.label.as_bytes())
+            .simple()
+            .to_string();
+        id.truncate(ID_CHARS);
+        self.writer.write_id(&id)?;
+        Ok(id)
+    }
+
+    fn mark_gap(
+        &self,
+        stored: u64,
+        stored_time: Option<Timestamp>,
+        end: &LogBatch,
+    ) -> Result<(), BoxError> {
+        if stored >= end.last {
+            return Err(format!(
+                "the archive has cluster {} up to log index {stored}, which is beyond the end of its log; \
+                 if its data directory was replaced by an older copy, follow it to a new target",
+                end.cluster
+            )
+            .into());
+        }
+
+        let gap = Segment {
+            first: stored + 1,
+            last: end.last,
+            time: end.time,
+            kind: SegmentKind::Gap,
+            size: 0,
+        };
+        self.writer.write_empty(&gap.key(end.cluster))?;
+
+        let since = stored_time.unwrap_or(end.time).to_stamp();
+        self.cluster.say(&format!(
+            "gap: the cluster has purged log entries that the archive lacks, so the period from {since} to {} is missing \
+             (log index {} to {}); taking a new base backup",
+            end.time.to_stamp(),
+            gap.first,
+            gap.last
+        ));
+        Ok(())
+    }
+
+    /// Returns false if the log or the archive does not continue at this position.
+    fn advance(&self, position: &mut Position) -> Result<bool, BoxError> {
+        // A target that has lost its files, such as an unmounted volume, needs a new base.
+        if position.probe_due <= Instant::now() {
+            if read_id(&self.writer.target)?.is_none() {
+                return Ok(false);
+            }
+            position.probe_due = Instant::now() + REPORT_INTERVAL;
+        }
+
+        // Entries that could not be stored come first, which also bounds the memory.
+        self.flush_if_due(position)?;
+
+        let after = (position.pending.cluster, position.pending.last);
+        let Some(batch) = self.cluster.read_log(Some(after))? else {
+            self.flush(position)?;
+            return Ok(false);
+        };
+        if (batch.cluster, batch.after) != after {
+            return Err(
+                "the node has sent other log entries than those that were asked for".into(),
+            );
+        }
+
+        position.pending.append(batch);
+        self.flush_if_due(position)?;
+        self.report_if_due(position)?;
+        Ok(true)
+    }
+
+    fn flush_if_due(&self, position: &mut Position) -> Result<(), BoxError> {
+        let pending = &position.pending;
+        match pending.first_write.is_some()
+            || pending.has_more
+            || position.flush_due <= Instant::now()
+        {
+            true => self.flush(position),
+            false => Ok(()),
+        }
+    }
+
+    fn flush(&self, position: &mut Position) -> Result<(), BoxError> {
+        let batch = &position.pending;
+        if batch.last == batch.after {
+            return Ok(());
+        }
+
+        // Before the segment, so that no stored entry names a file that is not stored.
+        for &(index, hash) in &batch.uploads {
+            let content = self.cluster.read_file(hash)?;
+            let file = UploadedFile {
+                index,
+                hash,
+                is_gone: content.is_none(),
+            };
+            match content {
+                Some(content) => self.writer.write_file(batch.cluster, &file, content)?,
+                None => self.writer.write_empty(&file.key(batch.cluster))?,
+            }
+        }
+
+        let segment = Segment {
+            first: batch.after + 1,
+            last: batch.last,
+            time: batch.time,
+            kind: batch
+                .first_write
+                .map_or(SegmentKind::Idle, |_| SegmentKind::Writes),
+            size: 0,
+        };
+        self.writer.write_segment(&segment, batch)?;
+
+        position.pending = LogBatch {
+            has_more: batch.has_more,
+            ..LogBatch::empty(batch.cluster, batch.last, batch.time)
+        };
+        position.flush_due = Instant::now() + IDLE_FLUSH_INTERVAL;
+        position.report_due = Instant::now();
+        Ok(())
+    }
+
+    fn report_if_due(&self, position: &mut Position) -> Result<(), BoxError> {
+        if Instant::now() < position.report_due {
+            return Ok(());
+        }
+
+        // The pending entries are only bookkeeping by now, so they count as archived.
+        let report = FollowerReport {
+            id: position.archive_id.clone(),
+            target: self.label.clone(),
+            archived: position.has_chain.then_some(position.pending.last),
+        };
+        self.cluster.report(position.pending.cluster, &report)?;
+        position.report_due = Instant::now() + REPORT_INTERVAL;
+        Ok(())
+    }
+
+    /// Takes the result of the last upkeep, and starts the next when it is due.
+    fn run_upkeep(&mut self, position: &mut Position) {
+        if let Some(finished) = self.upkeep.take_if(|thread| thread.is_finished()) {
+            let result = finished
+                .join()
+                .unwrap_or_else(|_| Err("internal error".into()));
+            if std::mem::take(&mut position.owns_upkeep) {
+                self.finish_upkeep(position, result);
+            }
+        }
+        if self.upkeep.is_some() || Instant::now() < position.upkeep_due {
+            return;
+        }
+
+        let upkeep = Upkeep {
+            cluster: Arc::clone(&self.cluster),
+            writer: self.writer.clone(),
+            keep: self.keep,
+            cluster_id: position.pending.cluster,
+            stored: position.pending.after,
+            now: position.pending.time,
+        };
+        match thread::Builder::new()
+            .name("upkeep".into())
+            .spawn(move || upkeep.run())
+        {
+            Ok(thread) => {
+                self.upkeep = Some(thread);
+                position.owns_upkeep = true;
+            }
+            Err(error) => self.finish_upkeep(position, Err(error.into())),
+        }
+    }
+
+    fn finish_upkeep(&mut self, position: &mut Position, result: Result<(), BoxError>) {
+        let now = Instant::now();
+        match result {
+            Ok(()) => {
+                position.has_chain = true;
+                position.report_due = now;
+                position.upkeep_due = now + UPKEEP_INTERVAL;
+                self.upkeep_retry = UPKEEP_RETRY_MIN;
+                self.last_upkeep_error = None;
+            }
+            Err(error) => {
+                let text = format!("cannot take a base backup: {error}; trying again");
+                say_once(&*self.cluster, &mut self.last_upkeep_error, text);
+                position.upkeep_due = now + self.upkeep_retry;
+                self.upkeep_retry = (2 * self.upkeep_retry).min(UPKEEP_RETRY_MAX);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+impl Follower {
+    /// Waits for the upkeep that the step starts, so that a test is deterministic.
+    pub(crate) fn step_with_upkeep(&mut self) {
+        let _ = self.step(); // the tests make the target fail
+        while self
+            .upkeep
+            .as_ref()
+            .is_some_and(|thread| !thread.is_finished())
+        {
+            thread::sleep(Duration::from_millis(1));
+        }
+    }
+
+    pub(crate) fn force_upkeep(&mut self) {
+        self.step_with_upkeep();
+        if let Some(position) = &mut self.position {
+            self.upkeep = None;
+            position.upkeep_due = Instant::now();
+        }
+        self.step_with_upkeep();
+    }
+
+    pub(crate) fn catch_up(&mut self) {
+        while self
+            .position
+            .as_ref()
+            .is_none_or(|position| position.pending.has_more)
+        {
+            self.step_with_upkeep();
+        }
+        self.force_upkeep();
+        self.step_with_upkeep();
+        if self
+            .position
+            .as_ref()
+            .is_none_or(|position| position.pending.has_more)
+        {
+            self.catch_up();
+        }
+    }
+}
+
+fn say_once(cluster: &dyn Cluster, last: &mut Option<String>, text: String) {
+    if last.as_ref() != Some(&text) {
+        cluster.say(&text);
+        *last = Some(text);
+    }
+}

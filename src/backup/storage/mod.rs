@@ -1,0 +1,100 @@
+//! Where an archive is. Files are addressed by keys such as `a/b/c`, appear only when they are complete, and never change.
+
+mod directory;
+mod s3;
+
+use std::fmt;
+use std::io::{self, Read, Write};
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::ArchiveError;
+
+const S3_SCHEME: &str = "s3://";
+
+/// A file in a listing.
+pub(crate) struct Listed {
+    pub key: String,
+    pub size: u64,
+}
+
+pub(crate) trait Storage: Send + Sync {
+    /// Visits all files, in any order. A target that does not exist yet has none.
+    fn list(&self, visit: &mut dyn FnMut(Listed)) -> io::Result<()>;
+
+    /// Fails with [`io::ErrorKind::NotFound`] if there is no such file.
+    fn open(&self, key: &str) -> io::Result<Box<dyn Read>>;
+
+    fn create(&self, key: &str) -> io::Result<Box<dyn Upload + '_>>;
+
+    /// Succeeds if there is no such file.
+    fn delete(&self, key: &str) -> io::Result<()>;
+
+    /// Removes what writers that were killed have left behind.
+    fn clean_up(&self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// A file that is being written. Dropping it leaves nothing behind.
+pub(crate) trait Upload: Write {
+    /// Makes the file durable and visible.
+    fn finish(self: Box<Self>) -> io::Result<()>;
+}
+
+/// A directory or a prefix in an S3 bucket.
+#[derive(Clone)]
+pub struct Target {
+    name: String,
+    pub(crate) storage: Arc<dyn Storage>,
+}
+
+impl Target {
+    /// Whether an argument names a target, rather than a single backup file.
+    pub fn is_named_by(argument: &Path) -> bool {
+        argument.to_string_lossy().starts_with(S3_SCHEME) || argument.is_dir()
+    }
+
+    /// # Errors
+    /// The URL is not supported, or the `AWS_*` variables are invalid.
+    pub fn open(argument: &Path) -> Result<Self, ArchiveError> {
+        let text = argument.to_string_lossy();
+        let invalid = |reason: &dyn fmt::Display| ArchiveError::file(&text, reason);
+
+        if let Some(location) = text.strip_prefix(S3_SCHEME) {
+            let bucket = s3::S3::from_environment(location).map_err(|error| invalid(&error))?;
+            return Ok(Self::new(text.trim_end_matches('/'), bucket));
+        }
+        if text.contains("://") {
+            return Err(invalid(
+                &"the target must be a directory or s3://bucket/prefix",
+            ));
+        }
+
+        let path = std::path::absolute(argument).map_err(|error| invalid(&error))?;
+        let name = path.to_string_lossy().trim_end_matches('/').to_owned();
+        Ok(Self::new(&name, directory::Directory(path)))
+    }
+
+    pub(crate) fn new(name: &str, storage: impl Storage + 'static) -> Self {
+        Self {
+            name: name.to_owned(),
+            storage: Arc::new(storage),
+        }
+    }
+
+    pub fn is_local(&self) -> bool {
+        !self.name.starts_with(S3_SCHEME)
+    }
+
+    /// An error about one of its files.
+    pub(crate) fn error(&self, key: &str, reason: impl fmt::Display) -> ArchiveError {
+        ArchiveError::file(format_args!("{self}/{key}"), reason)
+    }
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name)
+    }
+}

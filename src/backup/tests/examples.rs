@@ -1,0 +1,173 @@
+use std::fs;
+
+use hearth_base::clock::DAY;
+use hearth_base::formats::NEWEST;
+use hearth_state::testing::{arbitrary, domain, name};
+use hearth_state::{lockouts, nodes, users};
+use uuid::Uuid;
+
+use super::Site;
+use crate::undone::compare;
+use crate::{ArchiveError, Follower, Goal, verify};
+
+/// A base, and then three segments with an upload each.
+fn followed() -> (Site, Follower) {
+    let site = Site::new(NEWEST);
+    let mut follower = site.follower();
+    follower.catch_up();
+
+    for _ in 0..3 {
+        site.cluster.lock().upload();
+        follower.catch_up();
+    }
+    (site, follower)
+}
+
+fn next_day(site: &Site) {
+    let mut cluster = site.cluster.lock();
+    cluster.now = cluster.now.later(DAY);
+}
+
+#[test]
+fn no_missing_or_corrupt_file_goes_unnoticed() {
+    let (site, _) = followed();
+    let newest_segment = site.files("/log/").pop().unwrap();
+
+    for path in site.files("") {
+        let intact = fs::read(&path).unwrap();
+        let mut flipped = intact.clone();
+        flipped[intact.len() / 2] ^= 1;
+
+        for damaged in [None, Some(&flipped[..]), Some(&intact[..intact.len() - 1])] {
+            match damaged {
+                Some(bytes) => fs::write(&path, bytes).unwrap(),
+                // Nothing in an archive shows that it was once longer.
+                None if path == newest_segment => continue,
+                None => fs::remove_file(&path).unwrap(),
+            }
+
+            assert!(site.restore(Goal::Latest).is_err(), "{}", path.display());
+            assert_ne!(
+                verify(&site.archive(), false).unwrap().problems,
+                [""; 0],
+                "{}",
+                path.display()
+            );
+        }
+        fs::write(&path, intact).unwrap();
+    }
+}
+
+#[test]
+fn a_gap_is_reported_and_followed_by_a_new_base() {
+    let (site, mut follower) = followed();
+    let lost = site.cluster.lock().state.index + 1;
+    site.cluster.lock().upload();
+    site.cluster.lock().upload();
+    site.cluster.lock().purge();
+    follower.catch_up();
+
+    let found = verify(&site.archive(), true).unwrap();
+    assert_eq!(
+        (found.periods.len(), found.gaps.len(), found.problems.len()),
+        (2, 1, 0)
+    );
+    assert!(
+        site.cluster
+            .lock()
+            .said
+            .iter()
+            .any(|line| line.starts_with("gap: "))
+    );
+    assert!(matches!(
+        site.restore(Goal::Index(lost)),
+        Err(ArchiveError::Unreachable(_))
+    ));
+}
+
+#[test]
+fn an_idle_cluster_gets_no_further_base() {
+    let (site, mut follower) = followed();
+    for _ in 0..4 {
+        next_day(&site);
+        site.cluster.lock().write(nodes::Command::PinState);
+        follower.catch_up();
+    }
+
+    assert_eq!(site.files("/base/").len(), 2);
+}
+
+#[test]
+fn expiry_keeps_the_last_days_and_always_the_last_chain() {
+    let site = Site {
+        keep: Some(2 * DAY),
+        ..Site::new(NEWEST)
+    };
+    let mut follower = site.follower();
+    for _ in 0..6 {
+        next_day(&site);
+        site.cluster.lock().upload();
+        follower.catch_up();
+    }
+
+    let [period] = site.archive().catalog.periods()[..] else {
+        panic!("several periods");
+    };
+    assert!(period.from.later(2 * DAY) <= period.to && period.to < period.from.later(4 * DAY));
+
+    (0..9).for_each(|_| next_day(&site));
+    follower.catch_up();
+    assert_eq!(site.files("").len(), 1);
+    site.restore(Goal::Latest).unwrap();
+}
+
+#[test]
+fn an_index_that_two_clusters_have_used_needs_a_choice() {
+    let (site, mut follower) = followed();
+    let shared = site.cluster.lock().state.index;
+    site.cluster.lock().id = Uuid::from_u128(2);
+    next_day(&site);
+    follower.catch_up();
+
+    assert_eq!(
+        site.restore(Goal::Latest).unwrap().0.cluster,
+        Uuid::from_u128(2)
+    );
+    assert!(matches!(
+        site.restore(Goal::Index(shared)),
+        Err(ArchiveError::Ambiguous(_))
+    ));
+    assert_eq!(
+        site.restore(Goal::Index(shared - 1)).unwrap().0.cluster,
+        Uuid::from_u128(1)
+    );
+}
+
+#[test]
+fn what_a_restore_undoes_is_listed_under_the_restored_names() {
+    let mut world = hearth_state::testing::World::with_users(&["ann", "bob", "cid", "dee"]);
+    let restored = world.state.clone();
+
+    world.rename("ann", "anna");
+    world
+        .apply(lockouts::Command::Lock(name("anna")))
+        .outcome
+        .unwrap();
+    world.apply(hearth_state::audit::Command::EraseDetails(name("bob")));
+    world
+        .apply(users::Command::Delete(name("bob")))
+        .outcome
+        .unwrap();
+    world
+        .apply(users::Command::Delete(name("cid")))
+        .outcome
+        .unwrap();
+    world.apply(arbitrary::create("eve")).outcome.unwrap();
+
+    let expected = [
+        "the lockout of the account ann",
+        "the erasure of the account bob",
+        "the deletion of the account cid",
+    ];
+    assert_eq!(compare(&restored, &world.state, &domain()), expected);
+}

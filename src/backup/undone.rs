@@ -1,0 +1,245 @@
+//! Lists what a restore to an earlier point undoes, and an operator may have to do again: erasures, lockouts and revocations.
+//!
+//! It compares two states instead of reading the entries between them, so it also sees across a gap in the log.
+
+use std::collections::{HashMap, HashSet};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_service::properties::API_SECRET;
+use hearth_state::affiliations::{Affiliate, Affiliation};
+use hearth_state::undeletions::{Change, Name};
+use hearth_state::users::User;
+use hearth_state::{State, Table};
+use uuid::Uuid;
+
+use crate::replay::{Replay, Restoration};
+use crate::{Archive, ArchiveError, Goal};
+
+/// One sentence for each restriction that the latest state of the archive has, and the restored one lacks.
+///
+/// # Errors
+/// The latest state cannot be read.
+pub fn undone_by(
+    archive: &Archive,
+    restoration: &Restoration,
+    cluster: Option<Uuid>,
+) -> Result<Vec<String>, ArchiveError> {
+    let restored = &restoration.replay;
+    let latest = Replay::state_at(
+        archive,
+        &archive.catalog.find(Goal::Latest, cluster)?,
+        Goal::Latest,
+    )?;
+    Ok(compare(&restored.state, &latest.state, &restored.domain))
+}
+
+pub(crate) fn compare(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
+    let mut undone = accounts(restored, latest, domain);
+    undone.extend(credentials(restored, latest));
+    undone.extend(groups_and_rooms(restored, latest, domain));
+
+    match removed_messages(restored, latest) {
+        0 => {}
+        1 => undone.push("the erasure or retraction of 1 message".to_owned()),
+        count => undone.push(format!("the erasure or retraction of {count} messages")),
+    }
+    undone
+}
+
+fn accounts(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
+    let fates = Fates::since(restored, latest, domain);
+    let mut undone = Vec::new();
+
+    for (name, user) in restored.users.after(None) {
+        let later_name = fates.renamed.get(name).unwrap_or(name);
+        let later = latest
+            .users
+            .get(later_name)
+            .filter(|later| later.created == user.created);
+
+        match later {
+            _ if fates.erased.contains(name) => {
+                undone.push(format!("the erasure of the account {name}"))
+            }
+            None => undone.push(format!("the deletion of the account {name}")),
+            Some(later) => {
+                let changes =
+                    restrictions((restored, name, user), (latest, later_name, later), domain);
+                undone.extend(changes.map(|change| format!("{change} of the account {name}")));
+            }
+        }
+    }
+    undone
+}
+
+fn credentials(restored: &State, latest: &State) -> Vec<String> {
+    let mut undone = Vec::new();
+    for (name, key) in restored.keys.iter() {
+        match latest.keys.get(name) {
+            None => undone.push(format!("the revocation of the API key {name}")),
+            Some(later) if later.without_last_used() != key.without_last_used() => {
+                undone.push(format!("the rotation or change of the API key {name}"));
+            }
+            Some(_) => {}
+        }
+    }
+
+    if restored.properties.value(API_SECRET.key) != latest.properties.value(API_SECRET.key) {
+        undone.push("the change of the API secret".to_owned());
+    }
+    undone
+}
+
+fn groups_and_rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
+    // An account that is deleted or renamed leaves everything under its old name.
+    let remains = |jid: &BareJid| {
+        jid.local_user(domain)
+            .is_none_or(|name| latest.users.contains(&name))
+    };
+    let mut undone = Vec::new();
+
+    for (name, group) in restored.groups.iter() {
+        if let Some(later) = latest.groups.get(name) {
+            let removed = group
+                .members()
+                .filter(|jid| later.role(jid).is_none() && remains(jid));
+            undone.extend(removed.map(|jid| format!("the removal of {jid} from the group {name}")));
+        }
+    }
+
+    for (address, room) in restored.rooms.iter() {
+        let Some(later) = latest.rooms.get(&address.service, &address.room) else {
+            continue;
+        };
+        let (before, after) = (&room.affiliations, &later.affiliations);
+        let address = address.jid();
+
+        for banned in after.list(Affiliation::Outcast) {
+            if before.of(banned) != Some(Affiliation::Outcast) {
+                undone.push(format!(
+                    "the ban of {} from the room {address}",
+                    banned.jid(domain)
+                ));
+            }
+        }
+        for (affiliate, affiliation) in before.in_order() {
+            let has_left = matches!(affiliate, Affiliate::User(jid) if !remains(jid));
+            if affiliation != Affiliation::Outcast && after.of(affiliate).is_none() && !has_left {
+                undone.push(format!(
+                    "the removal of {} from the room {address}",
+                    affiliate.jid(domain)
+                ));
+            }
+        }
+    }
+    undone
+}
+
+type Account<'s> = (&'s State, &'s Localpart, &'s User);
+
+fn restrictions(
+    before: Account,
+    after: Account,
+    domain: &Domain,
+) -> impl Iterator<Item = &'static str> {
+    let ((restored, name, user), (latest, later_name, later)) = (before, after);
+
+    let is_locked = latest.lockouts.contains(later_name) && !restored.lockouts.contains(name);
+    // A login can replace the hash of the same password, which does not count as a modification.
+    let has_new_password = later.verifier != user.verifier && later.modified != user.modified;
+    let has_lost_role = restored.properties.is_admin(name, domain)
+        && !latest.properties.is_admin(later_name, domain);
+    let has_other_permissions = user.permissions.is_some() && later.permissions != user.permissions;
+
+    let now = Timestamp::now();
+    let has_lost_token = restored.login_tokens.of(name, now).any(|token| {
+        !latest
+            .login_tokens
+            .of(later_name, now)
+            .any(|later| later.id == token.id)
+    });
+    let has_lost_device = restored.devices.of(name).iter().any(|device| {
+        device.token_expires_at() > Some(now) && latest.devices.get(later_name, device.id).is_none()
+    });
+
+    let changes = [
+        (is_locked, "the lockout"),
+        (has_new_password, "the new password"),
+        (has_lost_role, "the revocation of the administrator role"),
+        (
+            has_other_permissions,
+            "the change or revocation of the permissions",
+        ),
+        (
+            has_lost_token,
+            "the revocation of an app password or login token",
+        ),
+        (has_lost_device, "the revocation of a device"),
+    ];
+    changes
+        .into_iter()
+        .filter_map(|(has_happened, text)| has_happened.then_some(text))
+}
+
+fn removed_messages(restored: &State, latest: &State) -> usize {
+    let (before, after) = (&restored.messages, &latest.messages);
+    let stored = restored.table_keys(Table::Archive);
+
+    let erased = after
+        .erased
+        .iter_from(stored.start)
+        .take_while(|number| *number < stored.end);
+    let retracted = after
+        .retracted
+        .iter_from(stored.start)
+        .take_while(|number| *number < stored.end);
+    let only_retracted = retracted.filter(|number| !after.erased.contains(*number));
+
+    // After a rewind, the same number can belong to another message.
+    let was_readable = |number: &u64| {
+        !before.erased.contains(*number)
+            && !before.retracted.contains(*number)
+            && before.epoch_of(*number) == after.epoch_of(*number)
+    };
+    erased.chain(only_retracted).filter(was_readable).count()
+}
+
+/// What the journal says about the accounts of the restored state, by their names in that state.
+#[derive(Default)]
+struct Fates {
+    renamed: HashMap<Localpart, Localpart>,
+    erased: HashSet<Localpart>,
+}
+
+impl Fates {
+    fn since(restored: &State, latest: &State, domain: &Domain) -> Self {
+        let known = restored.audit.journal().entries_from(0).last();
+        let changes = latest
+            .audit
+            .journal()
+            .entries_from(known.map_or(0, |(number, _)| number + 1));
+
+        let mut fates = Self::default();
+        let mut original_names = HashMap::new();
+        let mut deleted = HashMap::new();
+        for (_, entry) in changes {
+            match &entry.change {
+                Change::Renamed(Name::User(from), Name::User(to)) => {
+                    let original = original_names.remove(from).unwrap_or_else(|| from.clone());
+                    fates.renamed.insert(original.clone(), to.clone());
+                    original_names.insert(to.clone(), original);
+                }
+                Change::Deleted(name @ Name::User(user)) => {
+                    let original = original_names.remove(user).unwrap_or_else(|| user.clone());
+                    deleted.insert(name.digest(domain), original);
+                }
+                Change::Tombstone(item, part) if part.is_erasure => {
+                    fates.erased.extend(deleted.remove(item))
+                }
+                _ => {}
+            }
+        }
+        fates
+    }
+}

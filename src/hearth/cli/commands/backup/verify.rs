@@ -1,0 +1,103 @@
+//! `hearth backup verify`: reads a backup or an archive to its end.
+
+use std::fmt::Write;
+
+use clap::Args;
+use hearth_backup::{Archive, Gap, Period, Verification};
+use serde_json::json;
+
+use super::{Source, contents, incomplete, show};
+use crate::cli::output::{Output, sanitize};
+use crate::cli::{Failure, Status, print_stdout, refusal};
+
+/// Verify a backup and print a summary of its contents, or verify an archive and print what it can restore.
+///
+/// The exit status is 7 if a backup is incomplete, or if a file of an archive is missing or corrupt.
+#[derive(Args, Debug)]
+pub(super) struct Verify {
+    #[command(flatten)]
+    source: Source,
+    /// Also replay each chain of an archive, and compare the result with the next base backup.
+    #[arg(long)]
+    replay: bool,
+    #[command(flatten)]
+    output: Output,
+}
+
+impl Verify {
+    pub(super) fn run(&self) -> Result<(), Failure> {
+        match self.source.archive(&[("--replay", self.replay)])? {
+            Some(archive) => self.verify_archive(&archive),
+            None => self.verify_file(),
+        }
+    }
+
+    fn verify_file(&self) -> Result<(), Failure> {
+        let mut inspection = self.source.open("reading")?;
+        let read = inspection.try_for_each(|record| record.map(drop));
+        read.map_err(|error| self.source.named(&error))?;
+
+        let failure = incomplete(&inspection);
+        let shown = show(&self.output, contents(inspection));
+        failure.map_or(shown, Err)
+    }
+
+    fn verify_archive(&self, archive: &Archive) -> Result<(), Failure> {
+        let found = hearth_backup::verify(archive, self.replay)?;
+        Source::warn_if_unused(&archive.keys);
+
+        let shown = match self.output.is_human_readable() {
+            true => print_stdout(&describe(&found)?),
+            false if self.output.is_quiet() => Ok(()),
+            false => self.output.record(to_json(&found).as_bytes()),
+        };
+        match found.problems.len() {
+            0 => shown,
+            1 => Err(refusal(Status::Unhealthy, "the archive has 1 problem")),
+            count => Err(refusal(
+                Status::Unhealthy,
+                format!("the archive has {count} problems"),
+            )),
+        }
+    }
+}
+
+fn describe(found: &Verification) -> Result<String, Failure> {
+    let mut text = String::new();
+    for period in &found.periods {
+        writeln!(text, "restorable  {period}")?;
+    }
+    for Gap { cluster, from, to } in &found.gaps {
+        writeln!(
+            text,
+            "gap         {} to {} (cluster {cluster})",
+            from.to_stamp(),
+            to.to_stamp()
+        )?;
+    }
+    for problem in &found.problems {
+        writeln!(text, "problem     {}", sanitize(problem))?;
+    }
+    Ok(text)
+}
+
+fn to_json(found: &Verification) -> String {
+    let period = |period: &Period| {
+        json!({
+            "cluster": period.cluster,
+            "from": period.from.to_stamp(),
+            "to": period.to.to_stamp(),
+            "firstIndex": period.first_index,
+            "lastIndex": period.last_index,
+            "bases": period.bases,
+        })
+    };
+    let gap = |gap: &Gap| json!({ "cluster": gap.cluster, "from": gap.from.to_stamp(), "to": gap.to.to_stamp() });
+
+    let document = json!({
+        "periods": Vec::from_iter(found.periods.iter().map(period)),
+        "gaps": Vec::from_iter(found.gaps.iter().map(gap)),
+        "problems": found.problems,
+    });
+    document.to_string()
+}

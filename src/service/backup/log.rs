@@ -1,0 +1,111 @@
+//! What a backup follower pulls between two base backups: committed log entries, and the files that they name.
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use hearth_base::clock::Timestamp;
+use hearth_state::files::FileHash;
+use hearth_state::{Command, audit};
+use uuid::Uuid;
+
+use super::{BackupManager, Download, too_many_backups};
+use crate::backend::Request;
+use crate::{AuditText, Caller, ServiceError};
+
+/// How many responses with log entries can be in memory.
+pub(super) const CONCURRENT_READS_MAX: usize = 8;
+/// A response ends with the entry that exceeds this size.
+const BATCH_BYTES: usize = 2 << 20;
+/// A response is sent in chunks of this size, so that it holds its permit until the client has taken most of it.
+const CHUNK_BYTES: usize = 64 << 10;
+const KNOWN_READERS_MAX: usize = 256;
+
+impl BackupManager {
+    /// An encoded [`LogBatch`](hearth_raft::backup::LogBatch) with the entries after an index of a cluster. Without
+    /// `after` it is empty, and says where the log ends. `None` if this node's log lacks the next entry.
+    ///
+    /// # Errors
+    /// The cluster is unavailable, or this node is at its limit of concurrent reads.
+    pub async fn read_log(
+        &self,
+        caller: &Caller,
+        after: Option<(Uuid, u64)>,
+    ) -> Result<Option<Download>, ServiceError> {
+        self.audit_log_reader(caller).await?;
+        let permit = self.log_permits.clone().try_acquire_owned();
+        let permit = permit.map_err(|_| too_many_backups())?;
+
+        // Taken first, so that the state has every write that was acknowledged by then.
+        let time = Timestamp::now();
+        let applied = self.backend.read().await?.index;
+        let after = match after {
+            Some((cluster, _)) if cluster != self.backend.backups.cluster => return Ok(None),
+            Some((_, index)) => index,
+            None => applied,
+        };
+
+        let batch = self
+            .backend
+            .backups
+            .log
+            .read(after, (applied, time), BATCH_BYTES);
+        let Some(batch) = batch.await.map_err(ServiceError::internal)? else {
+            return Ok(None);
+        };
+
+        let bytes = Bytes::from(batch.encode().map_err(ServiceError::internal)?);
+        let chunks = stream::iter((0..bytes.len()).step_by(CHUNK_BYTES)).map(move |start| {
+            let _held = &permit;
+            Ok(bytes.slice(start..bytes.len().min(start + CHUNK_BYTES)))
+        });
+        Ok(Some(Download {
+            name: format!("{after}.log"),
+            chunks: chunks.boxed(),
+        }))
+    }
+
+    /// The content of an uploaded file. `None` if the file is deleted, or no reachable node has an intact copy.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn read_upload(
+        &self,
+        caller: &Caller,
+        hash: FileHash,
+    ) -> Result<Option<Download>, ServiceError> {
+        self.audit_log_reader(caller).await?;
+        let state = self.backend.read().await?;
+
+        // A follower asks for the newest files.
+        let Some((_, file)) = state.files.iter().rev().find(|(_, file)| file.hash == hash) else {
+            return Ok(None);
+        };
+
+        let chunks = self.files.read_file(file, 0, file.size).await.ok();
+        Ok(chunks.map(|chunks| Download {
+            name: hash.to_string(),
+            chunks: chunks.boxed(),
+        }))
+    }
+
+    /// The log exposes all new data, so the audit log must name its readers. A follower asks every second, so each
+    /// process of a node records a caller once.
+    async fn audit_log_reader(&self, caller: &Caller) -> Result<(), ServiceError> {
+        let name = caller.name.to_string();
+        if self.log_readers.lock().contains(&name) {
+            return Ok(());
+        }
+
+        let text = AuditText::new("began to read the log for a continuous backup");
+        let command = Command::Audit(audit::Command::WriteEntry);
+        self.backend
+            .execute(Request::audited(caller, text, command))
+            .await?;
+
+        let mut readers = self.log_readers.lock();
+        if readers.len() >= KNOWN_READERS_MAX {
+            readers.clear();
+        }
+        readers.insert(name);
+        Ok(())
+    }
+}
