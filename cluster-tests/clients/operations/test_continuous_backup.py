@@ -27,7 +27,7 @@ from harness.faults.files import flip
 from harness.metrics import metric, metrics_page
 from harness.node import Node
 from harness.offline import create_group, groups, read, start_all
-from harness.process import crash, frozen
+from harness.process import crash
 from harness.rest import create_user
 from harness.servers.seaweedfs import SeaweedFs
 from harness.waiting import TIMEOUT, eventually
@@ -96,6 +96,13 @@ def writing(nodes: list[Node]) -> Iterator[list[str]]:
     finally:
         stop.set()
         writer.join()
+
+
+def lag(node: Node, follower: str) -> float:
+    """A node refreshes this metric every few seconds, so a new follower is missing at first."""
+    series = f'hearth_backup_lag_seconds{{follower="{follower}"}}'
+    eventually(lambda: series in metrics_page(node), "the metric")
+    return metric(node, series)
 
 
 def wait_for_progress(archive: Archive) -> None:
@@ -171,13 +178,12 @@ def test_a_full_target_is_reported_once_and_delays_only_the_archive(cleanup, tmp
     archive.catch_up(node)
 
     (listed,) = eventually(lambda: get(node, "/backup/followers")["followers"], "the follower's report")
-    lag = f'hearth_backup_lag_seconds{{follower="{listed["id"]}"}}'
     assert str(archive.target) in listed["target"] and listed["id"] in (archive.target / "hearth-archive.json").read_text()
     assert listed["id"] in cli_output(node, "backup", "followers")
 
     with disk.fail(Operation.WRITE, errno.ENOSPC) as full:
         create_group(node, "Late")
-        eventually(lambda: full.hits >= 3 and metric(node, lag) >= 1, "retries, and a lag")
+        eventually(lambda: full.hits >= 3 and lag(node, listed["id"]) >= 1, "retries, and a lag")
     assert follower.log().count("No space left on device") == 1
 
     archive.catch_up(node)
@@ -201,7 +207,7 @@ def test_a_follower_that_has_stopped_is_a_finding_until_it_is_retired(cleanup, t
     create_group(node, "Unsaved")
     clock.advance(datetime.timedelta(minutes=4))
     eventually(lambda: node.api("GET", "/system/readiness") and findings(), "the finding")
-    assert 240 <= metric(node, f'hearth_backup_lag_seconds{{follower="{listed["id"]}"}}') < 240 + TIMEOUT
+    eventually(lambda: 240 <= lag(node, listed["id"]) < 240 + TIMEOUT, "the age of the write")
 
     cli_output(node, "backup", "retire", listed["id"])
     eventually(lambda: not findings(), "the end of the finding")
@@ -212,7 +218,7 @@ def test_a_follower_that_has_stopped_is_a_finding_until_it_is_retired(cleanup, t
 def test_the_interval_sets_how_often_a_file_is_written(cleanup, tmp_path):
     node, archive = standalone(cleanup), Archive(tmp_path / "archive")
 
-    with writing([node]), BackupFollower(archive, [node], backup_key(node), "--interval", 3):
+    with writing([node]), BackupFollower(archive, [node], backup_key(node), "--interval", 2):
         eventually(lambda: len(archive.files("log/*")) >= 2, "two files")
 
     first, second = (datetime.datetime.fromisoformat(file.stem.rpartition("-")[2]) for file in archive.files("log/*")[:2])
@@ -254,7 +260,8 @@ def test_after_a_gap_a_new_base_follows_and_the_missing_period_is_named(cleanup,
     assert gap["from"] in follower.log()
 
     for point in (("--to", time), ("--to-index", index)):
-        assert f"--to-index {before['lastIndex']}" in refusal(archive, tmp_path, *point)
+        error = refusal(archive, tmp_path, *point)
+        assert all(f"{one['from']} to {one['to']} (log index {one['firstIndex']} to {one['lastIndex']} " in error for one in (before, after))
     with archive.restored("--to-index", before["lastIndex"]) as (restored, _):
         assert groups(restored) == {"Before"}
     with archive.restored() as (restored, _):
@@ -280,7 +287,10 @@ def test_a_new_base_follows_each_day_and_old_chains_expire(cleanup, tmp_path):
         node.resume()
         create_group(node, f"After {name}")
         follower.start()
-        return eventually(lambda: (newest := archive.files("base/*")[-1]) != last and newest, "the daily base")
+
+        base = eventually(lambda: (newest := archive.files("base/*")[-1]) != last and newest, "the daily base")
+        archive.catch_up(node)
+        return base
 
     second = next_day("Monday")
     report = archive.verify("--replay")
@@ -375,9 +385,9 @@ def test_a_restore_to_an_earlier_point_lists_what_it_undoes(mistakes, option):
     point, _, undone = output.partition("this undoes:\n")
     assert f"log index {mistakes.index} of cluster" in point
 
-    lines = [line for line in undone.splitlines() if line.startswith(" ")]
-    names = ["deleted", "erased", "locked", "reset", "demoted", "leaked"]
-    assert len(lines) == len(names) and all(name in line for name, line in zip(names, lines, strict=True)), output
+    lines = {line.split()[-1]: line for line in undone.splitlines()}
+    words = {"deleted": "deletion", "erased": "erasure", "locked": "lockout", "reset": "password", "demoted": "permissions", "leaked": "API key"}
+    assert lines.keys() == words.keys() and all(word in lines[name] for name, word in words.items()), output
 
 
 def test_a_point_outside_the_archive_is_refused(mistakes, tmp_path):
@@ -539,35 +549,53 @@ def test_a_recovery_reuses_no_id(cleanup):
 
 
 @pytest.mark.needs("seaweedfs")
-def test_an_archive_in_s3_survives_an_outage_and_is_restored(cleanup, tmp_path):
+def test_an_archive_in_s3_is_written_once_the_server_is_reachable_and_is_restored(cleanup, tmp_path):
     node, server = standalone(cleanup), SeaweedFs(tmp_path / "s3")
     archive = S3Archive(server, "site a/chat", tmp_path / "key")
 
-    # The base has three parts, and the follower starts before the server does.
-    files = {upload(node, content): content for content in (os.urandom(6 * MIB) for _ in range(3))}
+    # A part of a multipart upload has 8 MiB, so the base has two.
+    large = os.urandom(8 * MIB + 1000)
+    files = {upload(node, large): large}
     follower = cleanup.enter_context(BackupFollower(archive, [node], backup_key(node)))
     eventually(lambda: "refused" in follower.log(), "the error")
 
     cleanup.callback(server.stop)
     server.start()
     archive.wait_for_bases()
-    assert server.objects(archive.prefix)[str(*archive.files("base/*"))].endswith("-3")
+    assert server.objects(archive.prefix)[str(*archive.files("base/*"))].endswith("-2")
 
     create_user(node, "ann")
     files[upload(node, b"a picture")] = b"a picture"
     archive.catch_up(node)
 
-    with frozen(server):
-        create_group(node, "Late")
-        follower.restart()
-    archive.catch_up(node)
-
     report = archive.verify()
     assert (len(report["periods"]), report["periods"][0]["bases"], report["problems"]) == (1, 1, [])
     with archive.restored() as (restored, _):
-        assert (users(restored), groups(restored)) == ({"ann"}, {"Late"})
+        assert users(restored) == {"ann"}
         assert all(uploads.https(restored, "GET", url).data == content for url, content in files.items())
 
     archive.environment["AWS_SECRET_ACCESS_KEY"] = "wrong"
     denied = archive.run("backup verify")
     assert denied.returncode and "SignatureDoesNotMatch" in denied.stderr, denied
+
+
+@pytest.mark.slow
+@pytest.mark.needs("seaweedfs")
+def test_the_follower_continues_its_chain_after_the_s3_server_was_killed(cleanup, tmp_path):
+    node, server = standalone(cleanup), SeaweedFs(tmp_path / "s3")
+    cleanup.callback(server.stop)
+    server.start()
+
+    archive = S3Archive(server, "chat")
+    follower = cleanup.enter_context(BackupFollower(archive, [node], backup_key(node)))
+    archive.wait_for_bases()
+
+    server.stop()
+    create_group(node, "Late")
+    eventually(lambda: "refused" in follower.log(), "the error")
+    server.start()
+    archive.catch_up(node)
+
+    assert [period["bases"] for period in archive.verify()["periods"]] == [1]
+    with archive.restored() as (restored, _):
+        assert groups(restored) == {"Late"}

@@ -21,7 +21,7 @@ ACCESS_KEY, SECRET_KEY = "test-access-key", "test-secret-key"
 
 
 class SeaweedFs:
-    """Its address is known before it starts."""
+    """It keeps its ports and its objects when it is stopped and started again."""
 
     def __init__(self, folder: pathlib.Path) -> None:
         require("seaweedfs")
@@ -35,6 +35,7 @@ class SeaweedFs:
         (folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
 
     def start(self) -> None:
+        """One of the first writes after a start waits for about 20 seconds, until the master assigns it a volume."""
         listeners = ["-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3.port.iceberg=0", *(f"-{name}={port}" for name, port in self.ports.items())]
         files = ["-dir=.", "-s3.config=s3.json", "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock"]
         volumes = ["-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0"]

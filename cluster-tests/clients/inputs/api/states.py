@@ -275,6 +275,7 @@ def no_new_silences(world: World) -> None:
 
 
 def backup_follower(world: World) -> dict:
+    world.api(f"DELETE /backup/followers/{SCRATCH}", may_fail=True)
     seed.report_position(world, SCRATCH)
     return {"follower": SCRATCH}
 
