@@ -1,11 +1,15 @@
 """The network drops the packets between one node and all others, or the calls of one node to another."""
 
+import collections
 import contextlib
 import subprocess
 from collections.abc import Iterator
 
 from stress.deployment import CLUSTER_PORT
 from stress.faults import fault
+
+# How many faults need each rule. Several can cut the same link, and the kernel refuses a duplicate.
+users: collections.Counter[str] = collections.Counter()
 
 
 def change(verb: str, rules: list[str]) -> None:
@@ -17,9 +21,13 @@ def dropped(calls: list) -> Iterator[None]:
     """Drops the connections that the first node of each pair opens to the second."""
     rules = [f"from {caller.address} to {callee.address} ipproto tcp dport {CLUSTER_PORT}" for caller, callee in calls]
     rules += [f"from {callee.address} to {caller.address} ipproto tcp sport {CLUSTER_PORT}" for caller, callee in calls]
-    change("add", rules)
+
+    change("add", [rule for rule in rules if not users[rule]])
+    users.update(rules)
     yield
-    change("del", rules)
+
+    users.subtract(rules)
+    change("del", [rule for rule in rules if not users[rule]])
 
 
 def between(some: list, others: list) -> list:
