@@ -1,5 +1,6 @@
 //! Reads and writes the files of an archive.
 
+use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::thread;
 
@@ -10,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
+use crate::catalog::{Chain, Timeline};
 use crate::encryption::{DecryptionError, Keys, Output, Recipient};
 use crate::names::{Base, MARKER, Segment, UploadedFile};
 use crate::{ArchiveError, Catalog, Target};
@@ -52,6 +54,23 @@ pub(crate) struct ArchiveWriter {
 }
 
 impl ArchiveWriter {
+    /// See [`Base::recipients`].
+    pub(crate) fn recipients_digest(&self) -> Option<u32> {
+        let keys: BTreeSet<String> = self.recipients.iter().map(Recipient::to_string).collect();
+        let digest = Sha256::digest(String::from_iter(keys));
+        let start = digest
+            .first_chunk()
+            .filter(|_| !self.recipients.is_empty())?;
+        Some(u32::from_be_bytes(*start))
+    }
+
+    /// The newest chain, if this writer can continue it after the entry `stored`. One key must be enough for a whole chain.
+    pub(crate) fn chain_to_continue(&self, timeline: &Timeline, stored: u64) -> Option<Chain> {
+        let chain = timeline.newest_chain()?;
+        (chain.last_index() >= stored && chain.base.recipients == self.recipients_digest())
+            .then_some(chain)
+    }
+
     pub(crate) fn write_id(&self, id: &str) -> Result<(), ArchiveError> {
         let marker = Marker {
             version: LAYOUT_VERSION,

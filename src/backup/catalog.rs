@@ -72,9 +72,11 @@ impl Chain {
             .map_or(self.base.index, |last| last.last)
     }
 
+    /// Not the highest time, which may come from a clock that was wrong for a moment.
     pub(crate) fn end_time(&self) -> Timestamp {
-        let times = self.segments.iter().map(|segment| segment.time);
-        times.fold(self.base.time, Timestamp::max)
+        self.segments
+            .last()
+            .map_or(self.base.time, |last| last.time.max(self.base.time))
     }
 
     pub(crate) fn has_writes(&self) -> bool {
@@ -125,10 +127,8 @@ impl Timeline {
 
     /// The time of its newest file.
     pub(crate) fn end_time(&self) -> Option<Timestamp> {
-        let bases = self.bases.iter().map(|base| base.time);
-        bases
-            .chain(self.segments.iter().map(|segment| segment.time))
-            .max()
+        let base = self.bases.last().map(|base| base.time);
+        base.max(self.segments.last().map(|segment| segment.time))
     }
 
     /// The content that the entry at `index` has uploaded, or else the mark that it was gone.
@@ -217,6 +217,13 @@ impl Catalog {
         let mut periods: Vec<_> = self.timelines().flat_map(Timeline::periods).collect();
         periods.sort_by_key(|period| period.from);
         periods
+    }
+
+    /// The one that was followed last comes first.
+    pub(crate) fn timelines_by_age(&self) -> Vec<&Timeline> {
+        let mut timelines: Vec<_> = self.timelines().collect();
+        timelines.sort_by_key(|timeline| std::cmp::Reverse(timeline.end_time()));
+        timelines
     }
 
     /// The chosen cluster, or else the one that was followed last.

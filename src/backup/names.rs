@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! hearth-archive.json
-//! CLUSTER/base/INDEX-TIME.backup     and perhaps an empty INDEX-TIME.incomplete
+//! CLUSTER/base/INDEX-TIME.backup     or INDEX-TIME-RECIPIENTS.backup, and perhaps an empty .incomplete
 //! CLUSTER/log/FIRST-LAST-TIME.log    or .idle, or .gap
 //! CLUSTER/files/INDEX-SHA256         or INDEX-SHA256.gone
 //! ```
@@ -25,6 +25,8 @@ pub(crate) struct Base {
     pub time: Timestamp,
     /// False if the node lacked records or uploaded files.
     pub is_complete: bool,
+    /// A digest of the public keys, if it is encrypted.
+    pub recipients: Option<u32>,
 }
 
 /// A run of log entries.
@@ -68,8 +70,12 @@ pub(crate) enum Name {
 
 impl Base {
     pub(crate) fn key(&self, cluster: Uuid) -> String {
+        let recipients = self
+            .recipients
+            .map(|digest| format!("-{digest:08x}"))
+            .unwrap_or_default();
         format!(
-            "{cluster}/base/{:020}-{}.backup",
+            "{cluster}/base/{:020}-{}{recipients}.backup",
             self.index,
             compact(self.time)
         )
@@ -126,10 +132,15 @@ pub(crate) fn parse(key: &str, size: u64) -> Option<(Uuid, Name)> {
     let (stem, extension) = file.rsplit_once('.').unwrap_or((file, ""));
 
     let name = match (folder, &stem.split('-').collect::<Vec<_>>()[..], extension) {
-        ("base", [index, time], "backup" | "incomplete") => Name::Base(Base {
+        ("base", [index, time, recipients @ ..], "backup" | "incomplete") => Name::Base(Base {
             index: parse_index(index)?,
             time: parse_time(time)?,
             is_complete: extension == "backup",
+            recipients: match recipients {
+                [] => None,
+                [digest] => Some(u32::from_str_radix(digest, 16).ok()?),
+                _ => return None,
+            },
         }),
         ("log", [first, last, time], _) => Name::Segment(Segment {
             first: parse_index(first).filter(|first| *first > 0)?,

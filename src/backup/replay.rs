@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::Domain;
@@ -17,9 +18,12 @@ use hearth_store::tables::{keyspace_of, stored_value};
 use uuid::Uuid;
 
 use crate::catalog::{Chain, Goal};
-use crate::names::UploadedFile;
+use crate::names::{Segment, UploadedFile};
 use crate::spool::Spool;
 use crate::{Archive, ArchiveError};
+
+/// The clocks of healthy nodes differ by less.
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 
 /// The state at a point of a chain.
 pub(crate) struct Replay {
@@ -59,6 +63,7 @@ impl Replay {
                     archive.target.error(&segment.key(chain.cluster), reason)
                 })?;
                 if is_beyond(goal, *index, entry.proposal.at) {
+                    check_order(chain, goal, *index, entry.proposal.at)?;
                     is_whole = false;
                     break;
                 }
@@ -81,7 +86,7 @@ impl Replay {
         }
 
         match goal {
-            Goal::Latest => {}
+            Goal::Latest => replay.point.time = chain.end_time(),
             Goal::Time(time) => replay.point.time = time,
             Goal::Index(index) => replay.point.index = index,
         }
@@ -119,7 +124,7 @@ impl Replay {
 
     fn advance(&mut self, index: u64, time: Timestamp) {
         self.point.index = index;
-        self.point.time = self.point.time.max(time);
+        self.point.time = time;
     }
 
     fn has_reached(&self, goal: Goal) -> bool {
@@ -169,6 +174,36 @@ fn is_beyond(goal: Goal, index: u64, proposed: Timestamp) -> bool {
     }
 }
 
+/// Refuses to guess if the entry at which a replay would stop is followed by much older ones.
+fn check_order(
+    chain: &Chain,
+    goal: Goal,
+    index: u64,
+    proposed: Timestamp,
+) -> Result<(), ArchiveError> {
+    let Goal::Time(time) = goal else {
+        return Ok(());
+    };
+
+    let is_older = |segment: &&Segment| {
+        segment.last >= index
+            && segment.time <= time
+            && segment.time.later(MAX_CLOCK_SKEW) < proposed
+    };
+    match chain.segments.iter().rfind(is_older) {
+        None => Ok(()),
+        Some(older) => Err(ArchiveError::Unreachable(format!(
+            "a clock was wrong: entry {index} has the time {}, but the entries up to {} were archived at {}. \
+             Restore with `--to-index {}` to include them, or with `--to-index {}` to stop before",
+            proposed.to_stamp(),
+            older.last,
+            older.time.to_stamp(),
+            older.last,
+            index - 1
+        ))),
+    }
+}
+
 pub(crate) fn missing_file(
     archive: &Archive,
     cluster: Uuid,
@@ -193,7 +228,13 @@ pub(crate) fn table_record(put: TablePut) -> Record {
     }
 }
 
-/// Copies the contents of these files to the spool.
+/// Whether the history of `later` includes `earlier`, and no rewind has lost it.
+pub(crate) fn descends_from(later: &State, earlier: &State) -> bool {
+    let entry = earlier.audit.last();
+    entry <= later.audit.last() && later.audit.skipped().locate(entry).is_err()
+}
+
+/// Copies the content of a file to the spool.
 pub(crate) fn spool_file(
     archive: &Archive,
     cluster: Uuid,

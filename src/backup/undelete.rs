@@ -14,7 +14,7 @@ use hearth_store::Keyspace;
 use uuid::Uuid;
 
 use crate::catalog::Chain;
-use crate::replay::{Replay, spool_file, table_record};
+use crate::replay::{Replay, descends_from, spool_file, table_record};
 use crate::spool::Spool;
 use crate::{Archive, ArchiveError, Goal};
 
@@ -55,70 +55,86 @@ impl<'a> Undeletions<'a> {
         (cluster, since): (Option<Uuid>, Option<Timestamp>),
         transport: Transport<'a>,
     ) -> Result<Self, ClientError> {
-        let timeline = archive.catalog.newest_timeline(cluster).map_err(failed)?;
-        let mut search = Search::new(selection);
+        let newest = archive.catalog.newest_timeline(cluster).map_err(failed)?;
+        let mut search = Search::new(selection, since);
         let mut found = Self {
             archive,
             sources: Vec::new(),
             plans: Vec::new(),
         };
 
-        let mut next_base = u64::MAX;
-        for base in timeline.bases.iter().rev() {
-            let chain = timeline.chain(base);
-            let ends_period = chain.last_index() < next_base;
-            let goal = if ends_period {
-                Goal::Latest
-            } else {
-                Goal::Index(next_base)
-            };
-            let (moments, mut source) = scan(archive, chain, goal, since).map_err(failed)?;
-
-            let mut chosen = Vec::new();
-            for Moment { state, deleted } in moments.into_iter().rev() {
-                chosen.push((search.take(&state, &source.replay, Some(&deleted))?, state));
-            }
-            // What still exists there may have been deleted in a gap, or after the end of the archive.
-            if ends_period
-                && since
-                    .is_none_or(|since| since <= source.replay.point.time || next_base == u64::MAX)
-            {
-                let state = source.replay.state.clone();
-                chosen.insert(0, (search.take(&state, &source.replay, None)?, state));
-            }
-
-            for (names, state) in chosen.into_iter().filter(|(names, _)| !names.is_empty()) {
-                let selection = Selection::Resolved {
-                    names,
-                    are_named: search.is_named,
-                };
-                found.plans.push(Plan::new(
-                    state,
-                    source.replay.domain.clone(),
-                    &selection,
-                    transport,
-                )?);
-                source.plan_count += 1;
-            }
-            if source.plan_count > 0 {
-                found.sources.push(source);
-            }
-
-            next_base = base.index;
-            if search.is_done() || since.is_some_and(|since| base.time <= since) {
-                break;
+        // The clusters that it was restored or recovered from have the earlier deletions.
+        let timelines = archive.catalog.timelines_by_age().into_iter();
+        for timeline in timelines.skip_while(|timeline| timeline.cluster != newest.cluster) {
+            let mut next_base = u64::MAX;
+            for base in timeline.bases.iter().rev() {
+                if !search.is_done() {
+                    found.search_chain(&mut search, timeline.chain(base), next_base, transport)?;
+                    search.has_reached_start = since.is_some_and(|since| base.time <= since);
+                }
+                next_base = base.index;
             }
         }
 
         match search.first_not_found() {
             Some(item) => Err(ClientError::NotInArchive(not_found(
-                archive,
                 &item,
-                timeline.cluster,
                 since,
+                newest.end_time(),
             ))),
             None => Ok(found),
         }
+    }
+
+    /// Adds the plans from one chain, which ends at the index of the next base.
+    fn search_chain(
+        &mut self,
+        search: &mut Search,
+        chain: Chain,
+        next_base: u64,
+        transport: Transport<'a>,
+    ) -> Result<(), ClientError> {
+        let ends_period = chain.last_index() < next_base;
+        let goal = if ends_period {
+            Goal::Latest
+        } else {
+            Goal::Index(next_base)
+        };
+        let (moments, mut source) =
+            scan(self.archive, chain, goal, search.since).map_err(failed)?;
+        let Replay {
+            state: end,
+            domain,
+            point,
+            ..
+        } = &source.replay;
+        let is_newest = search.newest.is_none();
+        search.newest.get_or_insert_with(|| end.clone());
+
+        let mut chosen = Vec::new();
+        for Moment { state, deleted } in moments.into_iter().rev() {
+            chosen.push((search.take(&state, domain, Some(&deleted))?, state));
+        }
+
+        // What still exists at the end may have been deleted in a gap, or after the end of the archive.
+        if is_newest || ends_period && search.since.is_none_or(|since| since <= point.time) {
+            chosen.insert(0, (search.take(end, domain, None)?, end.clone()));
+        }
+
+        for (names, state) in chosen.into_iter().filter(|(names, _)| !names.is_empty()) {
+            let are_named = search.is_named;
+            self.plans.push(Plan::new(
+                state,
+                domain.clone(),
+                &Selection::Resolved { names, are_named },
+                transport,
+            )?);
+            source.plan_count += 1;
+        }
+        if source.plan_count > 0 {
+            self.sources.push(source);
+        }
+        Ok(())
     }
 
     pub fn report(&self) -> Report {
@@ -155,14 +171,21 @@ struct Search {
     pending: Vec<Selection>,
     /// The items that a later moment has.
     taken: BTreeSet<Name>,
+    since: Option<Timestamp>,
+    has_reached_start: bool,
+    /// The state at the end of the archive.
+    newest: Option<State>,
 }
 
 impl Search {
-    fn new(selection: &Selection) -> Self {
+    fn new(selection: &Selection, since: Option<Timestamp>) -> Self {
         Self {
             is_named: !matches!(selection, Selection::Missing),
             pending: selection.each(),
             taken: BTreeSet::new(),
+            since,
+            has_reached_start: false,
+            newest: None,
         }
     }
 
@@ -170,22 +193,31 @@ impl Search {
     fn take(
         &mut self,
         state: &State,
-        replay: &Replay,
+        domain: &Domain,
         deleted: Option<&BTreeSet<Name>>,
     ) -> Result<BTreeSet<Name>, ClientError> {
+        // What happened in a history that a rewind has lost does not concern the cluster.
         let mut names = BTreeSet::new();
+        if self
+            .newest
+            .as_ref()
+            .is_some_and(|newest| !descends_from(newest, state))
+        {
+            return Ok(names);
+        }
+
         if !self.is_named {
             names = match deleted {
                 Some(deleted) => deleted.clone(),
                 None => Selection::Missing
-                    .names(state, &replay.domain)?
+                    .names(state, domain)?
                     .into_iter()
                     .collect(),
             };
         }
 
         for selection in std::mem::take(&mut self.pending) {
-            match selection.names(state, &replay.domain) {
+            match selection.names(state, domain) {
                 Ok(found)
                     if deleted
                         .is_none_or(|deleted| found.iter().all(|name| deleted.contains(name))) =>
@@ -202,7 +234,7 @@ impl Search {
     }
 
     fn is_done(&self) -> bool {
-        self.is_named && self.pending.is_empty()
+        self.has_reached_start || self.is_named && self.pending.is_empty()
     }
 
     /// Such as `user ann`.
@@ -218,28 +250,16 @@ impl Search {
     }
 }
 
-/// Says what was searched, and how to search more.
-fn not_found(archive: &Archive, item: &str, cluster: Uuid, since: Option<Timestamp>) -> String {
-    let mut text = match since {
+/// Says what was searched.
+fn not_found(item: &str, since: Option<Timestamp>, end: Option<Timestamp>) -> String {
+    let end = end.unwrap_or_default().to_stamp();
+    match since {
         Some(since) => format!(
-            "the archive has no deletion of a {item} since {}; try an earlier --since",
+            "the archive has no deletion of a {item} between {} and its end at {end}; try an earlier --since",
             since.to_stamp()
         ),
-        None => format!("the archive has no {item}"),
-    };
-
-    let others = archive
-        .catalog
-        .timelines()
-        .filter(|other| other.cluster != cluster);
-    let others: Vec<_> = others.map(|other| other.cluster.to_string()).collect();
-    if !others.is_empty() {
-        text += &format!(
-            ". Only cluster {cluster} was searched; --cluster also takes {}",
-            others.join(", ")
-        );
+        None => format!("the archive has no {item}; it ends at {end}"),
     }
-    text
 }
 
 /// Replays a chain, and returns the moments before its deletions, the oldest first.

@@ -2,54 +2,88 @@
 //!
 //! It compares two states instead of reading the entries between them, so it also sees across a gap in the log.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use hearth_base::clock::Timestamp;
 use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_service::archive::ArchiveIds;
 use hearth_service::properties::API_SECRET;
 use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::undeletions::{Change, Name};
 use hearth_state::users::User;
 use hearth_state::{State, Table};
-use uuid::Uuid;
 
-use crate::replay::{Replay, Restoration};
+use crate::catalog::Chain;
+use crate::replay::{Replay, Restoration, descends_from};
 use crate::{Archive, ArchiveError, Goal};
 
-/// One sentence for each restriction that the latest state of the archive has, and the restored one lacks.
+/// How many ids of messages a line has.
+const NAMED_MESSAGES_MAX: usize = 100;
+
+/// One line for each restriction that the restored state lacks, and that any cluster of the archive has imposed later.
 ///
 /// # Errors
-/// The latest state cannot be read.
+/// A later state cannot be read.
 pub fn undone_by(
     archive: &Archive,
     restoration: &Restoration,
-    cluster: Option<Uuid>,
 ) -> Result<Vec<String>, ArchiveError> {
-    let restored = &restoration.replay;
-    let latest = Replay::state_at(
-        archive,
-        &archive.catalog.find(Goal::Latest, cluster)?,
-        Goal::Latest,
-    )?;
-    Ok(compare(&restored.state, &latest.state, &restored.domain))
+    let Replay {
+        state: restored,
+        domain,
+        point,
+        ..
+    } = &restoration.replay;
+    let mut undone = Vec::new();
+
+    for timeline in archive.catalog.timelines_by_age().into_iter().rev() {
+        let is_later = |chain: &Chain| match chain.cluster == point.cluster {
+            true => chain.last_index() > point.index,
+            false => chain.end_time() > point.time,
+        };
+        let Some(chain) = timeline.newest_chain().filter(is_later) else {
+            continue;
+        };
+
+        let latest = Replay::state_at(archive, &chain, Goal::Latest)?.state;
+        if descends_from(&latest, restored) {
+            undone.extend(compare(restored, &latest, domain));
+        } else if let Some(oldest) = timeline.bases.first() {
+            // It has branched off earlier, so what it has never had would look deleted.
+            let first =
+                Replay::state_at(archive, &timeline.chain(oldest), Goal::Index(oldest.index))?;
+            undone.extend(compare(&first.state, &latest, domain));
+        }
+    }
+
+    let mut seen = HashSet::new();
+    undone.retain(|line| seen.insert(line.clone()));
+    Ok(undone)
 }
 
 pub(crate) fn compare(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let mut undone = accounts(restored, latest, domain);
     undone.extend(credentials(restored, latest));
     undone.extend(groups_and_rooms(restored, latest, domain));
-
-    match removed_messages(restored, latest) {
-        0 => {}
-        1 => undone.push("the erasure or retraction of 1 message".to_owned()),
-        count => undone.push(format!("the erasure or retraction of {count} messages")),
-    }
+    undone.extend(deletions(restored, latest));
+    undone.extend(removed_messages(restored, latest));
     undone
 }
 
 fn accounts(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
     let fates = Fates::since(restored, latest, domain);
-    let mut undone = Vec::new();
+    // An account that was already deleted can be undeleted in order to erase it.
+    let erased = fates
+        .erased
+        .iter()
+        .map(|name| format!("the erasure of the account {name}"));
+    let mut undone: Vec<_> = erased.collect();
+
+    // Only the journal tells an erasure from a deletion.
+    let deletion = match restored.rules().journals_deletions() {
+        true => "deletion",
+        false => "deletion, erasure or renaming",
+    };
 
     for (name, user) in restored.users.after(None) {
         let later_name = fates.renamed.get(name).unwrap_or(name);
@@ -59,10 +93,8 @@ fn accounts(restored: &State, latest: &State, domain: &Domain) -> Vec<String> {
             .filter(|later| later.created == user.created);
 
         match later {
-            _ if fates.erased.contains(name) => {
-                undone.push(format!("the erasure of the account {name}"))
-            }
-            None => undone.push(format!("the deletion of the account {name}")),
+            _ if fates.erased.contains(name) => {}
+            None => undone.push(format!("the {deletion} of the account {name}")),
             Some(later) => {
                 let changes =
                     restrictions((restored, name, user), (latest, later_name, later), domain);
@@ -85,7 +117,7 @@ fn credentials(restored: &State, latest: &State) -> Vec<String> {
         }
     }
 
-    if restored.properties.value(API_SECRET.key) != latest.properties.value(API_SECRET.key) {
+    if API_SECRET.get(restored) != API_SECRET.get(latest) {
         undone.push("the change of the API secret".to_owned());
     }
     undone
@@ -136,6 +168,36 @@ fn groups_and_rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<St
     undone
 }
 
+/// What returns although it may give access or leak data.
+fn deletions(restored: &State, latest: &State) -> Vec<String> {
+    let groups = restored.groups.removed_in(&latest.groups);
+    let mut undone =
+        Vec::from_iter(groups.map(|name| format!("the deletion or renaming of the group {name}")));
+
+    for (address, room) in restored.rooms.iter() {
+        if room.settings.persistent && latest.rooms.get(&address.service, &address.room).is_none() {
+            undone.push(format!("the deletion of the room {}", address.jid()));
+        }
+    }
+
+    let webhooks = restored
+        .webhooks
+        .iter()
+        .filter(|(id, _)| latest.webhooks.get(*id).is_none());
+    undone.extend(webhooks.map(|(id, _)| format!("the deletion of the webhook {id}")));
+
+    let files = restored
+        .files
+        .iter()
+        .filter(|(_, file)| latest.files.with_id(&file.id).is_none());
+    undone.extend(files.map(|(number, _)| format!("the deletion or expiry of the file {number}")));
+
+    if restored.communication_rules.list() != latest.communication_rules.list() {
+        undone.push("a change of the communication rules".to_owned());
+    }
+    undone
+}
+
 type Account<'s> = (&'s State, &'s Localpart, &'s User);
 
 fn restrictions(
@@ -182,7 +244,7 @@ fn restrictions(
         .filter_map(|(has_happened, text)| has_happened.then_some(text))
 }
 
-fn removed_messages(restored: &State, latest: &State) -> usize {
+fn removed_messages(restored: &State, latest: &State) -> Option<String> {
     let (before, after) = (&restored.messages, &latest.messages);
     let stored = restored.table_keys(Table::Archive);
 
@@ -202,14 +264,28 @@ fn removed_messages(restored: &State, latest: &State) -> usize {
             && !before.retracted.contains(*number)
             && before.epoch_of(*number) == after.epoch_of(*number)
     };
-    erased.chain(only_retracted).filter(was_readable).count()
+    let mut removed = erased.chain(only_retracted).filter(was_readable);
+
+    let ids = ArchiveIds::new(restored.properties.cluster_key(), before);
+    let named: Vec<_> = removed
+        .by_ref()
+        .take(NAMED_MESSAGES_MAX)
+        .map(|number| ids.of(number))
+        .collect();
+    match (named.join(", "), removed.count()) {
+        _ if named.is_empty() => None,
+        (named, 0) => Some(format!("the erasure or retraction of the messages {named}")),
+        (named, more) => Some(format!(
+            "the erasure or retraction of the messages {named} and {more} more"
+        )),
+    }
 }
 
 /// What the journal says about the accounts of the restored state, by their names in that state.
 #[derive(Default)]
 struct Fates {
     renamed: HashMap<Localpart, Localpart>,
-    erased: HashSet<Localpart>,
+    erased: BTreeSet<Localpart>,
 }
 
 impl Fates {

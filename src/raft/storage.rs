@@ -141,11 +141,12 @@ impl<R: Replica> RaftNode<R> {
         }
     }
 
-    /// Removes everything from the data directory that has been deleted, erased or replaced so far.
+    /// Removes everything from the data directory that has been deleted, erased or replaced so far. The log is purged only
+    /// after `grace`, in which others can still read its end.
     ///
     /// # Errors
     /// The disk failed, or the node has stopped.
-    pub async fn compact(&self) -> io::Result<()> {
+    pub async fn compact(&self, grace: Duration) -> io::Result<()> {
         let (tables, writer, state) = (
             &self.inner.tables,
             &self.inner.writer,
@@ -167,8 +168,11 @@ impl<R: Replica> RaftNode<R> {
         self.take_snapshot().await?;
         let used = self.inner.payloads.borrow().clone();
         sweep_all(tables, writer, &used).await?;
-        // Its snapshot flushes the tables.
-        self.compact_log().await
+
+        // This snapshot flushes the tables.
+        let index = self.take_snapshot().await?;
+        sleep(grace).await;
+        self.purge_log(index).await
     }
 
     /// The directories and files that repairs have set aside, which may still have deleted data.

@@ -10,6 +10,7 @@
 )]
 
 mod access;
+mod backup_followers;
 mod catch_up;
 mod chat;
 mod communication_rules;

@@ -255,6 +255,10 @@ fn the_examples_of_the_openapi_documents_work() {
         "post /import",
         // Its body is what `hearth backup undelete` produces from a backup.
         "post /undelete",
+        // These are for `hearth backup follow`, and need the cluster's id, a follower or an uploaded file.
+        "put /backup/followers/{follower}",
+        "delete /backup/followers/{follower}",
+        "get /backup/files/{hash}",
         // These need a room with messages and occupants, or a token.
         "get /rooms/{roomName}/messages",
         "delete /rooms/{roomName}/messages",

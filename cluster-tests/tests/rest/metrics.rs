@@ -11,7 +11,8 @@ use hearth_base::telemetry::metrics::catalog;
 use super::users;
 
 /// Metrics that only a leader with other nodes has, or a cluster with findings, zones, webhooks or components.
-const CONDITIONAL_METRICS: [&str; 6] = [
+const CONDITIONAL_METRICS: [&str; 7] = [
+    "hearth_backup_lag_seconds",
     "hearth_health_finding_severity",
     "hearth_cluster_zone_failure_tolerated",
     "hearth_raft_lag_entries",

@@ -189,7 +189,20 @@ fn a_restored_node_gives_the_same_responses_and_has_the_same_checksum() {
         stored_state(&dir.path().join("again")).checksum
     );
     let node = Node::start_on(&restored);
-    assert_eq!(responses(&node.client()), before);
+
+    // The only difference is the newest entry of the audit log.
+    let (mut before, mut after) = (before, responses(&node.client()));
+    let [old_log, mut new_log] = [&mut before, &mut after].map(|responses| {
+        let log: Value = serde_json::from_str(&responses.pop().unwrap()).unwrap();
+        log["logs"].as_array().unwrap().clone()
+    });
+    let rewind = format!(
+        "restored the cluster from a backup, with the data up to {}",
+        summary["time"].as_str().unwrap()
+    );
+    assert_eq!(new_log.remove(0)["summary"], rewind);
+    assert_eq!((after, new_log), (before, old_log));
+
     node.client()
         .body("POST", "/system/properties", r#"{"key":"new","value":"1"}"#)
         .assert_status(201);

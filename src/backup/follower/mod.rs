@@ -8,7 +8,7 @@
 mod expiry;
 mod upkeep;
 
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -23,7 +23,7 @@ use uuid::Uuid;
 use self::upkeep::Upkeep;
 use crate::archive::{ArchiveWriter, read_id};
 use crate::encryption::Recipient;
-use crate::names::{Segment, SegmentKind, UploadedFile};
+use crate::names::{Base, Segment, SegmentKind, UploadedFile};
 use crate::{BoxError, Catalog, Target};
 
 /// How long bookkeeping entries wait for a write to be stored with. A node keeps its log for twice as long.
@@ -32,6 +32,7 @@ const UPKEEP_INTERVAL: Duration = Duration::from_secs(3600);
 /// The delay after a failed upkeep doubles up to the maximum, since each attempt makes a node read all its data.
 const UPKEEP_RETRY_MIN: Duration = Duration::from_secs(2);
 const UPKEEP_RETRY_MAX: Duration = Duration::from_secs(900);
+const RESUME_RETRY_MAX: Duration = Duration::from_secs(10);
 const ID_CHARS: usize = 12;
 
 /// The cluster that is followed.
@@ -69,7 +70,7 @@ pub struct Follower {
     keep: Option<Duration>,
     /// `None` until the target and the cluster have been read.
     position: Option<Position>,
-    upkeep: Option<JoinHandle<Result<(), BoxError>>>,
+    upkeep: Option<JoinHandle<Result<Base, BoxError>>>,
     upkeep_retry: Duration,
     /// The last error that was reported, of the log and of the upkeep.
     last_error: Option<String>,
@@ -81,8 +82,8 @@ struct Position {
     archive_id: String,
     /// The entries that are fetched but not stored. It is empty if there are none.
     pending: LogBatch,
-    /// Whether a chain leads up to `pending`.
-    has_chain: bool,
+    /// The base whose chain leads up to `pending`.
+    base: Option<Base>,
     /// Whether the running upkeep began at this position, so that its result holds for it.
     owns_upkeep: bool,
     upkeep_due: Instant,
@@ -114,14 +115,16 @@ impl Follower {
 
     /// Follows for ever, with one step in each `interval` once it has caught up.
     pub fn run(mut self, interval: Duration) -> ! {
+        let mut retry_delay = interval;
         loop {
             let started = Instant::now();
-            let has_more = match self.step() {
+            let delay = match self.step() {
                 Ok(has_more) => {
                     if self.last_error.take().is_some() {
                         self.cluster.say("following again");
                     }
-                    has_more
+                    retry_delay = interval;
+                    if has_more { Duration::ZERO } else { interval }
                 }
                 Err(error) => {
                     say_once(
@@ -129,13 +132,16 @@ impl Follower {
                         &mut self.last_error,
                         format!("{error}; trying again"),
                     );
-                    false
+
+                    // Without a position, each attempt may list the whole target.
+                    if self.position.is_none() {
+                        retry_delay = (retry_delay + interval).min(RESUME_RETRY_MAX).max(interval);
+                    }
+                    retry_delay
                 }
             };
 
-            if !has_more {
-                thread::sleep(interval.saturating_sub(started.elapsed()));
-            }
+            thread::sleep(delay.saturating_sub(started.elapsed()));
         }
     }
 
@@ -163,6 +169,17 @@ impl Follower {
         let archive_id = self.open_archive(end.cluster)?;
 
         let catalog = Catalog::list(&self.writer.target)?;
+        if let Err(refusal) = self.check_fits(&catalog, &end) {
+            // The cluster then warns its operators that it has no backup.
+            let report = FollowerReport {
+                id: archive_id,
+                target: self.label.clone(),
+                archived: None,
+            };
+            self.cluster.report(end.cluster, &report)?;
+            return Err(refusal.into());
+        }
+
         let timeline = catalog.timeline(end.cluster).cloned().unwrap_or_default();
         let stored = timeline
             .log_end()
@@ -183,15 +200,55 @@ impl Follower {
         Ok(Position {
             archive_id,
             pending: LogBatch::empty(end.cluster, after, end.time),
-            has_chain: timeline
-                .newest_chain()
-                .is_some_and(|chain| chain.last_index() >= after),
+            base: self
+                .writer
+                .chain_to_continue(&timeline, after)
+                .map(|chain| chain.base),
             owns_upkeep: false,
             upkeep_due: now,
             flush_due: now + IDLE_FLUSH_INTERVAL,
             report_due: now,
             probe_due: now + REPORT_INTERVAL,
         })
+    }
+
+    /// Refuses to add what would harm the archive.
+    fn check_fits(&self, catalog: &Catalog, end: &LogBatch) -> Result<(), String> {
+        let target = &self.writer.target;
+        let bases = catalog
+            .timelines()
+            .flat_map(|timeline| timeline.bases.iter().map(|base| (timeline.cluster, base)));
+        let Some((newest_cluster, newest)) = bases.max_by_key(|(_, base)| base.time) else {
+            return Ok(());
+        };
+
+        // Nodes that have lost their disks can form an empty cluster, which must not replace and then expire the real one.
+        let mut lineage = end.predecessors.iter().chain([&end.cluster]);
+        if !lineage.any(|cluster| catalog.timeline(*cluster).is_some()) {
+            return Err(format!(
+                "{target} has the backups of cluster {newest_cluster}, but the nodes belong to the unrelated cluster {}; \
+                 if they have lost their data, restore it from this archive, and otherwise use another target",
+                end.cluster
+            ));
+        }
+
+        match newest.recipients.is_some() && self.writer.recipients.is_empty() {
+            true => Err(format!(
+                "{target} is encrypted; give --recipient, or use another target"
+            )),
+            false => Ok(()),
+        }
+    }
+
+    /// Whether the target still has the files from which a restore starts. A volume may have been unmounted.
+    fn is_intact(&self, position: &Position) -> Result<bool, BoxError> {
+        let target = &self.writer.target;
+        let base = position
+            .base
+            .map(|base| target.storage.open(&base.key(position.pending.cluster)));
+        let lacks_base = matches!(base, Some(Err(error)) if error.kind() == ErrorKind::NotFound);
+
+        Ok(!lacks_base && read_id(target)?.is_some())
     }
 
     /// Returns the id of the archive, which it creates if necessary.
@@ -246,9 +303,8 @@ impl Follower {
 
     /// Returns false if the log or the archive does not continue at this position.
     fn advance(&self, position: &mut Position) -> Result<bool, BoxError> {
-        // A target that has lost its files, such as an unmounted volume, needs a new base.
         if position.probe_due <= Instant::now() {
-            if read_id(&self.writer.target)?.is_none() {
+            if !self.is_intact(position)? {
                 return Ok(false);
             }
             position.probe_due = Instant::now() + REPORT_INTERVAL;
@@ -286,10 +342,13 @@ impl Follower {
     }
 
     fn flush(&self, position: &mut Position) -> Result<(), BoxError> {
-        let batch = &position.pending;
-        if batch.last == batch.after {
+        if position.pending.last == position.pending.after {
             return Ok(());
         }
+
+        // A segment of writes ends with one, so that its name shows whether a base has them all.
+        let mut batch = position.pending.clone();
+        let bookkeeping = batch.split_off_bookkeeping();
 
         // Before the segment, so that no stored entry names a file that is not stored.
         for &(index, hash) in &batch.uploads {
@@ -314,12 +373,9 @@ impl Follower {
                 .map_or(SegmentKind::Idle, |_| SegmentKind::Writes),
             size: 0,
         };
-        self.writer.write_segment(&segment, batch)?;
+        self.writer.write_segment(&segment, &batch)?;
 
-        position.pending = LogBatch {
-            has_more: batch.has_more,
-            ..LogBatch::empty(batch.cluster, batch.last, batch.time)
-        };
+        position.pending = bookkeeping;
         position.flush_due = Instant::now() + IDLE_FLUSH_INTERVAL;
         position.report_due = Instant::now();
         Ok(())
@@ -334,7 +390,7 @@ impl Follower {
         let report = FollowerReport {
             id: position.archive_id.clone(),
             target: self.label.clone(),
-            archived: position.has_chain.then_some(position.pending.last),
+            archived: position.base.map(|_| position.pending.last),
         };
         self.cluster.report(position.pending.cluster, &report)?;
         position.report_due = Instant::now() + REPORT_INTERVAL;
@@ -375,11 +431,11 @@ impl Follower {
         }
     }
 
-    fn finish_upkeep(&mut self, position: &mut Position, result: Result<(), BoxError>) {
+    fn finish_upkeep(&mut self, position: &mut Position, result: Result<Base, BoxError>) {
         let now = Instant::now();
         match result {
-            Ok(()) => {
-                position.has_chain = true;
+            Ok(base) => {
+                position.base = Some(base);
                 position.report_due = now;
                 position.upkeep_due = now + UPKEEP_INTERVAL;
                 self.upkeep_retry = UPKEEP_RETRY_MIN;

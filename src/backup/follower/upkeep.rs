@@ -11,7 +11,6 @@ use uuid::Uuid;
 
 use super::{Cluster, expiry};
 use crate::archive::ArchiveWriter;
-use crate::catalog::Timeline;
 use crate::names::Base;
 use crate::{BoxError, Catalog};
 
@@ -31,19 +30,17 @@ pub(super) struct Upkeep {
 }
 
 impl Upkeep {
-    /// After a success, a chain leads to the segments that the follower stores.
-    pub(super) fn run(self) -> Result<(), BoxError> {
+    /// Returns the base whose chain leads to the segments that the follower stores.
+    pub(super) fn run(self) -> Result<Base, BoxError> {
         let catalog = Catalog::list(&self.writer.target)?;
         self.expire(&catalog);
 
-        let chain = catalog
-            .timeline(self.cluster_id)
-            .and_then(Timeline::newest_chain);
-        match chain.filter(|chain| chain.last_index() >= self.stored) {
-            Some(chain) if self.now < chain.base.time.later(BASE_INTERVAL) => return Ok(()),
+        let timeline = catalog.timeline(self.cluster_id);
+        match timeline.and_then(|timeline| self.writer.chain_to_continue(timeline, self.stored)) {
+            Some(chain) if self.now < chain.base.time.later(BASE_INTERVAL) => return Ok(chain.base),
             // A new base would be the same, and the cluster should not think that its backup is old.
             Some(chain) if chain.base.is_complete && !chain.has_writes() => {
-                return self.cluster.record_backup(true);
+                return self.cluster.record_backup(true).map(|()| chain.base);
             }
             _ => {}
         }
@@ -65,7 +62,7 @@ impl Upkeep {
         }
 
         self.expire(&Catalog::list(&self.writer.target)?);
-        Ok(())
+        Ok(base)
     }
 
     fn store_base(&self) -> Result<Base, BoxError> {
@@ -82,6 +79,7 @@ impl Upkeep {
             index: header.index,
             time: header.time,
             is_complete: true,
+            recipients: self.writer.recipients_digest(),
         };
         let mut download = io::Cursor::new(head).chain(download);
         self.writer.write(&base.key(self.cluster_id), |out| {
@@ -125,7 +123,7 @@ impl Upkeep {
             Ok(()) if expired.is_empty() => {}
             Ok(()) => self
                 .cluster
-                .say(&format!("deleted {} expired files", expired.len())),
+                .say(&format!("deleted the expired files: {}", expired.len())),
         }
     }
 }

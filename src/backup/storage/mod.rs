@@ -65,10 +65,14 @@ impl Target {
             let bucket = s3::S3::from_environment(location).map_err(|error| invalid(&error))?;
             return Ok(Self::new(text.trim_end_matches('/'), bucket));
         }
-        if text.contains("://") {
+        if text.contains("://") || text.starts_with("s3:") || argument.is_file() {
             return Err(invalid(
                 &"the target must be a directory or s3://bucket/prefix",
             ));
+        }
+
+        if argument.join("node.json").exists() {
+            return Err(invalid(&"this is the data directory of a node"));
         }
 
         let path = std::path::absolute(argument).map_err(|error| invalid(&error))?;

@@ -39,6 +39,7 @@ pub(super) struct SimulatedCluster(Mutex<Inner>);
 #[derive(Default)]
 pub(super) struct Inner {
     pub id: Uuid,
+    pub predecessors: Vec<Uuid>,
     pub state: State,
     pub now: Timestamp,
     /// The proposals. Other indexes are Raft's own entries.
@@ -153,6 +154,16 @@ impl Inner {
         self.write(files::Command::Add(files::Upload { file, limits }));
     }
 
+    /// Becomes the cluster that a restore to this index creates.
+    pub(super) fn rewind(&mut self, index: u64, id: Uuid) {
+        (self.state, self.tables, _) = self.history[&index].clone();
+        self.log.clear();
+        self.purge();
+
+        self.predecessors = vec![std::mem::replace(&mut self.id, id)];
+        self.write(nodes::Command::RecordRewind(id));
+    }
+
     pub(super) fn purge(&mut self) {
         self.purged = self.state.index;
     }
@@ -211,6 +222,7 @@ impl Cluster for SimulatedCluster {
             batch.push(*index, bytes.clone().into())?;
         }
 
+        batch.predecessors.clone_from(&inner.predecessors);
         batch.last = last;
         batch.has_more = last < end;
         if batch.has_more {
@@ -225,7 +237,9 @@ impl Cluster for SimulatedCluster {
     }
 
     fn read_backup(&self) -> Result<Box<dyn Read>, BoxError> {
-        let inner = self.lock();
+        let mut inner = self.lock();
+        inner.write(hearth_state::audit::Command::WriteEntry);
+
         let header = BackupHeader {
             release: "test".into(),
             format: inner.state.nodes.format(),

@@ -31,6 +31,9 @@ fn next_day(site: &Site) {
 #[test]
 fn no_missing_or_corrupt_file_goes_unnoticed() {
     let (site, _) = followed();
+
+    // The first segment precedes the base.
+    fs::remove_file(&site.files("/log/")[0]).unwrap();
     let newest_segment = site.files("/log/").pop().unwrap();
 
     for path in site.files("") {
@@ -92,6 +95,7 @@ fn an_idle_cluster_gets_no_further_base() {
         next_day(&site);
         site.cluster.lock().write(nodes::Command::PinState);
         follower.catch_up();
+        site.cluster.lock().write(nodes::Command::RecordBackup);
     }
 
     assert_eq!(site.files("/base/").len(), 2);
@@ -125,7 +129,7 @@ fn expiry_keeps_the_last_days_and_always_the_last_chain() {
 fn an_index_that_two_clusters_have_used_needs_a_choice() {
     let (site, mut follower) = followed();
     let shared = site.cluster.lock().state.index;
-    site.cluster.lock().id = Uuid::from_u128(2);
+    site.cluster.lock().rewind(shared - 2, Uuid::from_u128(2));
     next_day(&site);
     follower.catch_up();
 
@@ -165,9 +169,110 @@ fn what_a_restore_undoes_is_listed_under_the_restored_names() {
     world.apply(arbitrary::create("eve")).outcome.unwrap();
 
     let expected = [
-        "the lockout of the account ann",
         "the erasure of the account bob",
+        "the lockout of the account ann",
         "the deletion of the account cid",
     ];
     assert_eq!(compare(&restored, &world.state, &domain()), expected);
+}
+
+#[test]
+fn an_unrelated_cluster_does_not_enter_the_archive() {
+    let (site, mut follower) = followed();
+    let files = site.files("");
+    site.cluster.lock().id = Uuid::from_u128(2);
+
+    let errors: Vec<_> = (0..3).filter_map(|_| follower.step().err()).collect();
+    assert!(
+        errors
+            .last()
+            .unwrap()
+            .to_string()
+            .contains("unrelated cluster")
+    );
+    assert_eq!(site.files(""), files);
+    assert_eq!(
+        site.cluster.lock().last_report.clone().unwrap().archived,
+        None
+    );
+}
+
+#[test]
+fn another_recipient_gets_a_chain_of_its_own_and_none_is_refused() {
+    let mut site = Site::new(NEWEST);
+    for bases in 1..=2 {
+        site.recipients = vec![age::x25519::Identity::generate().to_public()];
+        site.follower().catch_up();
+        assert_eq!(site.files("/base/").len(), bases);
+    }
+
+    site.recipients.clear();
+    assert!(
+        site.follower()
+            .step()
+            .unwrap_err()
+            .to_string()
+            .contains("--recipient")
+    );
+}
+
+#[test]
+fn a_time_after_an_entry_from_a_fast_clock_is_not_guessed() {
+    let (site, mut follower) = followed();
+    let right = site.cluster.lock().now;
+    next_day(&site);
+    site.cluster.lock().upload();
+    site.cluster.lock().now = right;
+    site.cluster.lock().upload();
+    follower.catch_up();
+
+    let now = site.cluster.lock().now;
+    assert!(
+        site.restore(Goal::Time(now))
+            .unwrap_err()
+            .to_string()
+            .contains("--to-index")
+    );
+    assert_eq!(site.restore(Goal::Latest).unwrap().0.time, now);
+}
+
+#[test]
+fn a_restore_lists_what_it_undoes_of_every_later_cluster() {
+    let site = Site::new(NEWEST);
+    let mut follower = site.follower();
+    for user in ["ann", "bob"] {
+        site.cluster.lock().write(arbitrary::create(user));
+    }
+    follower.catch_up();
+    let restored = site.cluster.lock().state.clone();
+    site.cluster
+        .lock()
+        .write(lockouts::Command::Lock(name("ann")));
+    follower.catch_up();
+
+    let successor = Uuid::from_u128(2);
+    site.cluster.lock().rewind(restored.index, successor);
+    follower.catch_up();
+    site.cluster
+        .lock()
+        .write(lockouts::Command::Lock(name("bob")));
+    follower.catch_up();
+
+    let archive = site.archive();
+    let original = Some(Uuid::from_u128(1));
+    let restoration = crate::Restoration::new(
+        &archive,
+        Goal::Index(restored.index),
+        original,
+        site.dir.path(),
+        &mut |_| {},
+    );
+    let expected = [
+        "the lockout of the account ann",
+        "the lockout of the account bob",
+    ];
+    assert_eq!(
+        crate::undone_by(&archive, &restoration.unwrap()).unwrap(),
+        expected
+    );
 }

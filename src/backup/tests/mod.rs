@@ -17,7 +17,7 @@ use hearth_state::State;
 use tempfile::TempDir;
 
 use self::cluster::{Contents, SimulatedCluster};
-use crate::encryption::Keys;
+use crate::encryption::{Keys, Recipient};
 use crate::storage::{Listed, Storage, Upload};
 use crate::{Archive, ArchiveError, Follower, FollowerOptions, Goal, Restoration, Target};
 
@@ -61,6 +61,7 @@ struct Site {
     cluster: Arc<SimulatedCluster>,
     changes_left: Arc<AtomicI64>,
     keep: Option<Duration>,
+    recipients: Vec<Recipient>,
 }
 
 impl Site {
@@ -72,6 +73,7 @@ impl Site {
             cluster: Arc::new(SimulatedCluster::new(format)),
             changes_left: Arc::new(i64::MAX.into()),
             keep: None,
+            recipients: Vec::new(),
         }
     }
 
@@ -91,7 +93,7 @@ impl Site {
         let options = FollowerOptions {
             target: Target::new("archive", storage),
             label: "archive".into(),
-            recipients: Vec::new(),
+            recipients: self.recipients.clone(),
             keep: self.keep,
         };
         Follower::new(Arc::clone(&self.cluster) as _, options)

@@ -1,6 +1,7 @@
 //! Removes deleted data from the disks of all nodes, on an operator's request.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use hearth_raft::NodeId;
@@ -12,6 +13,9 @@ use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{AdminError, Cluster};
 
 /// The progress of a compaction of all members.
+/// Lets a backup follower that is up to date fetch the last entries, so that its archive gets no gap.
+const BACKUP_FOLLOWER_GRACE: Duration = Duration::from_secs(3);
+
 pub struct Compaction {
     /// It removes what was deleted up to this log entry.
     pub index: u64,
@@ -82,9 +86,23 @@ impl Cluster {
         self.group.wait_applied(index).await;
         let mut compacted = Arc::clone(&self.storage.compacted).lock_owned().await;
         let (node, applied) = (self.group.node().clone(), self.group.applied());
+
+        let has_followers = self
+            .views
+            .load()
+            .nodes
+            .backup_followers
+            .iter()
+            .next()
+            .is_some();
+        let grace = if has_followers {
+            BACKUP_FOLLOWER_GRACE
+        } else {
+            Duration::ZERO
+        };
         let compaction = async move {
             if *compacted < Some(index) {
-                node.compact().await?;
+                node.compact(grace).await?;
                 *compacted = Some(applied);
             }
             node.set_aside().await

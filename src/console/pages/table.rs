@@ -327,11 +327,7 @@ const SERVER: Group = Group {
         Entry::new(
             "Backup and export",
             "Download, schedule and restore backups, and export all data",
-            &[
-                page!("backup", read(Area::Backup); backup::show, backup::act)
-                    .forms_require(read(Area::Backup))
-                    .actions_require(&[("retire", write(Area::Cluster))]),
-            ],
+            &[page!("backup", read(Area::Backup); backup::show).forms_require(read(Area::Backup))],
         ),
         Entry::new(
             "Import",

@@ -18,6 +18,7 @@ use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::Identity;
 use crate::log_store::LogStore;
 use crate::types::Entry;
 
@@ -37,6 +38,10 @@ pub struct LogBatch {
     pub has_more: bool,
     /// When its first write was proposed. `None` if it has only bookkeeping, whose loss would not matter.
     pub first_write: Option<Timestamp>,
+    /// The index of its last write, or 0.
+    pub last_write: u64,
+    /// The clusters that this one was restored or recovered from. Only a batch that says where the log ends has them.
+    pub predecessors: Vec<Uuid>,
     /// The uploaded files that its entries name, each with the index of its entry.
     pub uploads: Vec<(u64, FileHash)>,
     /// The encoded proposals with their indexes. Raft's own entries are left out.
@@ -53,6 +58,8 @@ impl LogBatch {
             time,
             has_more: false,
             first_write: None,
+            last_write: 0,
+            predecessors: Vec::new(),
             uploads: Vec::new(),
             entries: Vec::new(),
         }
@@ -69,6 +76,7 @@ impl LogBatch {
 
         if !is_bookkeeping(&proposal.command) {
             self.first_write.get_or_insert(proposal.at);
+            self.last_write = index;
         }
         self.uploads
             .extend(upload(&proposal.command).map(|hash| (index, hash)));
@@ -83,8 +91,22 @@ impl LogBatch {
         self.time = next.time;
         self.has_more = next.has_more;
         self.first_write = self.first_write.or(next.first_write);
+        self.last_write = self.last_write.max(next.last_write);
         self.uploads.extend(next.uploads);
         self.entries.extend(next.entries);
+    }
+
+    /// Splits it after its last write, and returns the bookkeeping that follows. Without a write, it keeps everything.
+    pub fn split_off_bookkeeping(&mut self) -> Self {
+        let end = self.first_write.map_or(self.last, |_| self.last_write);
+        let count = self.entries.partition_point(|(index, _)| *index <= end);
+
+        Self {
+            last: std::mem::replace(&mut self.last, end),
+            has_more: self.has_more,
+            entries: self.entries.split_off(count),
+            ..Self::empty(self.cluster, end, self.time)
+        }
     }
 
     /// # Errors
@@ -132,13 +154,21 @@ fn upload(command: &Command) -> Option<FileHash> {
 /// Reads what this node's log still has. It never delays a purge.
 #[derive(Clone)]
 pub struct LogReader {
-    cluster: Uuid,
+    identity: Identity,
     log: LogStore,
 }
 
 impl LogReader {
-    pub(super) fn new(cluster: Uuid, log: LogStore) -> Self {
-        Self { cluster, log }
+    pub(super) fn new(identity: Identity, log: LogStore) -> Self {
+        Self { identity, log }
+    }
+
+    /// The batch that tells a follower which cluster this is, and that its log ends at `applied`.
+    pub fn end(&self, applied: u64, time: Timestamp) -> LogBatch {
+        LogBatch {
+            predecessors: self.identity.predecessors.clone(),
+            ..LogBatch::empty(self.identity.cluster_id, applied, time)
+        }
     }
 
     /// The entries after `after`, up to `applied`, which was the end of the log at `time`. The last one may exceed
@@ -152,7 +182,7 @@ impl LogReader {
         (applied, time): (u64, Timestamp),
         max_bytes: usize,
     ) -> io::Result<Option<LogBatch>> {
-        let batch = LogBatch::empty(self.cluster, after, time);
+        let batch = LogBatch::empty(self.identity.cluster_id, after, time);
         if after >= applied {
             return Ok((after == applied).then_some(batch));
         }

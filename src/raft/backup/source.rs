@@ -54,7 +54,7 @@ impl<R: Replica> RaftNode<R> {
     pub fn backups(&self) -> Backups {
         Backups {
             cluster: self.identity().cluster_id,
-            log: LogReader::new(self.identity().cluster_id, self.inner.log.clone()),
+            log: LogReader::new(self.identity().clone(), self.inner.log.clone()),
             tables: self.inner.tables.clone(),
             checked: self.inner.checked.clone(),
             files: self.inner.files.clone(),

@@ -9,8 +9,7 @@ use uuid::Uuid;
 
 use super::BackupManager;
 use crate::backend::Request;
-use crate::cluster::maintenance::invalid;
-use crate::{AuditText, Backend, Caller, ServiceError};
+use crate::{AuditText, Backend, Caller, Invalid, ServiceError};
 
 /// A follower reports at least this often.
 pub const REPORT_INTERVAL: Duration = Duration::from_secs(60);
@@ -117,12 +116,13 @@ impl BackupManager {
         cluster: Uuid,
         report: FollowerReport,
     ) -> Result<(), ServiceError> {
-        validate(&report).map_err(invalid)?;
+        validate(&report).map_err(Invalid::Cluster)?;
         let state = self.backend.read_for(caller).await?;
         if cluster != self.backend.backups.cluster || report.archived > Some(state.index) {
-            return Err(invalid(
+            return Err(Invalid::Cluster(
                 "the position is not in the log of this cluster".to_owned(),
-            ));
+            )
+            .into());
         }
         if !state.rules().records_backup_followers() {
             return Ok(());

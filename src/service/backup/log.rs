@@ -37,18 +37,17 @@ impl BackupManager {
         // Taken first, so that the state has every write that was acknowledged by then.
         let time = Timestamp::now();
         let applied = self.backend.read().await?.index;
-        let after = match after {
-            Some((cluster, _)) if cluster != self.backend.backups.cluster => return Ok(None),
-            Some((_, index)) => index,
-            None => applied,
-        };
 
-        let batch = self
-            .backend
-            .backups
-            .log
-            .read(after, (applied, time), BATCH_BYTES);
-        let Some(batch) = batch.await.map_err(ServiceError::internal)? else {
+        let log = &self.backend.backups.log;
+        let batch = match after {
+            None => Some(log.end(applied, time)),
+            Some((cluster, _)) if cluster != self.backend.backups.cluster => None,
+            Some((_, index)) => log
+                .read(index, (applied, time), BATCH_BYTES)
+                .await
+                .map_err(ServiceError::internal)?,
+        };
+        let Some(batch) = batch else {
             return Ok(None);
         };
 
@@ -58,7 +57,7 @@ impl BackupManager {
             Ok(bytes.slice(start..bytes.len().min(start + CHUNK_BYTES)))
         });
         Ok(Some(Download {
-            name: format!("{after}.log"),
+            name: format!("{}.log", batch.after),
             chunks: chunks.boxed(),
         }))
     }

@@ -81,7 +81,7 @@ pub enum Turn {
     Blocked(String),
 }
 
-pub(crate) fn invalid(reason: String) -> ServiceError {
+pub(super) fn invalid(reason: String) -> ServiceError {
     Invalid::Cluster(reason).into()
 }
 

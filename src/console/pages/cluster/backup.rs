@@ -42,17 +42,14 @@ fn follower_table(call: &Call, followers: &[FollowerStatus]) -> Markup {
                     @else { (span(now.earlier(status.lag), now)) " ago" }
                 } }
                 td.time { (time(status.follower.reported)) }
-                td { (call.action_button("backup", "retire", &[("follower", &status.follower.id)], "Retire")) }
+                td { (call.action_button("cluster", "retire", &[("follower", &status.follower.id)], "Retire")) }
             } } }
         } }
     }
 }
 
-pub(crate) async fn act(call: &Call) -> Result<FormOutcome, PageError> {
-    if call.form.get("do") != "retire" {
-        return Err(PageError::unknown_form());
-    }
-
+/// It is an action of the cluster page, because a form that is sent to this one starts a download.
+pub(super) async fn retire(call: &Call) -> Result<FormOutcome, PageError> {
     let id = call.form.get("follower");
     match call
         .service()

@@ -122,6 +122,7 @@ pub(crate) fn state(overview: &Overview, member: &MemberStatus) -> Markup {
 pub(crate) async fn act(call: &Call) -> Result<FormOutcome> {
     match call.form.get("do") {
         "compare" => compare_all(call).await,
+        "retire" => super::backup::retire(call).await,
         "lead" => {
             let to = selected_node(call)?;
             let leader = call

@@ -120,10 +120,7 @@ impl Restore {
         );
         self.finish(&what, &restored?, &shortfall.records, shortfall.files)?;
 
-        match goal {
-            Goal::Latest => Ok(()),
-            _ => self.list_undone(archive, &restoration),
-        }
+        list_undone(archive, &restoration, goal)
     }
 
     fn write(
@@ -166,26 +163,29 @@ impl Restore {
             self.data_dir.display()
         ))
     }
+}
 
-    /// The restore is complete by now, and damage later in the archive may be the reason for it.
-    fn list_undone(&self, archive: &Archive, restoration: &Restoration) -> Result<(), Failure> {
-        let undone = match hearth_backup::undone_by(archive, restoration, self.cluster) {
-            Ok(undone) => undone,
-            Err(error) => {
-                warn(&format!(
-                    "cannot list the later erasures, lockouts and revocations that this undoes: {error}"
-                ));
-                return Ok(());
-            }
-        };
-        if undone.is_empty() {
-            return print_stdout("the archive has no later erasure, lockout or revocation\n");
+/// A failure is only a warning: the restore is complete, and damage later in the archive may be the reason for it.
+fn list_undone(archive: &Archive, restoration: &Restoration, goal: Goal) -> Result<(), Failure> {
+    let undone = match hearth_backup::undone_by(archive, restoration) {
+        Ok(undone) => undone,
+        Err(error) => {
+            warn(&format!(
+                "cannot list the later erasures, lockouts and revocations that this undoes: {error}"
+            ));
+            return Ok(());
         }
+    };
 
-        let lines: String = undone
-            .iter()
-            .map(|one| format!("    {}\n", sanitize(one)))
-            .collect();
-        print_stdout(&format!("this undoes:\n{lines}"))
+    let lines: String = undone
+        .iter()
+        .map(|one| format!("    {}\n", sanitize(one)))
+        .collect();
+    match (lines.is_empty(), goal) {
+        (true, Goal::Latest) => Ok(()),
+        (true, _) => print_stdout(
+            "found no later erasure, lockout or revocation; settings, profiles and PubSub items are not compared\n",
+        ),
+        (false, _) => print_stdout(&format!("this undoes:\n{lines}")),
     }
 }

@@ -54,7 +54,7 @@ pub(super) struct Undelete {
     /// In an archive, search only for deletions since this time: a timestamp, a date, or an age such as 2h.
     #[arg(long, value_name = "TIME", value_parser = time::seconds)]
     since: Option<i64>,
-    /// The cluster id to search, if an archive has several [default: the one that was followed last].
+    /// The id of the running cluster, if an archive has several that were followed at the same time.
     #[arg(long, value_name = "ID")]
     cluster: Option<Uuid>,
     /// Carry out the plan.
