@@ -7,7 +7,7 @@ import shlex
 import pytest
 import yaml
 
-from deploy.follower import UNIT, assignments, await_restorable, node_with_key, running, unit_command
+from harness.deployed_follower import UNIT, assignments, await_restorable, node_with_key, running, unit_command
 from harness.paths import ROOT
 from harness.waiting import TIMEOUT
 

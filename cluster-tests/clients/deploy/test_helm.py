@@ -11,8 +11,8 @@ import tomllib
 import pytest
 import yaml
 
-from deploy.follower import await_restorable, node_with_key, running
 from deploy.manifests import FOLDER, faults, model, objects
+from harness.deployed_follower import await_restorable, node_with_key, running
 from harness.needs import require
 from harness.node import Node
 from harness.ports import free_ports

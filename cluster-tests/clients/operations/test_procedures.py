@@ -12,7 +12,7 @@ import types
 import pytest
 import requests
 
-from deploy.follower import assignments, await_restorable, running, unit_command
+from harness.deployed_follower import assignments, await_restorable, running, unit_command
 from harness.machine import Machine, replacement_ports
 from harness.manual import BLOCK, PAGES, PROCEDURES, Example, following
 from harness.node import PASSWORD
