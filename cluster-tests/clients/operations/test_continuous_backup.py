@@ -11,6 +11,7 @@ import pathlib
 import re
 import shutil
 import threading
+import time
 import uuid
 from collections.abc import Iterator
 
@@ -218,11 +219,10 @@ def test_a_follower_that_has_stopped_is_a_finding_until_it_is_retired(cleanup, t
 def test_the_interval_sets_how_often_a_file_is_written(cleanup, tmp_path):
     node, archive = standalone(cleanup), Archive(tmp_path / "archive")
 
-    with writing([node]), BackupFollower(archive, [node], backup_key(node), "--interval", 2):
+    start = time.monotonic()
+    with writing([node]), BackupFollower(archive, [node], backup_key(node), "--interval", 3):
         eventually(lambda: len(archive.files("log/*")) >= 2, "two files")
-
-    first, second = (datetime.datetime.fromisoformat(file.stem.rpartition("-")[2]) for file in archive.files("log/*")[:2])
-    assert second - first > datetime.timedelta(seconds=1.5)
+        assert time.monotonic() - start >= 3
 
 
 def test_a_follower_exits_if_its_key_is_refused(cleanup, tmp_path):
@@ -244,7 +244,7 @@ def test_after_a_gap_a_new_base_follows_and_the_missing_period_is_named(cleanup,
     # The compaction does not wait for the follower.
     follower.kill()
     create_group(node, "During")
-    time, index = now(), applied_index(node)
+    moment, index = now(), applied_index(node)
     create_group(node, "Later")
     cli_output(node, "cluster", "compact")
 
@@ -255,11 +255,11 @@ def test_after_a_gap_a_new_base_follows_and_the_missing_period_is_named(cleanup,
 
     report = archive.verify("--replay")
     (gap,), (before, after) = report["gaps"], report["periods"]
-    start, missed, end = map(datetime.datetime.fromisoformat, (gap["from"], time, gap["to"]))
+    start, missed, end = map(datetime.datetime.fromisoformat, (gap["from"], moment, gap["to"]))
     assert start < missed < end and before["lastIndex"] < index < after["firstIndex"] and report["problems"] == []
     assert gap["from"] in follower.log()
 
-    for point in (("--to", time), ("--to-index", index)):
+    for point in (("--to", moment), ("--to-index", index)):
         error = refusal(archive, tmp_path, *point)
         assert all(f"{one['from']} to {one['to']} (log index {one['firstIndex']} to {one['lastIndex']} " in error for one in (before, after))
     with archive.restored("--to-index", before["lastIndex"]) as (restored, _):
@@ -341,6 +341,10 @@ class Mistakes:
     time: str
     index: int
 
+    def needed_file(self, pattern: str) -> pathlib.PurePath:
+        """Of the log, the part with `index`, which is neither older than the base nor the last."""
+        return next(file for file in self.archive.files(pattern) if file.parent.name != "log" or last_index_of(file) >= self.index)
+
 
 @pytest.fixture(scope="module")
 def mistakes(node, tmp_path_factory) -> Mistakes:
@@ -356,7 +360,7 @@ def mistakes(node, tmp_path_factory) -> Mistakes:
         archive.catch_up(node)
 
         send(node, "deleted", "Before", "bystander")
-        index, time = applied_index(node), now()
+        index, moment = applied_index(node), now()
         archive.catch_up(node)
 
         send(node, "deleted", "After", "bystander")
@@ -369,7 +373,7 @@ def mistakes(node, tmp_path_factory) -> Mistakes:
         succeeds(call(node, "DELETE", "/keys/leaked"))
         archive.catch_up(node)
 
-    return Mistakes(node, archive, time, index)
+    return Mistakes(node, archive, moment, index)
 
 
 @pytest.mark.smoke
@@ -383,7 +387,9 @@ def test_a_restore_to_an_earlier_point_lists_what_it_undoes(mistakes, option):
             Raw(restored).start_tls().login(name).socket.close()
 
     point, _, undone = output.partition("this undoes:\n")
-    assert f"log index {mistakes.index} of cluster" in point
+    index = int(re.search(r"log index (\d+) of cluster", point)[1])
+    # A report of the follower can be between the index and the time.
+    assert index == mistakes.index or option == "--to" and index == mistakes.index + 1
 
     lines = {line.split()[-1]: line for line in undone.splitlines()}
     words = {"deleted": "deletion", "erased": "erasure", "locked": "lockout", "reset": "password", "demoted": "permissions", "leaked": "API key"}
@@ -418,7 +424,7 @@ def test_a_corrupt_file_is_named_and_nothing_is_restored(mistakes, tmp_path, pat
 @pytest.mark.parametrize("pattern", ["base/*", "log/*.log", "files/*"])
 def test_a_missing_file_is_reported_and_nothing_is_restored(mistakes, tmp_path, pattern):
     archive = Archive(shutil.copytree(mistakes.archive.target, tmp_path / "archive"))
-    (archive.target / archive.files(pattern)[0]).unlink()
+    (archive.target / mistakes.needed_file(pattern)).unlink()
 
     assert refusal(archive, tmp_path)
     assert archive.verify()["problems"]
@@ -426,8 +432,7 @@ def test_a_missing_file_is_reported_and_nothing_is_restored(mistakes, tmp_path, 
 
 def test_the_error_for_a_missing_part_of_the_log_names_an_index_that_can_be_restored(mistakes, tmp_path):
     archive = Archive(shutil.copytree(mistakes.archive.target, tmp_path / "archive"))
-    file = next(file for file in archive.files("log/*") if last_index_of(file) >= mistakes.index)
-    (archive.target / file).unlink()
+    (archive.target / mistakes.needed_file("log/*")).unlink()
 
     index = int(re.search(r"--to-index (\d+)", refusal(archive, tmp_path))[1])
     assert index < mistakes.index

@@ -72,7 +72,7 @@ FIXTURES: dict[str, Fixture] = {
     "backup retire": Fixture(samples={"ID": ["offsite", "vault"]}),
     "backup undelete": Fixture(
         {"--user": "gone", "--yes": OMITTED},
-        ({"--user": OMITTED, "--missing": True}, ENCRYPTED, ARCHIVE),
+        ({"--user": OMITTED, "--missing": True}, ENCRYPTED, ARCHIVE | {"--user": OMITTED, "--missing": True}),
         BACKUPS | OTHER_CLUSTER | {"--user": ["gone", "ann"], "--group": ["gone"], "--room": ["gone"]},
         files.with_deleted_items,
     ),
