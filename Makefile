@@ -352,7 +352,7 @@ bench-overload: bench-binaries venv ## Benchmark a login wave and a rolling rest
 bench-storage: bench-binaries venv ## Benchmark the archive's disk use and a cold search (MESSAGES)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_storage.py
 
-bench-backup: bench-binaries venv ## Benchmark continuous backup: its delay, its cost and the replay (IDLE, SCALE)
+bench-backup: bench-binaries venv ## Benchmark continuous backup: its delay, its cost and the replay (ROUNDS, IDLE, SCALE)
 	PYTHONPATH=cluster-tests/clients $(CLIENTS)/bin/python -B cluster-tests/clients/tools/bench_backup.py
 
 clean: ## Remove the build output
