@@ -1,14 +1,18 @@
 //! Records a restore or a recovery, at the first start after it.
 
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
 use hearth_raft::{Rewind, RewindCause};
 use hearth_state::nodes::Command as Nodes;
 use hearth_state::{Command, FormatRules, Refusal};
+use tokio::time::timeout;
 
 use super::BackupManager;
 use crate::backend::Request;
 use crate::{AuditText, Caller, ServiceError};
+
+const FORMAT_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl BackupManager {
     /// Writes the log entry after which no id of the lost history is issued. The cluster's only voter calls it before it
@@ -22,20 +26,11 @@ impl BackupManager {
         if backend.local().nodes.has_recorded_rewind(cluster) {
             return Ok(());
         }
-        if !FormatRules::of(backend.config().cluster.newest_format()).records_rewinds() {
+        if !self.await_format().await {
             tracing::warn!(
-                "cluster.format keeps an older store format, so new messages can get the ids of lost ones"
+                "the cluster writes an older store format, so new messages can get the ids of lost ones"
             );
             return Ok(());
-        }
-
-        // The node raises the format by itself, since it is the only member.
-        loop {
-            let state = backend.local();
-            if state.rules().records_rewinds() {
-                break;
-            }
-            backend.wait_applied(state.index + 1).await;
         }
 
         let (via, summary) = describe(rewind);
@@ -55,6 +50,24 @@ impl BackupManager {
 
         backend.cluster.record_rewind(&summary);
         Ok(())
+    }
+
+    /// Whether the cluster comes to write a format that records rewinds. The leader raises the format by itself, unless
+    /// `cluster.format` pins it or a node of an older release has already joined.
+    async fn await_format(&self) -> bool {
+        let backend = &self.backend;
+        let raised = async {
+            loop {
+                let state = backend.local();
+                if state.rules().records_rewinds() {
+                    break;
+                }
+                backend.wait_applied(state.index + 1).await;
+            }
+        };
+
+        let allowed = FormatRules::of(backend.config().cluster.newest_format());
+        allowed.records_rewinds() && timeout(FORMAT_TIMEOUT, raised).await.is_ok()
     }
 }
 
