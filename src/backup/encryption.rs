@@ -149,9 +149,9 @@ impl Keys {
             .and_then(|input| input.decrypt(keys));
         match decrypted {
             Ok(input) => Ok(Box::new(Decrypted(input))),
-            Err(DecryptError::NoMatchingKeys) => Err(DecryptionError::Input(
-                self.about_file(&"the backup is encrypted for another key"),
-            )),
+            Err(DecryptError::NoMatchingKeys) => Err(DecryptionError::Input(self.about_file(
+                &"the backup is encrypted for another key; add that key to the identity file",
+            ))),
             Err(error) => Err(DecryptionError::Input(format!(
                 "the encrypted backup cannot be opened: {error}"
             ))),

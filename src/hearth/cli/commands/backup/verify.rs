@@ -63,9 +63,15 @@ impl Verify {
 }
 
 fn describe(found: &Verification) -> Result<String, Failure> {
+    // The periods come from the names of the files, so a problem can put a part of one out of reach.
+    let label = match found.problems.is_empty() {
+        true => "restorable",
+        false => "uncertain",
+    };
+
     let mut text = String::new();
     for period in &found.periods {
-        writeln!(text, "restorable  {period}")?;
+        writeln!(text, "{label:<10}  {period}")?;
     }
     for Gap { cluster, from, to } in &found.gaps {
         writeln!(
@@ -100,4 +106,29 @@ fn to_json(found: &Verification) -> String {
         "problems": found.problems,
     });
     document.to_string()
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_base::clock::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn a_period_is_called_restorable_only_if_every_file_could_be_read() {
+        let mut found = Verification::default();
+        found.periods.push(Period {
+            cluster: Default::default(),
+            from: Timestamp::default(),
+            to: Timestamp::default(),
+            first_index: 1,
+            last_index: 2,
+            bases: 1,
+        });
+        assert!(describe(&found).unwrap().starts_with("restorable  "));
+
+        found.problems.push("a file is corrupt".to_owned());
+        assert!(describe(&found).unwrap().starts_with("uncertain   "));
+    }
 }
