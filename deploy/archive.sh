@@ -14,6 +14,7 @@ trap 'rm -rf "$staging"' EXIT
 
 install -D -m 755 "$image/hearth" "$staging/$name/hearth"
 install -m 644 "$image"/usr/share/doc/hearth/{LICENSE,THIRD-PARTY-NOTICES} CHANGELOG.md docs/operations/upgrading.md "$staging/$name"
+install -D -m 644 -t "$staging/$name/upgrading" docs/operations/upgrading/*.md
 install -D -m 644 -t "$staging/$name/systemd" deploy/*.service deploy/*.timer deploy/backup-follow.env
 
 mkdir -p "$out"

@@ -50,6 +50,8 @@ maintainer="${DEBFULLNAME:-The Hearth maintainers} <${DEBEMAIL:-hearth@localhost
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 gzip -9nc CHANGELOG.md >"$doc/changelog.gz"
 gzip -9nc docs/operations/upgrading.md >"$doc/upgrading.md.gz"
+install -D -m 644 -t "$doc/upgrading" docs/operations/upgrading/*.md
+gzip -9n "$doc"/upgrading/*.md
 printf 'hearth (%s) unstable; urgency=medium\n\n  * New upstream release; see changelog.gz.\n\n -- %s  %s\n' \
     "$version" "$maintainer" "$(date -R -d "@$SOURCE_DATE_EPOCH")" | gzip -9nc >"$doc/changelog.Debian.gz"
 
