@@ -33,8 +33,9 @@ pub fn endpoint(arguments: TokenStream, handler: TokenStream) -> TokenStream {
 }
 
 /// Makes each field of a struct a query parameter. Its name is the field's in camel case, its type
-/// implements `QueryValue`, and its doc comment is its description.
-#[proc_macro_derive(Parameters)]
+/// implements `QueryValue`, and its doc comment is its description. `#[name = "item_jid"]` gives
+/// another name.
+#[proc_macro_derive(Parameters, attributes(name))]
 pub fn parameters(query: TokenStream) -> TokenStream {
     parameters::expand(&parse_macro_input!(query))
         .unwrap_or_else(Error::into_compile_error)
@@ -43,16 +44,22 @@ pub fn parameters(query: TokenStream) -> TokenStream {
 
 /// The line of a doc comment that an attribute stands for.
 fn doc_line(attribute: &Attribute) -> Option<LitStr> {
+    let line = text_of(attribute, "doc")?;
+    let text = line.value();
+    Some(LitStr::new(
+        text.strip_prefix(' ').unwrap_or(&text),
+        line.span(),
+    ))
+}
+
+/// The text of an attribute that has the form `#[key = "text"]`.
+fn text_of<'a>(attribute: &'a Attribute, key: &str) -> Option<&'a LitStr> {
     let pair = attribute.meta.require_name_value().ok()?;
-    if pair.path.is_ident("doc")
+    if pair.path.is_ident(key)
         && let Expr::Lit(value) = &pair.value
-        && let Lit::Str(line) = &value.lit
+        && let Lit::Str(text) = &value.lit
     {
-        let text = line.value();
-        return Some(LitStr::new(
-            text.strip_prefix(' ').unwrap_or(&text),
-            line.span(),
-        ));
+        return Some(text);
     }
     None
 }

@@ -5,10 +5,12 @@ use quote::quote;
 use syn::ext::IdentExt;
 use syn::{Error, ItemStruct, Result};
 
-use crate::doc_line;
+use crate::{doc_line, text_of};
 
 pub(crate) fn expand(query: &ItemStruct) -> Result<TokenStream> {
-    let (mut descriptions, mut values) = (Vec::new(), Vec::new());
+    let mut descriptions = Vec::new();
+    let mut values = Vec::new();
+
     for field in &query.fields {
         let lines = field.attrs.iter().filter_map(doc_line);
         let about = lines.map(|line| line.value()).collect::<Vec<_>>().join(" ");
@@ -18,11 +20,18 @@ pub(crate) fn expand(query: &ItemStruct) -> Result<TokenStream> {
                 "a parameter needs a name and a doc comment",
             ));
         };
-        let name = camel_case(&ident.unraw().to_string());
-        let (ty, about) = (&field.ty, about.trim_end_matches('.'));
+
+        let name = match field.attrs.iter().find_map(|one| text_of(one, "name")) {
+            Some(name) => name.value(),
+            None => camel_case(&ident.unraw().to_string()),
+        };
+        let ty = &field.ty;
+        let about = about.trim_end_matches('.');
+
         descriptions.push(quote!(crate::routes::Parameter::of::<#ty>(#name, #about)));
         values.push(quote!(#ident: crate::request::QueryValue::read(query, #name)?));
     }
+
     let name = &query.ident;
     Ok(quote! {
         impl crate::request::Parameters for #name {

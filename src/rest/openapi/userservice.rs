@@ -1,26 +1,16 @@
-//! Describes the legacy User Service in the OpenAPI document. It is not an `#[endpoint]`: it
-//! handles requests itself, with its own error format.
+//! Describes the legacy User Service in the OpenAPI document. Its parameters are derived like
+//! an endpoint's, but its responses have a format of their own.
 
 use serde_json::{Map, Value, json};
 
 use super::context::Context;
 use super::headers;
 use super::parts::{query_parameter, reason};
+use crate::request::Parameters;
 use crate::routes::Parameter;
-use crate::userservice::TYPES;
+use crate::userservice::UserServiceParameters;
 
 pub(crate) const TAG: &str = "User Service";
-
-const PARAMETERS: [(&str, &str); 8] = [
-    ("username", "The user; needed unless `type` is `grouplist`"),
-    ("password", "The password of the user"),
-    ("name", "The name of the user or contact"),
-    ("email", "The email address of the user"),
-    ("groups", "Names of groups, separated by commas"),
-    ("item_jid", "The JID of the contact"),
-    ("subscription", "-1 remove, 0 none, 1 to, 2 from, 3 both"),
-    ("secret", "The shared secret"),
-];
 
 /// Its path with the operations.
 pub(crate) fn path(context: &Context) -> (String, Value) {
@@ -42,18 +32,14 @@ fn operation(method: &str, about: &str) -> Value {
 }
 
 fn parameters() -> Vec<Value> {
-    let kind = json!({
-        "name": "type",
-        "in": "query",
-        "description": "What to do",
-        "required": true,
-        "schema": { "type": "string", "enum": TYPES },
-    });
-    let text = |(name, about)| query_parameter(&Parameter::text(name, about));
-    [kind]
-        .into_iter()
-        .chain(PARAMETERS.into_iter().map(text))
-        .collect()
+    let describe = |parameter: &Parameter| {
+        let mut described = query_parameter(parameter);
+        if parameter.name == "type" {
+            described["required"] = true.into();
+        }
+        described
+    };
+    UserServiceParameters::ALL.iter().map(describe).collect()
 }
 
 fn responses() -> Map<String, Value> {

@@ -2,6 +2,9 @@
 //!
 //! It is older than the REST API, and old scripts and plugins still use it. Its secret is part of
 //! the URL, so a query must never be logged.
+//!
+//! Its parameters are typed like an endpoint's, but it bypasses the router: it writes on `GET`,
+//! takes its secret from a parameter, and reports errors with status 200.
 
 mod operations;
 mod parameters;
@@ -9,6 +12,7 @@ mod reply;
 #[cfg(test)]
 mod tests;
 
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::{Arc, LazyLock};
 
@@ -23,8 +27,8 @@ use hearth_http::{HttpService, HttpSpan};
 use hearth_service::properties::USER_SERVICE_ENABLED;
 use hearth_service::{Caller, SECRET_HOLDER, Service};
 use hearth_state::State;
-pub(crate) use operations::TYPES;
-use parameters::Parameters;
+use parameters::RawParameters;
+pub(crate) use parameters::UserServiceParameters;
 use reply::{Code, Reply};
 
 use crate::auth::{allows_address, client_address};
@@ -97,6 +101,7 @@ impl UserService {
             };
             return Reply::error(status, Code::Disabled).respond();
         }
+
         let mut allow = match *request.method() {
             Method::GET | Method::POST => {
                 let reply = self.reply(&state, request, payload).await;
@@ -125,39 +130,49 @@ impl UserService {
         if !allows_address(&self.service, state, address) {
             return Err(Code::NotAuthorised.into());
         }
+
         let form = self.form(request, payload).await?;
-        let parameters = Parameters::read(request.query_string(), &form);
-        let secret = parameters.get("secret").unwrap_or_default();
-        let authentication = trace::phase(Phase::Authentication);
-        if !self.service.auth.verify_secret(state, secret) {
-            return Err(
-                match self
-                    .service
-                    .login_throttle
-                    .record_failure(address, None, VIA)
-                    .await
-                {
-                    Some(seconds) => Reply::throttled(seconds),
-                    None => Code::NotAuthorised.into(),
-                },
-            );
-        }
-        // This node may not have applied a change of the secret yet.
-        let state = self.service.read().await?;
-        if !self.service.auth.verify_secret(&state, secret)
-            || !allows_address(&self.service, &state, address)
-        {
-            return Err(Code::NotAuthorised.into());
-        }
-        drop(authentication);
+        let raw = RawParameters::parse(request.query_string(), &form);
+        let parameters = raw.typed().map_err(|_| Code::Illegal)?;
+        let state = self
+            .authenticate(state, address, &parameters.secret)
+            .await?;
+
         let mut caller = Caller::new(SECRET_HOLDER, address, VIA);
         caller.idempotency_key = idempotency::key_of_any_method(request, &caller.name, &form)
             .map_err(|_| Code::Illegal)?;
-        if parameters.is_dry_run().map_err(|_| Code::Illegal)? {
+        if raw.is_dry_run().map_err(|_| Code::Illegal)? {
             caller = caller.into_dry_run(&state);
         }
         drop(state);
-        operations::run(&self.service, &caller, &parameters).await
+
+        operations::run(&self.service, &caller, parameters).await
+    }
+
+    /// Checks the secret, and returns the current state, in which it holds.
+    async fn authenticate(
+        &self,
+        local: &State,
+        address: IpAddr,
+        secret: &str,
+    ) -> Result<Arc<State>, Reply> {
+        let _authentication = trace::phase(Phase::Authentication);
+        if !self.service.auth.verify_secret(local, secret) {
+            let throttle = &self.service.login_throttle;
+            return Err(match throttle.record_failure(address, None, VIA).await {
+                Some(seconds) => Reply::throttled(seconds),
+                None => Code::NotAuthorised.into(),
+            });
+        }
+
+        // This node may not have applied a change of the secret yet.
+        let current = self.service.read().await?;
+        if !self.service.auth.verify_secret(&current, secret)
+            || !allows_address(&self.service, &current, address)
+        {
+            return Err(Code::NotAuthorised.into());
+        }
+        Ok(current)
     }
 
     /// Reads the body if it is a URL-encoded form.

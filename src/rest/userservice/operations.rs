@@ -2,83 +2,69 @@
 
 use hearth_base::escape::legacy_username;
 use hearth_base::jid::{BareJid, Localpart};
-use hearth_base::secrets::Secret;
 use hearth_service::rosters::{Item, OmittedFields};
 use hearth_service::users::Account;
 use hearth_service::{Caller, Service, ServiceError};
 use hearth_state::Refusal;
 
-use super::parameters::Parameters;
+use super::parameters::{Operation, UserServiceParameters};
 use super::reply::{Code, Reply};
-
-/// The valid values of `type`.
-pub(crate) const TYPES: [&str; 10] = [
-    "add",
-    "delete",
-    "disable",
-    "enable",
-    "update",
-    "add_roster",
-    "update_roster",
-    "delete_roster",
-    "grouplist",
-    "usergrouplist",
-];
 
 /// Executes the operation that `type` selects.
 pub(crate) async fn run(
     service: &Service,
     caller: &Caller,
-    parameters: &Parameters,
+    parameters: UserServiceParameters,
 ) -> Result<Reply, Reply> {
-    let kind = parameters.get("type");
-    if kind == Some("grouplist") {
-        let state = service.read().await?;
-        return Ok(Reply::groups(state.groups.iter().map(|(name, _)| &**name)));
-    }
-    let illegal = || Reply::from(Code::Illegal);
-    let username = parameters.get("username").ok_or_else(illegal)?;
-    let kind = kind.ok_or_else(illegal)?;
-    let username = legacy_username(username).map_err(|_| illegal())?;
-    match kind {
-        "add" => add(service, caller, username, parameters).await?,
-        "delete" => service.users.delete_user(caller, username).await?,
-        "disable" => service.auth.lock_user(caller, username).await?,
-        "enable" => service.auth.unlock_user(caller, username).await?,
-        "update" => update(service, caller, username, parameters).await?,
-        "add_roster" => {
-            let (jid, item) = roster_item(parameters)?;
-            let jid = Some(jid.to_string());
-            service
-                .rosters
-                .add_contact(caller, &username, jid, item)
-                .await?;
-        }
-        "update_roster" => {
+    let operation = parameters.r#type.ok_or(Code::Illegal)?;
+    let username = parameters.username.as_deref();
+    let username = username.and_then(|name| legacy_username(name).ok());
+    // Only the list of all groups needs no user.
+    let username = username.ok_or(Code::Illegal);
+
+    match operation {
+        Operation::ListGroups => return all_groups(service).await,
+        Operation::ListUserGroups => return groups_of(service, &username?).await,
+        Operation::Add => add(service, caller, username?, parameters).await?,
+        Operation::Update => update(service, caller, username?, parameters).await?,
+        Operation::Delete => service.users.delete_user(caller, username?).await?,
+        Operation::Disable => service.auth.lock_user(caller, username?).await?,
+        Operation::Enable => service.auth.unlock_user(caller, username?).await?,
+        Operation::AddContact => {
             let (jid, item) = roster_item(parameters)?;
             service
                 .rosters
-                .update_contact(caller, &username, jid, Some(item), OmittedFields::Clear)
+                .add_contact(caller, &username?, Some(jid.to_string()), item)
                 .await?;
         }
-        "delete_roster" => {
+        Operation::UpdateContact => {
+            let (jid, item) = roster_item(parameters)?;
+            service
+                .rosters
+                .update_contact(caller, &username?, jid, Some(item), OmittedFields::Clear)
+                .await?;
+        }
+        Operation::DeleteContact => {
             let (jid, _) = roster_item(parameters)?;
-            remove(service, caller, &username, jid).await?;
+            remove(service, caller, &username?, jid).await?;
         }
-        "usergrouplist" => return groups_of(service, &username).await,
-        _ => return Err(illegal()),
     }
     Ok(Reply::done())
 }
 
-fn account(username: &Localpart, parameters: &Parameters) -> Account {
-    Account {
+/// The account, and the names of its groups.
+fn account(
+    username: &Localpart,
+    parameters: UserServiceParameters,
+) -> (Account, Option<Vec<String>>) {
+    let account = Account {
         username: Some(username.to_string()),
-        password: parameters.get("password").map(Secret::new),
-        name: parameters.text("name"),
-        email: parameters.text("email"),
+        password: parameters.password,
+        name: parameters.name,
+        email: parameters.email,
         properties: None,
-    }
+    };
+    (account, parameters.groups.0)
 }
 
 /// COMPAT(openfire): the user is still created if adding it to its groups fails.
@@ -86,54 +72,52 @@ async fn add(
     service: &Service,
     caller: &Caller,
     username: Localpart,
-    parameters: &Parameters,
+    parameters: UserServiceParameters,
 ) -> Result<(), ServiceError> {
-    let accounts = vec![account(&username, parameters)];
-    service.users.create_users(caller, accounts).await?;
-    match parameters.list("groups") {
-        Some(groups) if !groups.is_empty() => {
-            let jid = service.jid(&username);
-            service
-                .groups
-                .join_groups(&caller.nth(1), &jid, groups)
-                .await
-        }
-        _ => Ok(()),
-    }
+    let (account, groups) = account(&username, parameters);
+    service.users.create_users(caller, vec![account]).await?;
+
+    let Some(groups) = groups.filter(|groups| !groups.is_empty()) else {
+        return Ok(());
+    };
+    let jid = service.jid(&username);
+    service
+        .groups
+        .join_groups(&caller.nth(1), &jid, groups)
+        .await
 }
 
 async fn update(
     service: &Service,
     caller: &Caller,
     username: Localpart,
-    parameters: &Parameters,
+    parameters: UserServiceParameters,
 ) -> Result<(), ServiceError> {
     let jid = service.jid(&username);
-    let account = account(&username, parameters);
+    let (account, groups) = account(&username, parameters);
     service.users.update_user(caller, username, account).await?;
-    match parameters.list("groups") {
-        Some(groups) => {
-            service
-                .groups
-                .set_user_groups(&caller.nth(1), &jid, groups)
-                .await
-        }
-        None => Ok(()),
-    }
+
+    let Some(groups) = groups else {
+        return Ok(());
+    };
+    service
+        .groups
+        .set_user_groups(&caller.nth(1), &jid, groups)
+        .await
 }
 
-fn roster_item(parameters: &Parameters) -> Result<(BareJid, Item), Reply> {
-    let illegal = || Reply::from(Code::Illegal);
-    let jid = parameters.get("item_jid").ok_or_else(illegal)?;
-    let subscription = match parameters.get("subscription") {
+fn roster_item(parameters: UserServiceParameters) -> Result<(BareJid, Item), Code> {
+    let jid = parameters.item_jid.ok_or(Code::Illegal)?;
+    let jid = BareJid::parse(&jid).map_err(|_| Code::Illegal)?;
+    let subscription = match parameters.subscription.as_deref() {
         None => 0,
-        Some(text @ ("-1" | "0" | "1" | "2" | "3")) => text.parse().map_err(|_| illegal())?,
-        Some(_) => return Err(illegal()),
+        Some(text @ ("-1" | "0" | "1" | "2" | "3")) => text.parse().map_err(|_| Code::Illegal)?,
+        Some(_) => return Err(Code::Illegal),
     };
-    let jid = BareJid::parse(jid).map_err(|_| illegal())?;
+
     let item = Item {
-        nickname: parameters.text("name"),
-        groups: parameters.list("groups"),
+        nickname: parameters.name,
+        groups: parameters.groups.0,
         subscription,
     };
     Ok((jid, item))
@@ -150,6 +134,11 @@ async fn remove(
         Err(ServiceError::Refused(Refusal::ContactNotFound(_))) => Ok(()),
         removed => removed,
     }
+}
+
+async fn all_groups(service: &Service) -> Result<Reply, Reply> {
+    let state = service.read().await?;
+    Ok(Reply::groups(state.groups.iter().map(|(name, _)| &**name)))
 }
 
 async fn groups_of(service: &Service, username: &Localpart) -> Result<Reply, Reply> {

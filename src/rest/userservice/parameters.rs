@@ -1,46 +1,121 @@
 //! The parameters of a request, from its query and its form.
 
-use crate::error::ApiError;
-use crate::request::dry_run::is_requested;
-use crate::request::path::QueryString;
+use hearth_base::secrets::Secret;
+use hearth_macros::Parameters;
 
-/// Holds secrets, so it has no `Debug`.
-pub(crate) struct Parameters {
+use crate::error::Result;
+use crate::request::dry_run::is_requested;
+use crate::request::{QueryString, QueryValue};
+use crate::routes::ValueType;
+
+// It holds secrets, so it has no `Debug`. The doc comments are in the OpenAPI document.
+#[derive(Parameters)]
+pub(crate) struct UserServiceParameters {
+    /// What to do.
+    pub r#type: Option<Operation>,
+    /// The user; needed unless `type` is `grouplist`.
+    pub username: Option<String>,
+    /// The password of the user.
+    pub password: Option<Secret>,
+    /// The name of the user or contact.
+    pub name: Option<String>,
+    /// The email address of the user.
+    pub email: Option<String>,
+    /// Names of groups, separated by commas.
+    pub groups: GroupNames,
+    /// The JID of the contact.
+    #[name = "item_jid"]
+    pub item_jid: Option<String>,
+    /// -1 remove, 0 none, 1 to, 2 from, 3 both.
+    pub subscription: Option<String>,
+    /// The shared secret.
+    pub secret: String,
+}
+
+/// The query and the form of a request.
+pub(super) struct RawParameters {
     query: QueryString,
     form: QueryString,
 }
 
-impl Parameters {
-    pub(crate) fn read(query: &str, form: &[u8]) -> Self {
+impl RawParameters {
+    pub(super) fn parse(query: &str, form: &[u8]) -> Self {
         Self {
             query: QueryString::parse(query),
             form: QueryString::parse(&String::from_utf8_lossy(form)),
         }
     }
 
-    /// The first value of the parameter. The query takes precedence over the form.
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        self.query.get(name).or_else(|| self.form.get(name))
+    /// The query takes precedence over the form. No value is refused here, because a wrong secret is reported first.
+    pub(super) fn typed(&self) -> Result<UserServiceParameters> {
+        let defaults = self.form.iter();
+        let both = defaults.fold(self.query.clone(), |both, (name, value)| {
+            both.with_default(name, Some(value))
+        });
+        crate::request::Parameters::read(&both)
     }
 
-    /// Whether the request is a dry run.
-    ///
     /// # Errors
     /// The `dryRun` parameter is malformed.
-    pub(crate) fn is_dry_run(&self) -> Result<bool, ApiError> {
+    pub(super) fn is_dry_run(&self) -> Result<bool> {
         Ok(is_requested(&self.query)? | is_requested(&self.form)?)
     }
+}
 
-    pub(crate) fn text(&self, name: &str) -> Option<String> {
-        self.get(name).map(str::to_owned)
+/// Declares the values of `type` once, for the parser and for the OpenAPI document.
+macro_rules! operations {
+    ($($variant:ident = $name:literal),+ $(,)?) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub(crate) enum Operation {
+            $($variant),+
+        }
+
+        /// `None` for an unknown value, too.
+        impl QueryValue for Option<Operation> {
+            const TYPE: ValueType = ValueType::OneOf(&[$($name),+]);
+
+            fn read(query: &QueryString, name: &str) -> Result<Self> {
+                Ok(match query.get(name) {
+                    $(Some($name) => Some(Operation::$variant),)+
+                    _ => None,
+                })
+            }
+        }
+    };
+}
+
+operations! {
+    Add = "add",
+    Delete = "delete",
+    Disable = "disable",
+    Enable = "enable",
+    Update = "update",
+    AddContact = "add_roster",
+    UpdateContact = "update_roster",
+    DeleteContact = "delete_roster",
+    ListGroups = "grouplist",
+    ListUserGroups = "usergrouplist",
+}
+
+impl QueryValue for Option<Secret> {
+    const TYPE: ValueType = ValueType::Text;
+
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        Ok(query.get(name).map(Secret::new))
     }
+}
 
-    /// Splits a value at commas and drops empty parts. Whitespace is not trimmed.
-    pub(crate) fn list(&self, name: &str) -> Option<Vec<String>> {
-        let parts = |value: &str| {
-            let parts = value.split(',').filter(|part| !part.is_empty());
-            parts.map(str::to_owned).collect()
+/// Names that are separated by commas, or `None` without the parameter. Empty names are dropped, and whitespace is kept.
+pub(crate) struct GroupNames(pub Option<Vec<String>>);
+
+impl QueryValue for GroupNames {
+    const TYPE: ValueType = ValueType::Text;
+
+    fn read(query: &QueryString, name: &str) -> Result<Self> {
+        let split = |value: &str| {
+            let names = value.split(',').filter(|name| !name.is_empty());
+            names.map(str::to_owned).collect()
         };
-        self.get(name).map(parts)
+        Ok(Self(query.get(name).map(split)))
     }
 }

@@ -1,3 +1,5 @@
+#![allow(clippy::unwrap_used)]
+
 use super::*;
 
 #[test]
@@ -28,19 +30,19 @@ fn the_service_is_served_under_three_paths() {
 
 #[test]
 fn the_query_overrides_the_form_and_names_are_not_trimmed() {
-    let parameters = Parameters::read(
-        "type=add&groups=,A,%20B+,,&type=delete&x",
-        b"type=update&name=Ann+L%C3%A9e&bad=%FF%zz",
+    let raw = RawParameters::parse(
+        "type=add&groups=,A,%20B+,,&type=delete&email",
+        b"type=update&name=Ann+L%C3%A9e&item_jid=%FF%zz",
     );
-    assert_eq!(parameters.get("type"), Some("add"));
-    assert_eq!(parameters.get("name"), Some("Ann L\u{e9}e"));
-    assert_eq!(parameters.get("x"), Some(""));
-    assert_eq!(parameters.get("bad"), Some("\u{FFFD}%zz"));
-    assert_eq!(
-        parameters.list("groups"),
-        Some(vec!["A".into(), " B ".into()])
-    );
-    assert_eq!(parameters.list("nothing"), None);
+
+    let parameters = raw.typed().unwrap();
+
+    assert_eq!(parameters.r#type, Some(parameters::Operation::Add));
+    assert_eq!(parameters.name.as_deref(), Some("Ann L\u{e9}e"));
+    assert_eq!(parameters.email.as_deref(), Some(""));
+    assert_eq!(parameters.item_jid.as_deref(), Some("\u{FFFD}%zz"));
+    assert_eq!(parameters.groups.0, Some(vec!["A".into(), " B ".into()]));
+    assert_eq!(parameters.username, None);
 }
 
 #[test]
