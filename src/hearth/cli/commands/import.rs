@@ -81,34 +81,47 @@ impl Import {
             ));
         }
 
-        let mut dump = Dump::read(&self.dump, self.options()?, &self.with_progress("reading"))?;
+        let dump = Dump::read(&self.dump, self.options()?, &self.with_progress("reading"))?;
         if !self.check {
-            let client = self.connection.client()?;
-            dump.report.apply_remedies(|key| property(&client, key));
-            self.confirm(&dump.report)?;
-            let report = dump.report.clone();
-            let done = self.deliver(&client, dump)?;
-            self.show_done(&report, &done)?;
-            return match done.kinds.values().any(|tally| tally.refused > 0) {
-                true => Err("some items were rejected; everything else was imported".into()),
-                false => Ok(()),
-            };
+            return self.import(dump);
         }
-        let is_undecided = dump.report.is_undecided();
         if self.against_cluster {
-            let client = self.connection.client()?;
-            dump.report.apply_remedies(|key| property(&client, key));
-            let report = dump.report.clone();
-            let done = self.deliver(&client, dump)?;
-            self.show_comparison(&report, &done)?;
-            return match done.kinds.values().any(|tally| tally.is_changed()) {
-                true => Err("the dump and the cluster differ".into()),
-                false => Ok(()),
-            };
+            return self.compare_with_cluster(dump);
         }
+
         self.show_report(&dump.report)?;
-        match is_undecided {
+        match dump.report.is_undecided() {
             true => Err("the report lists decisions to make before importing".into()),
+            false => Ok(()),
+        }
+    }
+
+    fn import(&self, mut dump: Dump) -> Result<(), Failure> {
+        let client = self.connection.client()?;
+        dump.report.apply_remedies(|key| property(&client, key));
+        self.confirm(&dump.report)?;
+
+        let report = dump.report.clone();
+        let result = self.deliver(&client, dump)?;
+
+        self.show_done(&report, &result)?;
+        match result.kinds.values().any(|tally| tally.refused > 0) {
+            true => Err("some items were rejected; everything else was imported".into()),
+            false => Ok(()),
+        }
+    }
+
+    /// Sends the dump as a dry run.
+    fn compare_with_cluster(&self, mut dump: Dump) -> Result<(), Failure> {
+        let client = self.connection.client()?;
+        dump.report.apply_remedies(|key| property(&client, key));
+
+        let report = dump.report.clone();
+        let result = self.deliver(&client, dump)?;
+
+        self.show_comparison(&report, &result)?;
+        match result.kinds.values().any(|tally| tally.is_changed()) {
+            true => Err("the dump and the cluster differ".into()),
             false => Ok(()),
         }
     }
@@ -143,6 +156,7 @@ impl Import {
             let text = "the report lists open decisions; add --yes to import anyway";
             return Err(text.into());
         }
+
         eprint!("{report}");
         let answer = prompt::ask("Import anyway? [y/N]")?;
         match answer.trim().to_lowercase().as_str() {
@@ -154,11 +168,15 @@ impl Import {
     fn deliver(&self, client: &Client, dump: Dump) -> Result<ImportResult, Failure> {
         let name = self.dump.file_name().unwrap_or(self.dump.as_os_str());
         let source = name.to_string_lossy().into_owned();
+
         let mut query = format!("replace={}&dryRun={}", self.replace, self.check);
         if self.assume_new {
             query += "&assumeNew=true";
         }
-        let (total, mut oldest, mut ticker) = (dump.messages, dump.oldest, Ticker::new());
+
+        let total = dump.messages;
+        let mut oldest = dump.oldest;
+        let mut ticker = Ticker::new();
         let mut send = |batch: Batch| {
             ticker.show(|| batch.progress(total))?;
             let done = send(client, &query, &batch).map_err(DumpError::Sink)?;
@@ -167,6 +185,7 @@ impl Import {
             }
             Ok(done)
         };
+
         let done = dump.deliver(source, &|file| Box::new(file), &mut send);
         done.map_err(|problem| match problem {
             DumpError::Sink(failure) => failure,
@@ -235,7 +254,9 @@ fn send(client: &Client, query: &str, batch: &Batch) -> Result<ImportResult, Fai
         serde_json::to_writer(&mut bytes, line)?;
         bytes.push(b'\n');
     }
-    let (id, before) = (HEXLOWER.encode(&batch.import), batch.before);
+
+    let id = HEXLOWER.encode(&batch.import);
+    let before = batch.before;
     let mut request =
         request::to(&api::import::SUBMIT).with(&format!("id={id}&{query}&before={before}"));
     request.body = Some(Body {
