@@ -19,6 +19,7 @@ mod prompt;
 mod property_units;
 mod request;
 mod resources;
+mod responses;
 mod shell;
 #[cfg(test)]
 mod tests;

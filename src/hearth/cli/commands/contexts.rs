@@ -125,6 +125,7 @@ fn list(contexts: &Contexts, output: &Output) -> Result<(), Failure> {
 fn test(context: &Context, output: &Output) -> Result<(), Failure> {
     let mut rows = Vec::new();
     let mut failed = None;
+    let mut any_responded = false;
     // Scripts compare the value in the JSON output.
     let ok = if output.is_human_readable() {
         "ok"
@@ -137,6 +138,8 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
             ..context.clone()
         };
         let response = connect_options::connect(&one)?.get("/hearth/v1/cluster/nodes");
+        any_responded |= response.is_ok();
+
         let status = match response {
             Ok(_) => ok.to_owned(),
             Err(error) => {
@@ -147,7 +150,7 @@ fn test(context: &Context, output: &Output) -> Result<(), Failure> {
         };
         rows.push(json!({ "address": address, "answer": status }));
     }
-    let any_responded = rows.iter().any(|row| row["answer"] == ok);
+
     let rows = serde_json::Value::Array(rows).to_string();
     output.list(
         rows.as_bytes(),

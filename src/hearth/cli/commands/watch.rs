@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use clap::Args;
 use hearth_rest::handlers as api;
-use serde_json::Value;
 
 use crate::cli::Failure;
 use crate::cli::client::{ApiRequest, Client};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::output::{Column, Output};
 use crate::cli::request::{self, encoded};
+use crate::cli::responses::{FeedBatch, FeedEvent, FeedGap, Received};
 
 /// The long-poll timeout, in seconds.
 const LONG_POLL_SECONDS: u64 = 20;
@@ -47,7 +47,7 @@ impl Watch {
         let client = self.connection.client()?;
         let types = encoded(self.types.as_deref().unwrap_or_default());
         let request = request::to(&api::feed::READ).with(&format!("types={types}"));
-        let print = |event: &Value| self.output.line(event, COLUMNS);
+        let print = |event: &Received<FeedEvent>| self.output.line(&event.json, COLUMNS);
         follow(
             &client,
             &request,
@@ -62,9 +62,11 @@ pub(crate) fn follow(
     client: &Client,
     request: &ApiRequest,
     mut after: String,
-    print: impl Fn(&Value) -> Result<(), Failure>,
+    print: impl Fn(&Received<FeedEvent>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let (mut has_begun, mut is_waiting) = (false, false);
+    let mut has_begun = false;
+    let mut is_waiting = false;
+
     loop {
         // The first request does not wait, so it returns a position immediately and no event is
         // missed.
@@ -82,22 +84,18 @@ pub(crate) fn follow(
                     continue;
                 }
             };
-        (has_begun, is_waiting) = (true, false);
+        has_begun = true;
+        is_waiting = false;
+
         if response.status() == 410 {
-            let lost: Value = response.json()?;
-            let next = position(&lost["now"]);
-            eprintln!("hearth: events after {after} are no longer kept; continuing from {next}");
-            after = next;
+            let FeedGap { now } = response.json()?;
+            eprintln!("hearth: events after {after} are no longer kept; continuing from {now}");
+            after = now;
             continue;
         }
-        let found: Value = response.success()?.json()?;
-        for event in found["events"].as_array().into_iter().flatten() {
-            print(event)?;
-        }
-        after = position(&found["next"]);
-    }
-}
 
-fn position(value: &Value) -> String {
-    value.as_str().unwrap_or_default().to_owned()
+        let batch: FeedBatch = response.success()?.json()?;
+        batch.events.iter().try_for_each(&print)?;
+        after = batch.next;
+    }
 }

@@ -5,10 +5,13 @@ use std::collections::BTreeSet;
 use hearth_base::jid::{BareJid, Domain};
 use hearth_base::userref::{Reference, listed_name, reference, user_reference};
 use hearth_rest::handlers as api;
+use hearth_rest::routes::Endpoint;
 use hearth_service::patch::user_key;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::cli::client::Client;
+use crate::cli::responses::{CallerIdentity, Groups};
 use crate::cli::verb::JsonObject;
 use crate::cli::{Failure, request};
 
@@ -112,29 +115,33 @@ fn outranks(one: &KeyedList, other: &KeyedList) -> bool {
         .is_some_and(|(one, other)| one < other)
 }
 
+/// `None` if the caller may not call the endpoint, or the node does not have it.
+fn read_if_allowed<T: DeserializeOwned>(
+    client: &Client,
+    endpoint: &Endpoint,
+) -> Result<Option<T>, Failure> {
+    let response = client.send(&request::to(endpoint))?;
+    match response.status() {
+        403 | 404 => Ok(None),
+        _ => response.success()?.json().map(Some),
+    }
+}
+
 impl Resolver {
     /// `None` at a node of release 0.5, or if the caller may not list the groups that are needed.
     fn fetch(client: &Client, with_groups: bool) -> Result<Option<Self>, Failure> {
-        let read = |endpoint| -> Result<Option<Value>, Failure> {
-            let response = client.send(&request::to(endpoint))?;
-            match response.status() {
-                403 | 404 => Ok(None),
-                _ => response.success()?.json().map(Some),
-            }
-        };
-
-        let identity = read(&api::permissions::WHOAMI)?.unwrap_or_default();
-        let Some(own) = identity["domain"].as_str().map(Domain::parse).transpose()? else {
+        let identity = read_if_allowed::<CallerIdentity>(client, &api::permissions::WHOAMI)?;
+        let Some(domain) = identity.and_then(|identity| identity.domain) else {
             return Ok(None);
         };
+        let own = Domain::parse(&domain)?;
 
         let mut groups = BTreeSet::new();
         if with_groups {
-            let Some(listing) = read(&api::groups::LIST)? else {
+            let Some(listing) = read_if_allowed::<Groups>(client, &api::groups::LIST)? else {
                 return Ok(None);
             };
-            let all = listing["groups"].as_array().into_iter().flatten();
-            groups.extend(all.filter_map(|group| group["name"].as_str().map(str::to_owned)));
+            groups.extend(listing.groups.into_iter().map(|group| group.name));
         }
         Ok(Some(Self { own, groups }))
     }

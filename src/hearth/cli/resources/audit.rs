@@ -5,13 +5,13 @@ use std::time::Duration;
 use clap::ArgMatches;
 use hearth_rest::bodies::audit::AuditVerification;
 use hearth_rest::handlers as api;
-use serde_json::Value;
 
 use super::Resource;
 use crate::cli::Failure;
 use crate::cli::arguments::{SINCE, UNTIL};
 use crate::cli::failure::{Status, refusal};
 use crate::cli::request::{self, fetch, parse};
+use crate::cli::responses::{AuditEntry, AuditLog, Received};
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{Verb, verb};
 
@@ -19,6 +19,8 @@ use crate::cli::verb::{Verb, verb};
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of entries fetched per request.
 const PAGE_SIZE: usize = 1000;
+
+type Entry = Received<AuditEntry>;
 
 pub(crate) static AUDIT: Resource = Resource {
     name: "audit",
@@ -79,21 +81,22 @@ fn follow(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
 
     // The node does not filter, because only consecutive ids show that no entry is missing.
     let user = request::text(matches, "?username");
-    let [since, until] = [SINCE, UNTIL].map(|(id, _)| matches.get_one::<i64>(id).copied());
-    let print = |entry: &Value| {
-        let is_in_range = (since.unwrap_or(i64::MIN)..=until.unwrap_or(i64::MAX))
-            .contains(&entry["timestamp"].as_i64().unwrap_or_default());
-        match is_in_range && user.as_ref().is_none_or(|user| entry["username"] == **user) {
-            true => shell.output.line(entry, verb.columns),
+    let time = |id| matches.get_one::<i64>(id).copied();
+    let period = time(SINCE.0).unwrap_or(i64::MIN)..=time(UNTIL.0).unwrap_or(i64::MAX);
+    let print = |entry: &Entry| {
+        let is_by_user = user.is_none() || entry.fields.username == user;
+        match is_by_user && period.contains(&entry.fields.timestamp) {
+            true => shell.output.line(&entry.json, verb.columns),
             false => Ok(()),
         }
     };
 
-    let fetch = |offset: usize, limit: usize| -> Result<Vec<Value>, Failure> {
+    let fetch = |offset: usize, limit: usize| -> Result<Vec<Entry>, Failure> {
         let request = request::to(verb.endpoint).with(&format!("offset={offset}&limit={limit}"));
-        let page: Value = shell.client.execute(&request)?.json()?;
-        Ok(page["logs"].as_array().cloned().unwrap_or_default())
+        let page: AuditLog = shell.client.execute(&request)?.json()?;
+        Ok(page.logs)
     };
+
     let mut last = fetch(0, 1)?.first().map_or(0, id);
     loop {
         std::thread::sleep(POLL_INTERVAL);
@@ -101,8 +104,8 @@ fn follow(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
     }
 }
 
-fn id(entry: &Value) -> u64 {
-    entry["logId"].as_u64().unwrap_or(0)
+fn id(entry: &Entry) -> u64 {
+    entry.fields.log_id
 }
 
 /// Prints all entries after the id `last`, oldest first, and returns the new value of `last`.
@@ -112,12 +115,12 @@ fn id(entry: &Value) -> u64 {
 /// older exists. At most two pages are in memory.
 fn catch_up(
     mut last: u64,
-    mut fetch: impl FnMut(usize) -> Result<Vec<Value>, Failure>,
-    mut print: impl FnMut(&Value) -> Result<(), Failure>,
+    mut fetch: impl FnMut(usize) -> Result<Vec<Entry>, Failure>,
+    mut print: impl FnMut(&Entry) -> Result<(), Failure>,
 ) -> Result<u64, Failure> {
     let mut offset = 0;
     // The previous page and its offset, while searching backwards for `last`.
-    let mut newer: Option<(usize, Vec<Value>)> = None;
+    let mut newer: Option<(usize, Vec<Entry>)> = None;
     loop {
         let mut page = fetch(offset)?;
         match (page.last().map(id), newer.take()) {
@@ -163,9 +166,10 @@ mod tests {
     /// up to 20,000.
     fn printed(last: u64, log: RangeInclusive<u64>, page_size: usize, growth: u64) -> Vec<u64> {
         let (oldest, mut newest) = log.into_inner();
-        let fetch = |offset: usize| -> Result<Vec<Value>, Failure> {
+        let fetch = |offset: usize| -> Result<Vec<Entry>, Failure> {
             let ids = (oldest..=newest).rev().skip(offset).take(page_size);
-            let page = ids.map(|id| json!({ "logId": id })).collect();
+            let page = ids.map(|id| json!({ "logId": id, "timestamp": 0 }));
+            let page = serde_json::from_value(page.collect())?;
             newest = (newest + growth).min(20_000);
             Ok(page)
         };

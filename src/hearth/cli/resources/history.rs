@@ -3,7 +3,7 @@
 use clap::{Arg, ArgAction, ArgMatches};
 use hearth_rest::bodies::history::ClusterHistory;
 use hearth_rest::handlers as api;
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use super::cluster::node_name;
 use crate::cli::arguments::{SINCE, UNTIL};
@@ -59,20 +59,29 @@ fn run(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), 
     for error in errors {
         eprintln!("hearth: {error}");
     }
-    let (rows, columns) = if matches.get_flag("events") {
-        (events(&history), EVENT_COLUMNS)
-    } else if shell.output.is_human_readable() {
-        (summaries(&history), SERIES_COLUMNS)
-    } else if shell.output.is_quiet() {
-        // `--quiet` prints the first column.
-        let mut rows = summaries(&history);
-        rows.dedup_by(|a, b| a["series"] == b["series"]);
-        (rows, SERIES_COLUMNS)
-    } else {
+
+    if matches.get_flag("events") {
+        return print(shell, &events(&history), EVENT_COLUMNS);
+    }
+    if !shell.output.is_human_readable() && !shell.output.is_quiet() {
         return shell.output.record(json.as_bytes());
-    };
-    let rows = Value::Array(rows).to_string();
-    shell.output.list(rows.as_bytes(), columns)
+    }
+
+    let mut rows = summaries(&history);
+    if shell.output.is_quiet() {
+        // `--quiet` prints only the series, which every node has.
+        rows.dedup_by_key(|row| row.series);
+    }
+    print(shell, &rows, SERIES_COLUMNS)
+}
+
+fn print(
+    shell: &CommandContext,
+    rows: &[impl Serialize],
+    columns: &[Column],
+) -> Result<(), Failure> {
+    let rows = serde_json::to_vec(rows)?;
+    shell.output.list(rows.as_slice(), columns)
 }
 
 /// The 404 for an unknown node has a message of its own.
@@ -85,49 +94,74 @@ fn explain_missing_route(failure: Failure) -> Failure {
     }
 }
 
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct EventRow<'h> {
+    event_date: i64,
+    kind: &'h str,
+    node: u64,
+    node_name: String,
+    text: &'h str,
+}
+
 /// The events of all nodes, oldest first.
-fn events(history: &ClusterHistory) -> Vec<Value> {
-    let mut rows: Vec<Value> = Vec::new();
+fn events(history: &ClusterHistory) -> Vec<EventRow<'_>> {
+    let mut rows = Vec::new();
     for node in &history.nodes {
-        rows.extend(node.events.iter().map(|event| {
-            json!({
-                "eventDate": event.event_date,
-                "node": node.id,
-                "nodeName": node_name(&node.name, node.id),
-                "kind": event.kind,
-                "text": event.text,
-            })
+        rows.extend(node.events.iter().map(|event| EventRow {
+            event_date: event.event_date,
+            kind: &event.kind,
+            node: node.id,
+            node_name: node_name(&node.name, node.id),
+            text: &event.text,
         }));
     }
-    rows.sort_by_key(|row| row["eventDate"].as_i64());
+
+    rows.sort_by_key(|row| row.event_date);
     rows
 }
 
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct SeriesRow<'h> {
+    series: &'h str,
+    node: u64,
+    node_name: String,
+    last: Option<String>,
+    mean: Option<String>,
+    max: Option<String>,
+    max_date: Option<i64>,
+}
+
 /// One row for each series of each node.
-fn summaries(history: &ClusterHistory) -> Vec<Value> {
-    let (start, step) = (history.start_date, i64::from(history.step_seconds) * 1000);
-    let mut rows: Vec<Value> = Vec::new();
+fn summaries(history: &ClusterHistory) -> Vec<SeriesRow<'_>> {
+    let start = history.start_date;
+    let step = i64::from(history.step_seconds) * 1000;
+
+    let mut rows = Vec::new();
     for node in &history.nodes {
         for series in &node.series {
-            let unit = &series.unit;
             let means: Vec<f64> = series.mean.iter().flatten().copied().collect();
             let mean = (!means.is_empty()).then(|| means.iter().sum::<f64>() / means.len() as f64);
             let peak = (0_i64..)
                 .zip(&series.max)
                 .filter_map(|(index, max)| Some((start + index * step, (*max)?)))
-                .max_by(|a, b| a.1.total_cmp(&b.1));
-            rows.push(json!({
-                "series": series.name,
-                "node": node.id,
-                "nodeName": node_name(&node.name, node.id),
-                "last": means.last().map(|last| quantity(*last, unit)),
-                "mean": mean.map(|mean| quantity(mean, unit)),
-                "max": peak.map(|(_, max)| quantity(max, unit)),
-                "maxDate": peak.map(|(time, _)| time),
-            }));
+                .max_by(|(_, one), (_, other)| one.total_cmp(other));
+
+            let unit = &series.unit;
+            rows.push(SeriesRow {
+                series: &series.name,
+                node: node.id,
+                node_name: node_name(&node.name, node.id),
+                last: means.last().map(|last| quantity(*last, unit)),
+                mean: mean.map(|mean| quantity(mean, unit)),
+                max: peak.map(|(_, max)| quantity(max, unit)),
+                max_date: peak.map(|(time, _)| time),
+            });
         }
     }
-    rows.sort_by_cached_key(|row| row["series"].to_string());
+
+    rows.sort_by_key(|row| row.series);
     rows
 }
 
@@ -144,6 +178,8 @@ fn quantity(value: f64, unit: &str) -> String {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -174,6 +210,7 @@ mod tests {
             "max": "500.00 ms",
             "maxDate": 65_000,
         });
-        assert_eq!(summaries(&serde_json::from_value(history).unwrap()), [row]);
+        let rows = summaries(&serde_json::from_value(history).unwrap());
+        assert_eq!(json!(rows), json!([row]));
     }
 }

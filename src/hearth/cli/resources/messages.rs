@@ -183,8 +183,8 @@ fn watch(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<()
     let columns = ARCHIVE_COLUMNS.get(1..).unwrap_or_default();
     follow(&shell.client, &request, after, |event| {
         match shell.output.is_human_readable() {
-            true => shell.output.line(&event["data"], columns),
-            false => shell.output.line(event, &[("POSITION", "id")]),
+            true => shell.output.line(&event.fields.data, columns),
+            false => shell.output.line(&event.json, &[("POSITION", "id")]),
         }
     })
 }

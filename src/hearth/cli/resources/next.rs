@@ -8,12 +8,12 @@ use clap::{Arg, ArgAction, ArgMatches};
 use hearth_base::telemetry::health::{Check, Severity};
 use hearth_cluster::restart::{self, Candidate, RestartBlocker};
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, HealthFinding};
-use serde_json::Value;
 
 use super::cluster::node_name;
 use crate::cli::arguments::duration;
 use crate::cli::output::Column;
 use crate::cli::request::{self, parse};
+use crate::cli::responses::ClusterNodes;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal, time};
@@ -64,9 +64,9 @@ pub(crate) fn run(
             .and_then(parse::<ClusterStatus>);
         let reason = match overview.map(|(status, json)| (choose(&status, before), json)) {
             Ok((Choice::Node(at), json)) => {
-                let received: Value = serde_json::from_str(&json)?;
-                let node = format!("[{}]", received["nodes"][at]);
-                return shell.output.list(node.as_bytes(), verb.columns);
+                let ClusterNodes { nodes } = serde_json::from_str(&json)?;
+                let row = serde_json::to_vec(&[nodes.get(at)])?;
+                return shell.output.list(row.as_slice(), verb.columns);
             }
             Ok((Choice::AllDone, _)) => {
                 let text = "all nodes have been restarted since that time";
@@ -140,7 +140,7 @@ fn candidate(overview: &ClusterStatus, node: &ClusterMember) -> Candidate {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use hearth_cluster::restart::MAX_LAG;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

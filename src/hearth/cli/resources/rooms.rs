@@ -13,6 +13,7 @@ use crate::cli::body::{self, EntityFile};
 use crate::cli::edit::{self, CurrentEntity, Edit, KeyedList, Names};
 use crate::cli::failure::{is_error, status_of, warn};
 use crate::cli::request::{self, text};
+use crate::cli::responses::RoomResults;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
@@ -283,11 +284,11 @@ fn create(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(
 }
 
 fn create_many(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let (results, json) = request::parse::<Value>(request::fetch(shell, verb, matches)?)?;
+    let (results, json) = request::parse::<RoomResults>(request::fetch(shell, verb, matches)?)?;
     shell.output.list(json.as_bytes(), verb.columns)?;
 
-    let [created, failed] =
-        ["success", "failure"].map(|list| results[list].as_array().map_or(0, Vec::len));
+    let created = results.success.len();
+    let failed = results.failure.len();
     match failed {
         0 => Ok(()),
         _ => Err(format!("{failed} of {} rooms were refused", created + failed).into()),

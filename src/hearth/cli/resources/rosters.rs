@@ -9,6 +9,7 @@ use super::Resource;
 use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::SUBSCRIPTIONS;
 use crate::cli::request::text;
+use crate::cli::responses::Roster;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
@@ -54,20 +55,16 @@ static EDIT: Edit = Edit::new(current);
 /// The API cannot fetch a single roster item, so this searches the whole roster.
 fn current(shell: &CommandContext, matches: &ArgMatches) -> Result<CurrentEntity, Failure> {
     let CurrentEntity { value, tag } = edit::current(shell, matches, &api::rosters::GET)?;
-    let list = Value::from(value);
+    let roster: Roster = serde_json::from_value(value.into())?;
+
     let jid = text(matches, "{rosterJid}").unwrap_or_default();
-    let contacts = list["rosterItem"].as_array().into_iter().flatten();
-    let found = contacts.into_iter().find(|contact| {
-        contact["jid"]
-            .as_str()
-            .is_some_and(|known| known.eq_ignore_ascii_case(&jid))
-    });
-    let missing = || refusal(Status::NotFound, format!("{jid} is not in the roster"));
+    let mut contacts = roster.contacts.into_iter();
+    let contact = contacts
+        .find(|contact| contact.fields.jid.eq_ignore_ascii_case(&jid))
+        .ok_or_else(|| refusal(Status::NotFound, format!("{jid} is not in the roster")))?;
+
     Ok(CurrentEntity {
-        value: found
-            .and_then(Value::as_object)
-            .cloned()
-            .ok_or_else(missing)?,
+        value: serde_json::from_value(contact.json)?,
         tag,
     })
 }

@@ -4,12 +4,12 @@ use clap::{Arg, ArgAction, ArgMatches};
 use hearth_cluster::checksums::{Comparison, compare};
 use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
 use hearth_rest::bodies::cluster::{ClusterMember, ClusterStatus, FormatUpgrade};
-use serde_json::Value;
 
 use super::cluster::node_name;
 use super::{node_table, silences, status_watch};
 use crate::cli::output::{Column, sanitize};
 use crate::cli::request::{self, parse};
+use crate::cli::responses::ClusterWorkers;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::Verb;
 use crate::cli::{Failure, Status, refusal};
@@ -64,22 +64,16 @@ pub(crate) const WORKER_COLUMNS: &[Column] = &[
 
 /// `hearth cluster workers`
 pub(crate) fn workers(shell: &CommandContext, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
-    let mut overview: Value = shell.client.execute(&request::to(verb.endpoint))?.json()?;
-    let Some(workers) = overview.get_mut("workers") else {
+    let overview: ClusterWorkers = shell.client.execute(&request::to(verb.endpoint))?.json()?;
+    let Some(mut workers) = overview.workers else {
         return Err("this node runs an older release that does not report its workers".into());
     };
-    for worker in workers
-        .as_array_mut()
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_object_mut)
-    {
-        let id = worker.get("node").cloned().unwrap_or_default();
-        worker.entry("nodeName").or_insert(id);
+
+    for worker in &mut workers {
+        worker.node_name.get_or_insert(worker.node.to_string());
     }
-    shell
-        .output
-        .list(workers.to_string().as_bytes(), verb.columns)
+    let rows = serde_json::to_vec(&workers)?;
+    shell.output.list(rows.as_slice(), verb.columns)
 }
 
 /// Whether the cluster is healthy, and the headline with each finding and its remedy.

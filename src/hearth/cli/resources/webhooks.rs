@@ -9,6 +9,7 @@ use crate::cli::arguments::{comma_separated, duration, secret_file};
 use crate::cli::edit::{self, CurrentEntity, Edit};
 use crate::cli::output::Column;
 use crate::cli::request::{self, for_each, text, texts};
+use crate::cli::responses::Webhook;
 use crate::cli::shell::CommandContext;
 use crate::cli::verb::{BodySource, ConfirmPolicy, JsonObject, Override, Verb, verb};
 use crate::cli::{Failure, Status, refusal};
@@ -204,9 +205,9 @@ fn take_over(shell: &CommandContext, verb: &Verb, matches: &ArgMatches) -> Resul
     for_each(shell, verb, &texts(matches, "{webhook}"), |id| {
         let name = |_: &str| Some(id.to_owned());
         let read = request::to_item(&api::webhooks::GET, name)?;
-        let webhook: Value = shell.client.execute(&read)?.json()?;
+        let webhook: Webhook = shell.client.execute(&read)?.json()?;
         // Release 0.4 ignores the body.
-        if webhook.get("reach").is_none() && !is_unlimited {
+        if !webhook.reports_reach && !is_unlimited {
             let text = "this node's release would let the webhook receive everything; upgrade the cluster first, or accept that with --unlimited";
             return Err(refusal(Status::Failed, text));
         }
