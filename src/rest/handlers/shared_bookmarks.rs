@@ -48,7 +48,9 @@ async fn list(call: &Call) -> Result<JsonListing<SharedBookmarks>> {
 /// - `SharedBookmarkNotFound`
 #[endpoint(GET "/hearth/v1/bookmarks/{room}", BOOKMARKS, version(item))]
 async fn get(call: &Call, Path(room): Path<Address>) -> Result<Json<SharedBookmark>> {
-    let (room, state) = (room.jid(), call.state().await?);
+    let room = room.jid();
+    let state = call.state().await?;
+
     let bookmark = state.shared_bookmarks.get(&room);
     let bookmark = bookmark.ok_or_else(|| SharedBookmarkNotFound.about(&*room))?;
     Ok(Json(describe(call, &state, &room, bookmark)))
