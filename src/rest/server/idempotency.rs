@@ -42,9 +42,10 @@ pub(crate) fn key_of_any_method(
             "Idempotency-Key",
         ));
     }
-    let name = [caller.as_bytes(), b"\0", value.as_bytes()].concat();
+
+    let scoped_key = [caller.as_bytes(), b"\0", value.as_bytes()].concat();
     Ok(Some(IdempotencyKey {
-        id: Uuid::new_v5(&NAMESPACE, &name),
+        id: Uuid::new_v5(&NAMESPACE, &scoped_key),
         fingerprint: fingerprint(request, body),
     }))
 }
@@ -52,7 +53,6 @@ pub(crate) fn key_of_any_method(
 /// Distinguishes this request from others that reuse the same key.
 fn fingerprint(request: &HttpRequest, body: &[u8]) -> [u8; 16] {
     let target = request.uri().to_string();
-    let mut digest = Sha256::new();
     let parts = [
         request.method().as_str().as_bytes(),
         target.as_bytes(),
@@ -62,10 +62,14 @@ fn fingerprint(request: &HttpRequest, body: &[u8]) -> [u8; 16] {
         let values = request.headers().get_all(name);
         values.flat_map(move |value| [name.as_bytes(), value.as_bytes()])
     });
+
+    // The length prefix keeps the boundaries between the parts unambiguous.
+    let mut digest = Sha256::new();
     for part in parts.into_iter().chain(conditions.into_iter().flatten()) {
         digest.update((part.len() as u64).to_be_bytes());
         digest.update(part);
     }
+
     let digest = digest.finalize();
     std::array::from_fn(|at| digest[at])
 }

@@ -60,12 +60,13 @@ impl Server {
         let connections = Connections::new(config.limits.connections);
         let metrics = Metrics::new(Arc::clone(service), connections.clone());
         metrics.serve_diagnostics();
+
         let api = Arc::new(Api::new(Arc::clone(service)));
-        let own: [Arc<dyn HttpService>; 4] = [
+        let own_services: [Arc<dyn HttpService>; 4] = [
             Arc::new(UserService::new(Arc::clone(service))),
             Arc::new(metrics.clone()),
             Arc::new(Docs(config.rest.docs)),
-            Arc::clone(&api) as _, // the fallback for all other paths
+            Arc::clone(&api) as _, // last, because it accepts every path
         ];
         let settings = Settings {
             workers: config.rest.worker_threads(),
@@ -73,24 +74,25 @@ impl Server {
             idle: config.limits.idle(),
             request_timeout: config.limits.request_timeout(),
         };
-        let metrics = metrics.listen()?;
-        let local = Settings {
-            workers: 1,
-            connections: Connections::new(MAX_LOCAL_CONNECTIONS),
-            ..settings.clone()
-        };
-        let local = socket
-            .map(|socket| hearth_http::Server::start("local", socket, vec![api], local))
+
+        let metrics_server = metrics.listen()?;
+        let local_server = socket
+            .map(|socket| start_local(socket, api, &settings))
             .transpose()?;
+
         let address = listener.local_addr()?;
-        let services = others.into_iter().chain(own);
-        let services = services.map(|one| Proxied::wrap(service, one)).collect();
-        let api = hearth_http::Server::start("rest", listener, services, settings)?;
+        let services = others
+            .into_iter()
+            .chain(own_services)
+            .map(|http_service| Proxied::wrap(service, http_service))
+            .collect();
+        let api_server = hearth_http::Server::start("rest", listener, services, settings)?;
+
         Ok(Self {
             address,
-            api,
-            local,
-            metrics,
+            api: api_server,
+            local: local_server,
+            metrics: metrics_server,
         })
     }
 
@@ -105,4 +107,18 @@ impl Server {
             server.stop().await;
         }
     }
+}
+
+/// Serves the API on the Unix socket, with the timeouts of the TCP port but its own connection limit.
+fn start_local(
+    socket: UnixListener,
+    api: Arc<Api>,
+    port_settings: &Settings,
+) -> io::Result<hearth_http::Server> {
+    let settings = Settings {
+        workers: 1,
+        connections: Connections::new(MAX_LOCAL_CONNECTIONS),
+        ..port_settings.clone()
+    };
+    hearth_http::Server::start("local", socket, vec![api], settings)
 }
