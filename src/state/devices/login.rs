@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
 use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -64,23 +65,17 @@ impl Devices {
         let position = devices.iter().position(|one| one.id == login.id);
         let position = position.unwrap_or_else(|| {
             evict_if_full(devices);
-            devices.push(Device {
-                id: login.id,
-                software: None,
-                name: None,
-                first_login: cx.at,
-                last_login: cx.at,
-                session: 0,
-                current: None,
-                new: None,
-            });
+            devices.push(Device::at_first_login(login.id, cx.at));
             devices.len() - 1
         });
+
         let device = &mut devices[position];
         device.software = login.software.or(device.software.take());
         device.name = login.name.or(device.name.take());
         device.last_login = device.last_login.max(cx.at);
         device.session = session.unwrap_or(device.session);
+
+        // The presented token may be the one in `new`, so record its use before it is replaced.
         if let Some(presented) = &login.presented {
             device.record_token_use(presented);
         }
@@ -98,6 +93,19 @@ fn evict_if_full(devices: &mut Vec<Device>) {
 }
 
 impl Device {
+    fn at_first_login(id: Uuid, at: Timestamp) -> Self {
+        Self {
+            id,
+            software: None,
+            name: None,
+            first_login: at,
+            last_login: at,
+            session: 0,
+            current: None,
+            new: None,
+        }
+    }
+
     /// Records the use of a token. Using the new token invalidates the previous one.
     fn record_token_use(&mut self, presented: &PresentedToken) {
         if presented.invalidate {

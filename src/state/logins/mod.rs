@@ -78,15 +78,8 @@ impl Logins {
 
     fn begin(&mut self, cx: &Context, token: TokenHash, username: Localpart, address: IpAddr) {
         self.retain(|login| cx.at < login.expires_at());
-        let least_recent = self
-            .by_token
-            .iter()
-            .min_by_key(|(_, login)| login.last_used);
-        let least_recent = least_recent.map(|(token, _)| *token);
-        if let Some(least_recent) = least_recent.filter(|_| self.by_token.len() >= MAX_LOGINS.get())
-        {
-            self.by_token.remove(&least_recent);
-        }
+        self.evict_if_full();
+
         let login = Login {
             username,
             address,
@@ -94,6 +87,21 @@ impl Logins {
             last_used: cx.at,
         };
         self.by_token.insert(token, login);
+    }
+
+    /// Evicts the least recently used login if the limit is reached.
+    fn evict_if_full(&mut self) {
+        if self.by_token.len() < MAX_LOGINS.get() {
+            return;
+        }
+
+        let least_recent = self
+            .by_token
+            .iter()
+            .min_by_key(|(_, login)| login.last_used);
+        if let Some(token) = least_recent.map(|(token, _)| *token) {
+            self.by_token.remove(&token);
+        }
     }
 
     fn retain(&mut self, is_kept: impl Fn(&Login) -> bool) {

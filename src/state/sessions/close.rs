@@ -59,10 +59,12 @@ impl Sessions {
         if sessions.is_empty() {
             return Output::default();
         }
+
         for session in &sessions {
             self.remove(session);
             self.remember(session);
         }
+
         let ended = |session| Event::SessionEnded { session, reason };
         let events = sessions.iter().cloned().map(ended).collect();
         let effect = Effect::SessionsEnded {
@@ -100,6 +102,7 @@ impl Sessions {
                 unconfirmed.entry(user).or_default().extend(messages);
             }
         }
+
         let departure = |(user, mut unconfirmed): (Localpart, Vec<u64>)| {
             let fallbacks: Vec<_> = self.of(&user).filter(|one| is_fallback(one)).collect();
             // Another client may still acknowledge them.
@@ -108,6 +111,7 @@ impl Sessions {
                 .flat_map(|one| one.deliveries.unconfirmed());
             let others: BTreeSet<u64> = others.collect();
             unconfirmed.retain(|message| !others.contains(message));
+
             let is_offline = self.of(&user).next().is_none();
             let available = fallbacks.into_iter().filter(|one| one.accepts_messages());
             let available = available.filter(|_| reason != EndReason::Conflict);
@@ -192,6 +196,17 @@ impl Sessions {
         self.end(selected, EndReason::NotAuthorized)
     }
 
+    /// Ends the sessions of a user that logged in with this login token, or with any if `id` is `None`.
+    pub(super) fn end_by_login_token(&mut self, username: &str, id: Option<u64>) -> Output {
+        let is_revoked = |token: u64| id.is_none_or(|id| id == token);
+        let serials: Vec<u64> = self
+            .of(username)
+            .filter(|session| session.login_token.is_some_and(is_revoked))
+            .map(|session| session.serial)
+            .collect();
+        self.end_by_serial(username, &serials)
+    }
+
     /// Marks messages as received: removes them from the unacknowledged messages of all the user's
     /// sessions, and from the offline queue.
     pub(super) fn received(&mut self, Received { user, messages }: Received) -> Output {
@@ -213,6 +228,7 @@ impl Sessions {
         if confirmed.is_empty() {
             return Output::default();
         }
+
         let user = session.username();
         // Includes the hidden sessions of a dead node, whose unacknowledged messages are
         // redelivered when they are removed.
@@ -229,6 +245,7 @@ impl Sessions {
             }
             self.put(Arc::new(one));
         }
+
         let user = session
             .to_username()
             .filter(|_| cx.rules().dequeues_confirmed_messages());
@@ -240,12 +257,12 @@ impl Sessions {
 
     /// Records a client's final acknowledgements and ends its session.
     pub(super) fn close(&mut self, cx: &Context, activity: &Activity, reason: EndReason) -> Output {
-        let (jid, serial) = (&activity.jid, activity.serial);
         let mut output = Output::default();
-        if let Ok(session) = self.current(jid, serial).cloned() {
+        if let Ok(session) = self.current(&activity.jid, activity.serial).cloned() {
             output = self.confirm(cx, &session, activity.confirmed);
         }
-        let session = self.current(jid, serial).cloned();
+
+        let session = self.current(&activity.jid, activity.serial).cloned();
         output.append(self.end(session.into_iter().collect(), reason));
         output
     }

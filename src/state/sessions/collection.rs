@@ -126,32 +126,20 @@ impl Sessions {
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Open(new) => return self.open(cx, new, reads),
-            Command::OpenGuest(new) => return self.open_guest(cx, *new, reads),
+            Command::Open(new) => self.open(cx, new, reads),
+            Command::OpenGuest(new) => self.open_guest(cx, *new, reads),
             Command::Presence {
                 jid,
                 serial,
                 presence,
-            } => return self.presence(&jid, serial, presence),
-            Command::Detach { jid, serial } => {
-                let (_, session) = self.change(&jid, serial, |session| {
-                    session.detached = Some(cx.at);
-                    (session.address, session.secure) = (None, false);
-                })?;
-                return Ok(Output::with_effect(Effect::SessionConnectivity(session)));
-            }
+            } => self.presence(&jid, serial, presence),
+            Command::Detach { jid, serial } => self.detach(cx, &jid, serial),
             Command::Resume {
                 jid,
                 serial,
                 address,
                 secure,
-            } => {
-                let (_, session) = self.change(&jid, serial, |session| {
-                    session.detached = None;
-                    (session.address, session.secure) = (address, secure);
-                })?;
-                return Ok(Output::with_effect(Effect::SessionConnectivity(session)));
-            }
+            } => self.resume(&jid, serial, address, secure),
             Command::Close {
                 jid,
                 serial,
@@ -163,46 +151,45 @@ impl Sessions {
                     active: cx.at,
                     confirmed,
                 };
-                return Ok(self.close(cx, &last, EndReason::Closed));
+                Ok(self.close(cx, &last, EndReason::Closed))
             }
             Command::Replace(SessionRef { jid, serial }) => {
                 let session = self.current(&jid, serial)?;
                 let replaced = Event::SessionReplaced(Arc::clone(session));
-                return Ok(Output::with_event(replaced));
+                Ok(Output::with_event(replaced))
             }
-            Command::CloseReplaced(last) => {
-                return Ok(self.close(cx, &last, EndReason::Conflict));
-            }
+            Command::CloseReplaced(last) => Ok(self.close(cx, &last, EndReason::Conflict)),
             Command::SetCarbons {
                 jid,
                 serial,
                 wanted,
             } => {
                 self.change(&jid, serial, |session| session.carbons = wanted)?;
+                Ok(Output::default())
             }
-            Command::Kick { username, resource } => {
-                return Ok(self.kick(&username, resource.as_ref()));
-            }
+            Command::Kick { username, resource } => Ok(self.kick(&username, resource.as_ref())),
             Command::Touch(batch) => {
                 let mut output = Output::default();
                 for activity in &batch {
                     output.append(self.touch(cx, activity));
                 }
-                return Ok(output);
+                Ok(output)
             }
-            Command::Broadcast(text) => return Ok(self.broadcast(None, text)),
+            Command::Broadcast(text) => Ok(self.broadcast(None, text)),
             Command::Announce(Announcement { subject, text }) => {
-                return Ok(self.broadcast(Some(subject), text));
+                Ok(self.broadcast(Some(subject), text))
             }
-            Command::RecordAcks(received) => return Ok(self.received(received)),
-            Command::Move(to) => return self.relocate(cx, &to, reads),
+            Command::RecordAcks(received) => Ok(self.received(received)),
+            Command::Move(to) => self.relocate(cx, &to, reads),
             Command::CloseUnreachable(SessionRef { jid, serial }) => {
                 let lost = Arc::clone(self.current(&jid, serial)?);
-                return Ok(self.end(vec![lost], EndReason::NodeGone));
+                Ok(self.end(vec![lost], EndReason::NodeGone))
             }
-            Command::ImportLastSeen(others) => self.import_last_seen(others, reads),
+            Command::ImportLastSeen(others) => {
+                self.import_last_seen(others, reads);
+                Ok(Output::default())
+            }
         }
-        Ok(Output::default())
     }
 
     fn apply_effect(&mut self, cx: &Context, effect: Effect) -> Output {
@@ -254,13 +241,7 @@ impl Sessions {
                 self.on_group_changed(name, &joined, &left)
             }
             Effect::DevicesRevoked { user, sessions } => self.end_by_serial(&user, &sessions),
-            Effect::LoginTokensRevoked { user, id } => {
-                let is_revoked = |token: u64| id.is_none_or(|id| id == token);
-                let sessions = self.of(&user);
-                let sessions = sessions.filter(|one| one.login_token.is_some_and(is_revoked));
-                let serials: Vec<u64> = sessions.map(|one| one.serial).collect();
-                self.end_by_serial(&user, &serials)
-            }
+            Effect::LoginTokensRevoked { user, id } => self.end_by_login_token(&user, id),
             Effect::IssuedTokensRevoked(key) => self.end_issued_by(cx, key),
             Effect::NodeGone { node, incarnation } => self.end_slice_on(node, incarnation),
             _ => Output::default(),
@@ -276,11 +257,12 @@ impl Sessions {
 
     /// Maps the users who joined or left a group to the serials of their sessions.
     fn on_group_changed(&self, group: Arc<str>, joined: &[BareJid], left: &[BareJid]) -> Output {
-        let of = |users: &[BareJid]| -> Vec<u64> {
+        let serials_of = |users: &[BareJid]| -> Vec<u64> {
             let sessions = users.iter().flat_map(|user| self.of_jid(user));
             sessions.map(|one| one.serial).collect()
         };
-        let (joined, left) = (of(joined), of(left));
+        let joined = serials_of(joined);
+        let left = serials_of(left);
         if joined.is_empty() && left.is_empty() {
             return Output::default();
         }

@@ -39,6 +39,7 @@ impl Sessions {
         if !reads.is_up(to.node, to.incarnation) {
             return Err(Refusal::NodeNotUp(to.node.to_string()));
         }
+
         let session = Arc::new(Session {
             node: to.node,
             incarnation: to.incarnation,
@@ -49,6 +50,7 @@ impl Sessions {
         });
         self.remove(&before);
         self.put(Arc::clone(&session));
+
         let moved = Event::SessionMoved {
             before,
             session: Arc::clone(&session),

@@ -77,7 +77,7 @@ impl NewSession {
     }
 
     /// Checks that the user may log in, and returns the username.
-    fn user(&self, cx: &Context, reads: &ReadSet) -> Result<Localpart, Refusal> {
+    fn authorized_user(&self, cx: &Context, reads: &ReadSet) -> Result<Localpart, Refusal> {
         let name = self.jid.bare.local_user(&cx.domain);
         let Some(name) = name.filter(|_| self.jid.resource.is_some()) else {
             return Err(Refusal::NotASession(self.jid.to_string()));
@@ -85,6 +85,7 @@ impl NewSession {
         if !reads.is_up(self.node, self.incarnation) {
             return Err(Refusal::NodeNotUp(self.node.to_string()));
         }
+
         let is_authenticated =
             |user: &Arc<User>| self.account_created.is_none_or(|at| at == user.created);
         if !self.anonymous && !reads.user(&name).is_some_and(is_authenticated) {
@@ -93,14 +94,41 @@ impl NewSession {
         if !self.anonymous && reads.is_locked(&name) {
             return Err(Refusal::UserLocked(name.to_string()));
         }
-        let is_valid = match self.login_token {
+
+        // The token may have been revoked since the client authenticated with it.
+        let is_token_valid = match self.login_token {
             Some(id) => reads.login_token(&name, id).is_some(),
             None => self.token_lookup(cx).is_none_or(|lookup| reads.is(&lookup)),
         };
-        if !is_valid {
+        if !is_token_valid {
             return Err(Refusal::TokenEnded);
         }
         Ok(name)
+    }
+
+    /// The index of the log entry becomes the serial number of the session.
+    fn into_session(self, cx: &Context, name: &Localpart, reads: &ReadSet) -> Session {
+        let issuing_keys = self.login_token.and_then(|id| reads.login_token(name, id));
+        Session {
+            jid: self.jid,
+            serial: cx.index,
+            node: self.node,
+            incarnation: self.incarnation,
+            stream: self.stream,
+            address: self.address,
+            secure: self.secure,
+            anonymous: self.anonymous,
+            opened: cx.at,
+            active: cx.at,
+            detached: None,
+            presence: Presence::default(),
+            carbons: self.carbons,
+            last_message: 0,
+            deliveries: Deliveries::default(),
+            privacy_list: None,
+            login_token: self.login_token,
+            issuing_keys: issuing_keys.cloned().unwrap_or_default(),
+        }
     }
 }
 
@@ -115,6 +143,7 @@ impl Sessions {
     ) -> Result<Vec<Arc<Session>>, Refusal> {
         let over_user_limit = (self.of(user).count() + 1).saturating_sub(limit);
         let excess = over_user_limit.max((self.len() + 1).saturating_sub(SESSIONS_MAX));
+
         let is_evictable = |session: &&Arc<Session>| {
             cx.rules().evicts_detached_sessions() && session.detached.is_some()
         };
@@ -122,6 +151,7 @@ impl Sessions {
         if detached.len() < excess {
             return Err(Refusal::TooManySessions(user.to_string()));
         }
+
         detached.sort_by_key(|session| (session.detached, session.serial));
         detached.truncate(excess);
         Ok(detached)
@@ -130,19 +160,22 @@ impl Sessions {
     pub(super) fn open(
         &mut self,
         cx: &Context,
-        new: NewSession,
+        mut new: NewSession,
         reads: &ReadSet,
     ) -> Result<Output, Refusal> {
-        let name = new.user(cx, reads)?;
+        let name = new.authorized_user(cx, reads)?;
         let exists = self.get(&new.jid).is_some();
         if exists && !new.replace {
             return Err(Refusal::SessionExists(new.jid.to_string()));
         }
+
+        // A session that replaces another adds nothing to the count.
         let limit = PER_USER_MAX.min(new.limit as usize);
         let evicted = match exists {
             true => Vec::new(),
             false => self.to_evict(cx, &name, limit)?,
         };
+
         // A hidden session of a dead node may still hold this JID.
         let old = self.stored(&new.jid).cloned().into_iter().collect();
         let reason = if exists {
@@ -150,36 +183,20 @@ impl Sessions {
         } else {
             EndReason::NodeGone
         };
+
         // Evicted sessions go first, so that they inherit no unacknowledged messages from the old
         // one.
         let mut output = self.evict(evicted);
         output.append(self.end(old, reason));
-        let issuing_keys = new.login_token.and_then(|id| reads.login_token(&name, id));
-        let session = Arc::new(Session {
-            jid: new.jid,
-            serial: cx.index,
-            node: new.node,
-            incarnation: new.incarnation,
-            stream: new.stream,
-            address: new.address,
-            secure: new.secure,
-            anonymous: new.anonymous,
-            opened: cx.at,
-            active: cx.at,
-            detached: None,
-            presence: Presence::default(),
-            carbons: new.carbons,
-            last_message: 0,
-            deliveries: Deliveries::default(),
-            privacy_list: None,
-            login_token: new.login_token,
-            issuing_keys: issuing_keys.cloned().unwrap_or_default(),
-        });
+
+        let device = new.device.take();
+        let session = Arc::new(new.into_session(cx, &name, reads));
         self.put(Arc::clone(&session));
-        if !new.anonymous {
+        if !session.anonymous {
             self.record_login(cx, &name);
         }
-        let device_login = new.device.map(|login| Effect::DeviceLoggedIn {
+
+        let device_login = device.map(|login| Effect::DeviceLoggedIn {
             user: name,
             login,
             session: cx.index,

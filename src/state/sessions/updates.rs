@@ -1,5 +1,6 @@
-//! Updates to open sessions: presence, activity and the active privacy list.
+//! Updates to open sessions: presence, detaching and resuming, activity and the active privacy list.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use hearth_base::jid::Jid;
@@ -34,6 +35,35 @@ impl Sessions {
         Output::default()
     }
 
+    pub(super) fn detach(
+        &mut self,
+        cx: &Context,
+        jid: &Jid,
+        serial: u64,
+    ) -> Result<Output, Refusal> {
+        let (_, session) = self.change(jid, serial, |session| {
+            session.detached = Some(cx.at);
+            session.address = None;
+            session.secure = false;
+        })?;
+        Ok(Output::with_effect(Effect::SessionConnectivity(session)))
+    }
+
+    pub(super) fn resume(
+        &mut self,
+        jid: &Jid,
+        serial: u64,
+        address: Option<IpAddr>,
+        secure: bool,
+    ) -> Result<Output, Refusal> {
+        let (_, session) = self.change(jid, serial, |session| {
+            session.detached = None;
+            session.address = address;
+            session.secure = secure;
+        })?;
+        Ok(Output::with_effect(Effect::SessionConnectivity(session)))
+    }
+
     /// Deactivates a deleted privacy list in all sessions of its owner.
     pub(super) fn deactivate_list(&mut self, owner: &str, name: &str) -> Output {
         let is_active = |one: &&Arc<Session>| one.privacy_list.as_deref() == Some(name);
@@ -54,8 +84,10 @@ impl Sessions {
         if size > CHILDREN_MAX {
             return Err(Refusal::TooMany(Exceeded::PresenceBytes));
         }
+
         let set = |session: &mut Session| session.presence = new.bounded();
         let (before, session) = self.change(jid, serial, set)?;
+
         let mut output = Output::default();
         if session.accepts_messages() && !before.accepts_messages() {
             let available = Effect::SessionAvailable(Arc::clone(&session));
@@ -67,12 +99,12 @@ impl Sessions {
     }
 
     pub(super) fn touch(&mut self, cx: &Context, activity: &Activity) -> Output {
-        let (jid, serial) = (&activity.jid, activity.serial);
-        if let Ok((before, _)) = self.change(jid, serial, |session| {
+        let changed = self.change(&activity.jid, activity.serial, |session| {
             session.active = session.active.max(activity.active);
-        }) {
-            return self.confirm(cx, &before, activity.confirmed);
+        });
+        match changed {
+            Ok((before, _)) => self.confirm(cx, &before, activity.confirmed),
+            Err(_) => Output::default(),
         }
-        Output::default()
     }
 }
