@@ -29,25 +29,30 @@ impl LdapManager {
     ) -> BoxFuture<'a, Result<Summary, ServiceError>> {
         Box::pin(async move {
             let outcome = self.sync_with_failover(caller, is_confirmed).await;
-            if !caller.is_some_and(Caller::is_dry_run)
-                && self.backend.local().properties.has_directory()
-            {
-                let problem = match &outcome {
-                    Ok(summary) => (!summary.held.is_empty())
-                        .then(|| format!("{SYNC_IS_HELD}: {}", summary.held.join("; "))),
-                    Err(error) => Some(format!("LDAP sync failed: {error}")),
-                };
-                self.backend
-                    .findings()
-                    .set_warning(Check::LdapSync, problem);
-                let attempt = SyncAttempt {
-                    at: Timestamp::now(),
-                    error: outcome.as_ref().err().map(ToString::to_string),
-                };
-                *self.directory.last_attempt.lock() = Some(attempt);
+            let is_dry_run = caller.is_some_and(Caller::is_dry_run);
+            if !is_dry_run && self.backend.local().properties.has_directory() {
+                self.record_attempt(&outcome);
             }
             outcome
         })
+    }
+
+    /// Raises or clears the health warning, and keeps the outcome for [`Self::last_attempt`].
+    fn record_attempt(&self, outcome: &Result<Summary, ServiceError>) {
+        let problem = match outcome {
+            Ok(summary) if summary.held.is_empty() => None,
+            Ok(summary) => Some(format!("{SYNC_IS_HELD}: {}", summary.held.join("; "))),
+            Err(error) => Some(format!("LDAP sync failed: {error}")),
+        };
+        self.backend
+            .findings()
+            .set_warning(Check::LdapSync, problem);
+
+        let attempt = SyncAttempt {
+            at: Timestamp::now(),
+            error: outcome.as_ref().err().map(ToString::to_string),
+        };
+        *self.directory.last_attempt.lock() = Some(attempt);
     }
 
     /// The last sync that this node has run, whether scheduled or manual.

@@ -80,9 +80,12 @@ pub(crate) async fn bind(
 ) -> Result<Option<Denial>, LdapError> {
     // An empty password makes an unauthenticated bind, which succeeds (RFC 4513 §5.1.2).
     if password.is_empty() {
-        let (verdict, reason) = (Verdict::Rejected, "the password is empty".into());
-        return Ok(Some(Denial { verdict, reason }));
+        return Ok(Some(Denial {
+            verdict: Verdict::Rejected,
+            reason: "the password is empty".into(),
+        }));
     }
+
     match connection.bind(dn, password.expose()).await {
         Ok(()) => Ok(None),
         Err(LdapError::Refused(outcome)) if !outcome.is_server_failure() => {

@@ -50,11 +50,13 @@ impl Bindings {
         if let Some(name) = unbound.filter(|name| found.usernames.contains(name)) {
             user.username = name.clone();
         }
+
         let id = user.entry.id?;
-        let namesake = state.users.get(&user.username);
-        if namesake.and_then(|user| user.entry.as_ref()?.id) == Some(id) {
+        let same_name = state.users.get(&user.username);
+        if same_name.and_then(|user| user.entry.as_ref()?.id) == Some(id) {
             return None;
         }
+
         let from = self.by_id.get(&id)?.clone();
         let to = std::mem::replace(&mut user.username, from.clone());
         (!found.usernames.contains(&from)).then_some(EntryRename { id, from, to })

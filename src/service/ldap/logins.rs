@@ -11,7 +11,7 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::Secret;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_ldap::{Connection, LdapError, Search, Server};
-use hearth_state::users::{Command as User, Entry, REFUSED, VerifiedPassword};
+use hearth_state::users::{Command as UserCommand, Entry, REFUSED, User, VerifiedPassword};
 use hearth_state::{Command, State};
 use tokio::time::timeout;
 
@@ -19,7 +19,8 @@ use super::LdapManager;
 use super::bind::{Verdict, bind};
 use super::identity::Bindings;
 use super::settings::Settings;
-use super::{DirectoryError, no_servers, user_entry};
+use super::user_entry::{self, UserEntry};
+use super::{DirectoryError, no_servers};
 use crate::backend::Request;
 use crate::properties::LDAP_OFFLINE_HOURS;
 use crate::{AuditText, Caller, ServiceError};
@@ -34,7 +35,7 @@ const CACHE_TIMEOUT: Duration = Duration::from_secs(2);
 enum Attempt {
     NoEntry,
     Denied(Verdict),
-    Accepted(Box<user_entry::UserEntry>, IpAddr),
+    Accepted(Box<UserEntry>, IpAddr),
     /// The server works, but failed on the bind of this user.
     BindFailed(LdapError),
 }
@@ -55,45 +56,64 @@ impl LdapManager {
         Box::pin(async move {
             let user = state.users.get(name);
             let entry = user.and_then(|user| user.entry.as_deref());
-            let is_on = state.properties.has_directory();
+            let has_directory = state.properties.has_directory();
             let Ok(name) = Localpart::parse(name) else {
                 return Ok(None);
             };
-            if entry.is_none() && (!is_on || user.is_some_and(|user| user.is_local())) {
+            if entry.is_none() && (!has_directory || user.is_some_and(|user| user.is_local())) {
                 return Ok(None);
             }
+
             // Disconnecting the directory is not an outage, so cached credentials do not count.
-            // Servers treat a bind without a password as anonymous, and accept it.
-            if !is_on || password.is_empty() {
+            if !has_directory {
                 return Ok(Some(Verdict::Rejected));
             }
+            // Servers treat a bind without a password as anonymous, and accept it.
+            if password.is_empty() {
+                return Ok(Some(Verdict::Rejected));
+            }
+
             // Boxed, so that the future of every request that authenticates stays small.
             let result = Box::pin(self.query_directory(state, &name, entry, password)).await?;
             match (result, entry) {
-                (Ok(verdict), _) => {
-                    match verdict {
-                        Some(Verdict::Accepted) => self.cache_credentials(&name, password).await,
-                        _ => self.forget_credentials(state, &name, password).await?,
-                    }
-                    Ok(verdict)
+                (Ok(Some(Verdict::Accepted)), _) => {
+                    self.cache_credentials(&name, password).await;
+                    Ok(Some(Verdict::Accepted))
+                }
+                (Ok(refusal), _) => {
+                    self.forget_credentials(state, &name, password).await?;
+                    Ok(refusal)
                 }
                 (Err(error), Some(entry)) if error.is_unreachable() => {
-                    let is_correct = self
-                        .verify_cached_password(state, &name, entry, password)
-                        .await?;
-                    let outcome = match is_correct {
-                        Some(true) => "accepted a login with cached credentials",
-                        Some(false) => "refused a login that does not match the cached credentials",
-                        None => "refused a login without cached credentials",
-                    };
-                    tracing::warn!(user = %name, %error, "the LDAP directory is unavailable; {outcome}");
-                    is_correct
-                        .map(|is_correct| Some(is_correct.into()))
-                        .ok_or_else(|| error.into())
+                    let verdict = self.verify_during_outage(state, &name, entry, password, error);
+                    verdict.await.map(Some)
                 }
                 (Err(error), _) => Err(error.into()),
             }
         })
+    }
+
+    /// Decides a login by the cached credentials. Without valid ones, it fails with the directory's `error`.
+    async fn verify_during_outage(
+        &self,
+        state: &State,
+        name: &Localpart,
+        entry: &Entry,
+        password: &Secret,
+        error: DirectoryError,
+    ) -> Result<Verdict, ServiceError> {
+        let is_correct = self
+            .verify_cached_password(state, name, entry, password)
+            .await?;
+
+        let outcome = match is_correct {
+            Some(true) => "accepted a login with cached credentials",
+            Some(false) => "refused a login that does not match the cached credentials",
+            None => "refused a login without cached credentials",
+        };
+        tracing::warn!(user = %name, %error, "the LDAP directory is unavailable; {outcome}");
+
+        is_correct.map(Verdict::from).ok_or_else(|| error.into())
     }
 
     /// Waits for a permit and queries the directory. The outer error concerns this node, the inner
@@ -112,6 +132,7 @@ impl LdapManager {
         let _queued = self.directory.queue.try_acquire().map_err(|_| full())?;
         let permit = self.directory.permits.acquire().await;
         let _permit = permit.map_err(ServiceError::internal)?;
+
         if let Err(error) = self.directory.check_backoff() {
             return Ok(Err(error));
         }
@@ -120,6 +141,7 @@ impl LdapManager {
             Ok(None) => return Ok(Err(super::not_configured())),
             Err(error) => return Ok(Err(error)),
         };
+
         let verdict = match self.try_servers(&settings, name, entry, password).await {
             Err(error) => return Ok(Err(error)),
             Ok(Attempt::BindFailed(error)) => {
@@ -130,19 +152,33 @@ impl LdapManager {
             Ok(Attempt::Denied(verdict)) => Some(verdict),
             Ok(Attempt::Accepted(found, peer)) => {
                 let caller = Caller::new("directory", peer, "LDAP");
-                let Some(entry) = entry else {
-                    return Ok(Ok(Some(self.provision(&caller, *found).await?)));
-                };
-                if has_newer_password(entry, &found.user.entry) {
-                    let recorded = self.record_password_change(&caller, name, *found, password);
-                    if let Err(error) = recorded.await {
-                        tracing::warn!(user = %name, %error, "cannot record a password change before the next LDAP sync");
-                    }
-                }
-                Some(Verdict::Accepted)
+                let updated = self.update_account(&caller, name, entry, *found, password);
+                Some(updated.await?)
             }
         };
         Ok(Ok(verdict))
+    }
+
+    /// Brings the account up to date with the entry whose password the directory has accepted.
+    async fn update_account(
+        &self,
+        caller: &Caller,
+        name: &Localpart,
+        stored: Option<&Entry>,
+        found: UserEntry,
+        password: &Secret,
+    ) -> Result<Verdict, ServiceError> {
+        let Some(stored) = stored else {
+            return self.provision(caller, found).await;
+        };
+
+        if has_newer_password(stored, &found.user.entry) {
+            let recorded = self.record_password_change(caller, name, found, password);
+            if let Err(error) = recorded.await {
+                tracing::warn!(user = %name, %error, "cannot record a password change before the next LDAP sync");
+            }
+        }
+        Ok(Verdict::Accepted)
     }
 
     /// Tries the login on one server after another until one responds.
@@ -156,14 +192,11 @@ impl LdapManager {
         let servers = self.directory.failover_order(settings);
         // An unresponsive server must leave time for the others.
         let share = LOGIN_TIMEOUT / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
+
         let mut outcome = Err(no_servers());
         for (position, server) in servers.into_iter().enumerate() {
-            let is_first = position == 0;
-            let attempt = timeout(
-                share,
-                self.try_server(settings, server, name, entry, password),
-            )
-            .await;
+            let attempt = self.try_server(settings, server, name, entry, password);
+            let attempt = timeout(share, attempt).await;
             match attempt.unwrap_or_else(|_| Err(DirectoryError::at(server, LdapError::Timeout))) {
                 Ok(failed @ Attempt::BindFailed(_)) => outcome = Ok(failed),
                 Ok(attempt) => {
@@ -173,11 +206,11 @@ impl LdapManager {
                 Err(error) => {
                     tracing::warn!(%error, "an LDAP server failed during a login");
                     let is_final = !error.is_server_failure();
-                    // One server that answers shows that the directory is not down.
-                    if outcome
-                        .as_ref()
-                        .is_err_and(|earlier| is_first || earlier.is_unreachable())
-                    {
+
+                    // One server that answers shows that the directory is not down, so a later error
+                    // replaces only that of an unreachable server.
+                    let is_first = position == 0;
+                    if is_first || outcome.as_ref().is_err_and(DirectoryError::is_unreachable) {
                         outcome = Err(error);
                     }
                     if is_final {
@@ -186,6 +219,7 @@ impl LdapManager {
                 }
             }
         }
+
         if let Err(error) = &outcome {
             self.directory.back_off(error);
         }
@@ -206,6 +240,7 @@ impl LdapManager {
         let Some(found) = found.map_err(|error| DirectoryError::at(server, error))? else {
             return Ok(Attempt::NoEntry);
         };
+
         match bind(&mut connection, &found.user.entry.dn, password).await {
             Ok(None) if found.user.entry.disabled => Ok(Attempt::Denied(Verdict::AccountDisabled)),
             Ok(None) => Ok(Attempt::Accepted(Box::new(found), connection.peer)),
@@ -224,9 +259,10 @@ impl LdapManager {
     async fn provision(
         &self,
         caller: &Caller,
-        mut found: user_entry::UserEntry,
+        mut found: UserEntry,
     ) -> Result<Verdict, ServiceError> {
-        let (state, name) = (self.backend.read().await?, found.user.username.clone());
+        let state = self.backend.read().await?;
+        let name = found.user.username.clone();
         if let Some(rename) = Bindings::of(&state).resolve(&state, &mut found) {
             found.user.username = name.clone();
             self.rename_entry(caller, rename).await?;
@@ -235,9 +271,11 @@ impl LdapManager {
             // The entry has several usernames, and its account has another one of them.
             return Ok(Verdict::Rejected);
         }
+
         let id = found.user.entry.id;
         let text = AuditText::new(format!("{name} came from the directory"));
         self.sync_user(caller, text, found).await?;
+
         // Another account may have taken the name in the meantime.
         let state = self.backend.read().await?;
         let entry = state.users.get(&name).and_then(|user| user.entry.as_ref());
@@ -250,29 +288,30 @@ impl LdapManager {
         &self,
         caller: &Caller,
         name: &Localpart,
-        mut found: user_entry::UserEntry,
+        mut found: UserEntry,
         password: &Secret,
     ) -> Result<(), ServiceError> {
         let state = self.backend.read().await?;
-        let Some((user, entry)) = state
-            .users
-            .get(name)
-            .and_then(|user| Some((user, user.entry.as_ref()?)))
-        else {
+        let Some((user, entry)) = directory_user(&state, name) else {
             return Ok(());
         };
+
         // Only a sync may reopen an account: a login also finds entries outside the search filter.
         if entry.is_locked() || !has_newer_password(entry, &found.user.entry) {
             return Ok(());
         }
+
         // Active Directory accepts the old password for a while. The sync must end such a session.
-        let (hasher, cached) = (&self.backend.hasher, user.verifier.clone());
+        let hasher = &self.backend.hasher;
+        let cached = user.verifier.clone();
         if entry.verified.is_some() && hasher.verify(cached, password.clone()).await? {
             return Ok(());
         }
+
         found.user.username = name.clone();
         let text = AuditText::new(format!("the password of {name} changed in the directory"));
         self.sync_user(caller, text, found).await?;
+
         // The new credentials are cached next, against this node's copy of the entry.
         self.backend.read().await?;
         Ok(())
@@ -287,13 +326,14 @@ impl LdapManager {
         entry: &Entry,
         password: &Secret,
     ) -> Result<Option<bool>, ServiceError> {
-        let since = Timestamp::now().earlier(HOUR * offline_hours(state));
+        let oldest_valid = Timestamp::now().earlier(HOUR * offline_hours(state));
         let Some(user) = state.users.get(name) else {
             return Ok(None);
         };
-        if entry.verified.is_none_or(|verified| verified < since) {
+        if entry.verified.is_none_or(|at| at < oldest_valid) {
             return Ok(None);
         }
+
         let hasher = &self.backend.hasher;
         let is_correct = hasher
             .verify(user.verifier.clone(), password.clone())
@@ -301,7 +341,8 @@ impl LdapManager {
         Ok(Some(is_correct))
     }
 
-    /// Keeps a password that the directory has refused from counting on any node. A mistyped one changes nothing.
+    /// Invalidates the cached credentials on all nodes if they belong to the password that the directory
+    /// has refused. A mistyped password changes nothing.
     async fn forget_credentials(
         &self,
         state: &State,
@@ -326,7 +367,7 @@ impl LdapManager {
             return Ok(());
         }
 
-        let forget = Command::Users(User::ForgetCredentials((name.clone(), cached)));
+        let forget = Command::Users(UserCommand::ForgetCredentials((name.clone(), cached)));
         self.backend.execute(Request::untracked(forget)).await
     }
 
@@ -349,24 +390,23 @@ impl LdapManager {
         password: &Secret,
     ) -> Result<(), ServiceError> {
         let state = self.backend.local();
-        let Some((user, entry)) = state
-            .users
-            .get(name)
-            .and_then(|user| Some((user, user.entry.as_ref()?)))
-        else {
+        let Some((user, entry)) = directory_user(&state, name) else {
             return Ok(());
         };
         if offline_hours(&state) == 0 {
             return Ok(());
         }
+
         let hasher = &self.backend.hasher;
         let cached = user.verifier.clone();
-        let is_known = entry.verified.is_some() && hasher.verify(cached, password.clone()).await?;
-        let lately = Timestamp::now().earlier(HOUR);
-        if is_known && entry.verified.is_some_and(|verified| verified > lately) {
+        let is_cached = entry.verified.is_some() && hasher.verify(cached, password.clone()).await?;
+        let an_hour_ago = Timestamp::now().earlier(HOUR);
+        let is_recent = entry.verified.is_some_and(|at| at > an_hour_ago);
+        if is_cached && is_recent {
             return Ok(());
         }
-        let verifier = match is_known {
+
+        let verifier = match is_cached {
             true => None,
             false => Some(
                 hasher
@@ -374,10 +414,12 @@ impl LdapManager {
                     .await?,
             ),
         };
+
         // If the directory records the time of password changes, a new time triggers revocation.
         // Active Directory accepts the old password for a while, which would look like another
         // change here.
-        let is_changed = !is_known && entry.verified.is_some() && entry.password_changed.is_empty();
+        let is_changed =
+            !is_cached && entry.verified.is_some() && entry.password_changed.is_empty();
         let verified = VerifiedPassword {
             outdated: (is_changed && state.rules().revokes_after_ldap_password_change())
                 .then(|| user.verifier.clone()),
@@ -385,12 +427,15 @@ impl LdapManager {
             password_changed: entry.password_changed.clone(),
             verifier,
         };
-        self.backend
-            .execute(Request::untracked(Command::Users(User::CacheCredentials(
-                verified,
-            ))))
-            .await
+        let command = Command::Users(UserCommand::CacheCredentials(verified));
+        self.backend.execute(Request::untracked(command)).await
     }
+}
+
+/// The account with this name and its directory entry. `None` for a local account.
+fn directory_user<'s>(state: &'s State, name: &Localpart) -> Option<(&'s User, &'s Entry)> {
+    let user = state.users.get(name)?;
+    Some((user, user.entry.as_deref()?))
 }
 
 /// Whether the password has changed since `stored`. A lagging replica may report an earlier change.
@@ -412,7 +457,7 @@ pub(super) async fn find(
     connection: &mut Connection,
     settings: &Settings,
     name: &Localpart,
-) -> Result<Option<user_entry::UserEntry>, LdapError> {
+) -> Result<Option<UserEntry>, LdapError> {
     let filter = settings.filter_for_user(name);
     for base in &settings.bases {
         let search = settings.search_users(base, &filter);
@@ -440,12 +485,13 @@ async fn look_up(
     settings: &Settings,
     name: &Localpart,
     account: Option<&Entry>,
-) -> Result<Option<user_entry::UserEntry>, LdapError> {
+) -> Result<Option<UserEntry>, LdapError> {
     let found = find(connection, settings, name).await?;
     let Some(account) = account else {
         return Ok(found);
     };
-    let is_own = |found: &user_entry::UserEntry| {
+
+    let is_own = |found: &UserEntry| {
         let entry = &found.user.entry;
         let has_same_id = account.id.is_some() && account.id == entry.id;
         has_same_id || (found.usernames.contains(name) && !account.is_different_user(entry))
@@ -453,19 +499,31 @@ async fn look_up(
     if let Some(found) = found.filter(is_own) {
         return Ok(Some(found));
     }
+
     // The username may be ambiguous or changed, or a wrong filter may be holding the sync.
+    read_by_dn(connection, settings, &account.dn, is_own).await
+}
+
+/// The entry with this distinguished name, if it exists and satisfies `is_own`.
+async fn read_by_dn(
+    connection: &mut Connection,
+    settings: &Settings,
+    dn: &str,
+    is_own: impl Fn(&UserEntry) -> bool,
+) -> Result<Option<UserEntry>, LdapError> {
     let filter = format!("({}=*)", settings.username);
     let search = Search {
-        scope: 0,
-        ..settings.search_users(&account.dn, &filter)
+        scope: 0, // baseObject (RFC 4511 §4.5.1.2)
+        ..settings.search_users(dn, &filter)
     };
     let mut results = connection.search(search).await?;
+
     let mut found = None;
     loop {
         match results.next().await {
             Ok(Some(entry)) => {
                 let read = user_entry::read(settings, &entry, Timestamp::now()).ok();
-                found = found.or(read.filter(is_own));
+                found = found.or(read.filter(&is_own));
             }
             Err(error) if error.is_server_failure() => return Err(error),
             Ok(None) | Err(_) => return Ok(found),

@@ -87,29 +87,31 @@ pub(crate) fn read(
         raw_username.ok_or_else(|| format!("{} has no {}", entry.dn, settings.username))?;
     let username = username(settings, raw_username)
         .ok_or_else(|| format!("{raw_username} is not a valid username"))?;
+
     let truncate = |text: &str| -> Option<Box<str>> {
         let text: String = text.trim().chars().take(NAME_MAX).collect();
         (!text.is_empty()).then(|| text.into())
     };
     let vcard = settings.vcard.as_ref().map(|vcard| vcard.render(entry));
-    let password = PASSWORD_CHANGED.iter().find_map(|name| entry.text(name));
+    let password_changed = PASSWORD_CHANGED.iter().find_map(|name| entry.text(name));
     let mut user = DirectoryUser {
         username,
         name: truncate(&settings.name.render(entry)),
         email: entry.text(&settings.email).and_then(truncate),
         entry: Entry {
             dn: entry.dn.as_str().into(),
-            password_changed: password.unwrap_or_default().into(),
+            password_changed: password_changed.unwrap_or_default().into(),
             disabled: is_disabled(entry, now),
             has_vcard: vcard.is_some(),
             id: id_of(settings, entry),
             password_fingerprint: password_fingerprint(entry)
-                .filter(|_| settings.stores_ids && password.is_none()),
+                .filter(|_| settings.stores_ids && password_changed.is_none()),
             ..Entry::default()
         },
         vcard: None,
     };
     user.entry.digest = digest(&user, vcard.as_deref());
+
     let is_active_directory =
         !entry.values(SID).is_empty() || settings.username.eq_ignore_ascii_case("sAMAccountName");
     Ok(UserEntry {
@@ -173,12 +175,14 @@ fn has_control_bit(entry: &hearth_ldap::Entry, mask: u32) -> bool {
 
 fn is_disabled(entry: &hearth_ldap::Entry, now: Timestamp) -> bool {
     let has_disabled_bit = has_control_bit(entry, DISABLED_BIT);
+
     // In units of 100 ns. Zero and `i64::MAX` mean that the account never expires.
     let expires = entry
         .text(ACCOUNT_EXPIRES)
         .and_then(|time| time.parse::<i64>().ok());
     let expires = expires.filter(|time| (1..i64::MAX).contains(time));
     let is_expired = expires.is_some_and(|time| time / 10_000 - UNIX_EPOCH_WINDOWS_MS <= now.0);
+
     let is_locked = entry.text(LOCKED_TIME) == Some(PERMANENT_LOCK);
     let has_lock = entry
         .text(ACCOUNT_LOCK)
