@@ -36,6 +36,7 @@ impl SelfService {
         let (username, token) = cookie.split_once('.')?;
         let username = BASE64URL_NOPAD.decode(username.as_bytes()).ok()?;
         let username = Localpart::parse(std::str::from_utf8(&username).ok()?).ok()?;
+
         let binding = state.identities.of(&username)?;
         let is_valid =
             binding.accepts(&hash(token), Timestamp::now()) && !state.lockouts.contains(&username);
@@ -62,6 +63,7 @@ pub(super) fn account_to_bind(
         let reason = format!("the provider did not send the claim {claim}");
         return Err(LoginError::refused_user(&identity.subject, reason));
     };
+
     if claim == "email" && !claims.is_true("email_verified") {
         let reason = format!(
             "the provider has not verified the email address {}",
@@ -69,14 +71,13 @@ pub(super) fn account_to_bind(
         );
         return Err(LoginError::refused_user(value, reason));
     }
+
     settings.username(value).ok_or_else(|| {
-        LoginError::refused_user(
-            value,
-            format!(
-                "{} is not a valid username, or does not end with oidc.usernameSuffix",
-                quoted(value)
-            ),
-        )
+        let reason = format!(
+            "{} is not a valid username, or does not end with oidc.usernameSuffix",
+            quoted(value)
+        );
+        LoginError::refused_user(value, reason)
     })
 }
 

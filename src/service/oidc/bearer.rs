@@ -56,6 +56,7 @@ impl OidcManager {
             }
             Err(error) => error.to_string(),
         };
+
         if let Some(left_out) = LIMIT.due() {
             tracing::warn!(address = %from, reason, left_out, "refused a JWT");
         }
@@ -66,14 +67,18 @@ impl OidcManager {
     pub(super) async fn key_of(&self, state: &State, token: &str) -> Result<JwtKey, BearerError> {
         let token = Token::parse(token)?;
         let claims = token.unverified();
-        let (issuer, subject) = (claims.text("iss").unwrap_or_default(), claims.subject()?);
-        let (audiences, now) = (claims.audiences(), Timestamp::now());
+        let issuer = claims.text("iss").unwrap_or_default();
+        let subject = claims.subject()?;
+        let audiences = claims.audiences();
+
         let bound = state.keys.with_jwt().filter(|(.., jwt)| {
             jwt.subject == subject
                 && jwt.issuer == issuer
                 && audiences.contains(&jwt.audience.as_str())
         });
+
         // A token with several audiences can match several keys. The first usable one counts.
+        let now = Timestamp::now();
         let keys = bound.map(|(name, key, jwt)| {
             let is_unusable = key.is_paused || key.permissions.is_expired(now);
             (is_unusable, name, key, jwt)
@@ -88,6 +93,7 @@ impl OidcManager {
         if is_unusable {
             return Err(BearerError::KeyUnusable(name.clone()));
         }
+
         match self.verify(state, &token, &jwt.issuer, &jwt.audience).await {
             Ok(claims) => Ok(JwtKey {
                 key: (name.clone(), Arc::clone(key)),

@@ -50,6 +50,7 @@ impl ProviderCache {
         if let Some(cached) = all.get(issuer) {
             return Arc::clone(cached);
         }
+
         all.retain(|issuer, _| is_configured(state, issuer));
         let cached = Arc::new(CachedProvider {
             issuer: issuer.to_owned(),
@@ -68,8 +69,8 @@ impl ProviderCache {
             let failure = cached.fetches().failure.clone();
             if let Some((_, error)) = failure.filter(|_| is_configured(state, issuer)) {
                 problem = Some(format!("cannot fetch the keys of {issuer}: {error}"));
-                if let Ok(turn) = Arc::clone(&cached.fetching).try_lock_owned() {
-                    drop(cached.start_fetch(turn));
+                if let Ok(fetch_lock) = Arc::clone(&cached.fetching).try_lock_owned() {
+                    drop(cached.start_fetch(fetch_lock));
                 }
             }
         }
@@ -135,7 +136,9 @@ impl CachedProvider {
             self.refresh_if_due();
             return Ok(provider);
         }
-        let turn = Arc::clone(&self.fetching).lock_owned().await;
+
+        // Another caller may have fetched, or failed to, while this one waited for the lock.
+        let fetch_lock = Arc::clone(&self.fetching).lock_owned().await;
         let known = {
             let fetches = self.fetches();
             let failure = || fetches.recent_failure().map(Err);
@@ -144,20 +147,22 @@ impl CachedProvider {
         let fetched = match known {
             Some(result) => result,
             None => self
-                .start_fetch(turn)
+                .start_fetch(fetch_lock)
                 .await
                 .map_err(|error| error.to_string())?,
         };
+
+        // After a failure, a stale copy counts until `MAX_AGE`.
         fetched.or_else(|error| self.fetches().usable().ok_or(error))
     }
 
     /// The newest copy, fetched again unless an unknown key has caused that within the last minute.
     pub(super) async fn after_unknown_key(self: &Arc<Self>) -> Option<Arc<Provider>> {
-        let turn = Arc::clone(&self.fetching).lock_owned().await;
+        let fetch_lock = Arc::clone(&self.fetching).lock_owned().await;
         let last = self.fetches().for_unknown_key;
         if last.is_none_or(|at| at.elapsed() >= UNKNOWN_KEY_INTERVAL) {
             self.fetches().for_unknown_key = Some(Instant::now());
-            let _ = self.start_fetch(turn).await; // a failure is logged, and leaves the old copy
+            let _ = self.start_fetch(fetch_lock).await; // a failure is logged, and leaves the old copy
         }
         self.fetches().younger_than(MAX_AGE)
     }
@@ -175,19 +180,19 @@ impl CachedProvider {
             let fetches = self.fetches();
             fetches.younger_than(REFRESH_AFTER).is_none() && fetches.recent_failure().is_none()
         };
-        if is_due && let Ok(turn) = Arc::clone(&self.fetching).try_lock_owned() {
-            drop(self.start_fetch(turn));
+        if is_due && let Ok(fetch_lock) = Arc::clone(&self.fetching).try_lock_owned() {
+            drop(self.start_fetch(fetch_lock));
         }
     }
 
     /// Fetches in a task of its own, so that the result is kept even if the caller disconnects.
     fn start_fetch(
         self: &Arc<Self>,
-        turn: OwnedMutexGuard<()>,
+        fetch_lock: OwnedMutexGuard<()>,
     ) -> JoinHandle<Result<Arc<Provider>, String>> {
         let cached = Arc::clone(self);
         tokio::spawn(async move {
-            let _turn = turn;
+            let _fetch_lock = fetch_lock;
             let fetched = cached.fetch().await;
             fetched
                 .map(|provider| cached.store(provider))

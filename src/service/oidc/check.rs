@@ -75,10 +75,12 @@ impl OidcManager {
         if !caller.has_administrator_role() {
             return Err(Refusal::AdministratorsOnly.into());
         }
+
         let state = self.backend.read().await?;
         let mut check = Check::default();
         let format = check_format(&state).map_err(|error| error.to_string());
         let settings = check.require("settings", format.and_then(|()| Settings::read(&state)));
+
         let mut issuers: BTreeSet<&str> = state
             .keys
             .with_jwt()
@@ -99,6 +101,7 @@ impl OidcManager {
             }
             None => {}
         }
+
         for issuer in issuers {
             self.check_issuer(&state, issuer, &mut check).await;
         }
@@ -119,6 +122,7 @@ impl OidcManager {
             settings.client_id, settings.username_claim
         );
         check.add("settings", Ok(says));
+
         let is_admin = |name: &Localpart| {
             state.users.get(name).is_some()
                 && state.properties.is_admin(name, self.backend.domain())
@@ -127,10 +131,12 @@ impl OidcManager {
             let says = "oidc.excludedUsers names no administrator; add the account for the emergency login";
             check.add("emergency", Err(says.into()));
         }
+
         let provider = self.check_issuer(state, &settings.issuer, check).await?;
         let metadata = &provider.metadata;
         check.add("algorithms", check_algorithms(metadata))?;
         check.add("pkce", check_pkce(metadata))?;
+
         let flow = check.require("client", Flow::new("").map_err(|error| error.to_string()))?;
         check.add("client", self.check_client(metadata, settings, &flow).await)?;
         check.add(
@@ -151,11 +157,13 @@ impl OidcManager {
             "discovery",
             Ok(format!("read the discovery document of {issuer}")),
         );
+
         let matches = metadata.check_issuer(issuer);
         check.add(
             "issuer",
             matches.map(|()| "the document names the same issuer".into()),
         )?;
+
         let keys = check.require(
             "keys",
             self.client.keys(&metadata).await.map_err(with_advice),
@@ -200,6 +208,7 @@ impl OidcManager {
     ) -> Finding {
         let url = flow.authorization_url(metadata.authorization_endpoint()?, settings);
         let reply = self.client.get(&format!("{url}&prompt=none")).await?;
+
         let uri = settings.redirect_uri();
         let location = reply.location.unwrap_or_default();
         let Some(query) = location
@@ -215,6 +224,7 @@ impl OidcManager {
                 )),
             };
         };
+
         let mut parameters = form_urlencoded::parse(query.as_bytes());
         match parameters.any(|(name, value)| name == "error" && value == "invalid_scope") {
             true => Err(format!(
@@ -228,6 +238,7 @@ impl OidcManager {
     async fn check_token(&self, state: &State, token: &Secret) -> Finding {
         let found = self.key_of(state, token.expose().trim()).await;
         let found = found.map_err(|error| format!("the API refuses the token: {error}"))?;
+
         let (name, key) = &found.key;
         let from = match key.permissions.addresses.as_str() {
             "" => String::new(),

@@ -115,6 +115,7 @@ impl OidcManager {
         let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
         let cached = self.providers.of(&state, &settings.issuer);
         let provider = cached.get().await.map_err(LoginError::Provider)?;
+
         let endpoint = provider.metadata.authorization_endpoint();
         let flow = Flow::new(return_to)?;
         let sealed = flow.seal(state.properties.cluster_key(), &settings)?;
@@ -139,6 +140,7 @@ impl OidcManager {
         if let Some(seconds) = self.login_throttle.retry_after(from, None) {
             return Err(LoginError::Throttled(seconds));
         }
+
         let result = self.sign_in(callback, from).await;
         if let Err(LoginError::Refused { name, reason }) = &result {
             let throttle = &self.login_throttle;
@@ -157,12 +159,15 @@ impl OidcManager {
         let state = self.backend.read().await?;
         let settings = Settings::of(&state).ok_or(LoginError::NotConfigured)?;
         let (flow, cookie) = take_flow(callback, &state, &settings)?;
+
         let cached = self.providers.of(&state, &settings.issuer);
         let provider = cached.get().await.map_err(LoginError::Provider)?;
         check_response(callback, &settings, &provider.metadata)?;
         let (identity, claims) = self
             .identify(&state, &settings, &provider.metadata, &flow, callback.code)
             .await?;
+
+        // The username claim counts only at the first login, because names change and are reused.
         let (username, may_bind) = match state.identities.user(&identity) {
             Some(username) => (username.clone(), false),
             None => (account_to_bind(&settings, &identity, &claims)?, true),
@@ -171,45 +176,52 @@ impl OidcManager {
             let reason = format!("the account {username} can log in only with its password");
             return Err(LoginError::refused_user(&username, reason));
         }
+
         let is_operator = self.auth.operator(&state, &username, from).is_some();
-        let (access, opened) = match is_operator && flow.return_to != SELF_SERVICE_PAGE {
-            true => (Access::Console, "admin console"),
-            false => (Access::SelfService, "app password page"),
+        let access = match is_operator && flow.return_to != SELF_SERVICE_PAGE {
+            true => Access::Console,
+            false => Access::SelfService,
         };
-        let text = AuditText::with_details(
-            format!("logged in to the {opened}"),
-            [
-                format!("issuer = {}", identity.issuer),
-                format!("subject = {}", identity.subject),
-            ],
-        )
-        .personal(&[&username], "subject = ", &identity.subject);
+
         let token = new_token()?;
-        let login = Command::Identities(Change::LogIn(Login {
+        self.record_login(Login {
             username: username.clone(),
             identity,
             may_bind,
             access,
             token: hash(&token),
             address: from,
-        }));
-        let caller = Caller::new(&username, from, VIA);
-        let login = match self
-            .backend
-            .execute(Request::audited(&caller, text, login))
-            .await
-        {
-            Err(ServiceError::Refused(refusal)) => {
-                return Err(LoginError::refused_user(&username, refusal));
-            }
-            Err(error) => return Err(error.into()),
-            Ok(()) if access == Access::Console => SignedIn::Console {
+        })
+        .await?;
+
+        let login = match access {
+            Access::Console => SignedIn::Console {
                 token,
                 return_to: flow.return_to,
             },
-            Ok(()) => SignedIn::SelfService(SelfService { username, token }),
+            Access::SelfService => SignedIn::SelfService(SelfService { username, token }),
         };
         Ok(Completed { login, cookie })
+    }
+
+    /// Replicates and audits a login. If the state machine refuses it, it counts as a failed login.
+    async fn record_login(&self, login: Login) -> Result<(), LoginError> {
+        let username = login.username.clone();
+        let caller = Caller::new(&username, login.address, VIA);
+        let text = audit_text(&login);
+
+        let command = Command::Identities(Change::LogIn(login));
+        match self
+            .backend
+            .execute(Request::audited(&caller, text, command))
+            .await
+        {
+            Ok(()) => Ok(()),
+            Err(ServiceError::Refused(refusal)) => {
+                Err(LoginError::refused_user(&username, refusal))
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Redeems the code, and returns who the provider says that the user is.
@@ -230,11 +242,13 @@ impl OidcManager {
                     "the provider refused the authorization code with {refusal}"
                 ))
             })?;
+
         let token = Token::parse(&tokens.id_token)?;
         let claims = self
             .verify(state, &token, &settings.issuer, &settings.client_id)
             .await?;
         claims.check_id_token(&settings.client_id, &flow.nonce)?;
+
         let identity = Identity {
             issuer: settings.issuer.as_str().into(),
             subject: claims.subject()?.into(),
@@ -246,6 +260,7 @@ impl OidcManager {
             );
             return Err(LoginError::refused_user(&identity.subject, reason));
         }
+
         // Some providers keep profile claims out of the ID token (OpenID Connect Core §5.4).
         if state.identities.user(&identity).is_none()
             && claims.text(&settings.username_claim).is_none()
@@ -278,18 +293,35 @@ impl OidcManager {
     }
 }
 
+fn audit_text(login: &Login) -> AuditText {
+    let opened = match login.access {
+        Access::Console => "admin console",
+        Access::SelfService => "app password page",
+    };
+    let identity = &login.identity;
+    let details = [
+        format!("issuer = {}", identity.issuer),
+        format!("subject = {}", identity.subject),
+    ];
+
+    let text = AuditText::with_details(format!("logged in to the {opened}"), details);
+    text.personal(&[&login.username], "subject = ", &identity.subject)
+}
+
 /// The browser's flow that the callback answers, and the cookie for its other flows.
 fn take_flow(
     callback: &Callback<'_>,
     state: &State,
     settings: &Settings,
 ) -> Result<(Flow, String), LoginError> {
-    let (key, now) = (state.properties.cluster_key(), Timestamp::now());
+    let key = state.properties.cluster_key();
+    let now = Timestamp::now();
     let open = |sealed| Some((sealed, Flow::open(sealed, key, settings, now)?));
     let mut flows: Vec<_> = sealed_flows(callback.cookie).filter_map(open).collect();
     if flows.is_empty() {
         return Err(LoginError::Expired);
     }
+
     let is_answered =
         |(_, flow): &(_, Flow)| Secret::new(flow.state.as_str()).matches(callback.state);
     let at = flows.iter().position(is_answered);

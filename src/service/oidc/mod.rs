@@ -24,6 +24,7 @@ mod login;
 mod provider;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use hearth_base::clock::Timestamp;
 use hearth_base::telemetry::health;
@@ -45,6 +46,8 @@ pub use crate::oidc_settings::{CALLBACK_PAGE, LOGIN_PAGE, Settings};
 
 /// The console page on which users manage their own app passwords.
 pub const SELF_SERVICE_PAGE: &str = "app-passwords";
+
+const HEALTH_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Logs users in through an identity provider, and verifies the JWTs of API callers.
 pub struct OidcManager {
@@ -83,8 +86,8 @@ impl OidcManager {
 
     /// Starts the worker that reports the providers which this node cannot use.
     pub(crate) fn start_health_check(self: &Arc<Self>) {
-        let (manager, interval) = (Arc::clone(self), std::time::Duration::from_secs(10));
-        let worker = Worker::per_node("identity-providers").every(interval);
+        let manager = Arc::clone(self);
+        let worker = Worker::per_node("identity-providers").every(HEALTH_CHECK_INTERVAL);
         self.backend.workers().spawn(worker, move || {
             let problem = manager.providers.retry_failures(&manager.backend.local());
             let findings = manager.backend.findings();
@@ -106,9 +109,11 @@ impl OidcManager {
         token
             .unverified()
             .check(issuer, audience, Timestamp::now())?;
+
         let cached = self.providers.of(state, issuer);
         let provider = cached.get().await.map_err(VerifyError::Provider)?;
         match token.verify(&provider.keys) {
+            // The provider may have rotated its keys since they were cached.
             Err(TokenError::UnknownKey) => {
                 let newer = cached.after_unknown_key().await;
                 Ok(token.verify(&newer.unwrap_or(provider).keys)?)

@@ -120,6 +120,19 @@ impl Reply {
         })
     }
 
+    fn token_refusal(&self) -> Option<TokenRefusal> {
+        if !(400..500).contains(&self.status) {
+            return None;
+        }
+
+        let error: Value = serde_json::from_slice(&self.body).ok()?;
+        let description = error["error_description"].as_str().unwrap_or_default();
+        Some(TokenRefusal {
+            code: error["error"].as_str()?.to_owned(),
+            description: description.to_owned(),
+        })
+    }
+
     fn into_body(self, url: &str) -> Result<Vec<u8>, String> {
         match self.status {
             200 => Ok(self.body),
@@ -153,7 +166,9 @@ impl Client {
         let Ok(Ok(permit)) = permit else {
             return Err("too many requests to identity providers are waiting".into());
         };
-        let (ca, url) = (self.ca.clone(), url.to_owned());
+
+        let ca = self.ca.clone();
+        let url = url.to_owned();
         let sent = trace::spawn_blocking(move || {
             let _permit = permit;
             let agent = https::agent(ca.as_deref(), REQUEST_TIMEOUT, DefaultResolver::default())?;
@@ -199,20 +214,8 @@ impl Client {
             ("code_verifier", verifier.to_owned()),
             ("redirect_uri", settings.redirect_uri()),
         ];
-        let mut authorization = None;
-        match &settings.client_secret {
-            Some(secret) if !metadata.needs_secret_in_body() => {
-                authorization = Some(basic(&settings.client_id, secret.expose()));
-            }
-            secret => {
-                form.push(("client_id", settings.client_id.clone()));
-                form.extend(
-                    secret
-                        .iter()
-                        .map(|secret| ("client_secret", secret.expose().to_owned())),
-                );
-            }
-        }
+        let authorization = authenticate_client(metadata, settings, &mut form);
+
         let url = metadata.token_endpoint()?;
         let reply = self.send(url, move |agent, url| {
             let mut request = agent.post(url).header(header::ACCEPT, "application/json");
@@ -222,16 +225,10 @@ impl Client {
             request.send_form(form)
         });
         let reply = reply.await?;
-        let error: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
-        if let (400..500, Some(code)) = (reply.status, error["error"].as_str()) {
-            return Ok(Err(TokenRefusal {
-                code: code.to_owned(),
-                description: error["error_description"]
-                    .as_str()
-                    .unwrap_or_default()
-                    .to_owned(),
-            }));
+        if let Some(refusal) = reply.token_refusal() {
+            return Ok(Err(refusal));
         }
+
         // The parser's message could repeat a token.
         let tokens = serde_json::from_slice(&reply.into_body(url)?);
         tokens
@@ -248,6 +245,26 @@ impl Client {
         let body = reply.await?.into_body(url)?;
         Claims::parse(&body).ok_or_else(|| format!("the response of {url} is not a JSON object"))
     }
+}
+
+/// Identifies Hearth to the token endpoint: either by the returned `Authorization` header, or by
+/// fields that are added to `form`.
+fn authenticate_client(
+    metadata: &Metadata,
+    settings: &Settings,
+    form: &mut Vec<(&'static str, String)>,
+) -> Option<String> {
+    if let Some(secret) = &settings.client_secret
+        && !metadata.needs_secret_in_body()
+    {
+        return Some(basic(&settings.client_id, secret.expose()));
+    }
+
+    form.push(("client_id", settings.client_id.clone()));
+    if let Some(secret) = &settings.client_secret {
+        form.push(("client_secret", secret.expose().to_owned()));
+    }
+    None
 }
 
 /// RFC 6749 §2.3.1: both parts are form-encoded first.

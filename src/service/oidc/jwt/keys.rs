@@ -34,17 +34,19 @@ struct SigningKey {
 }
 
 impl Jwk {
+    /// Both `use` and `key_ops` are optional (RFC 7517 §4.2, §4.3).
+    fn is_for_signatures(&self) -> bool {
+        let can_verify = |operations: &Vec<String>| operations.iter().any(|one| one == "verify");
+        self.r#use.as_deref().is_none_or(|purpose| purpose == "sig")
+            && self.key_ops.as_ref().is_none_or(can_verify)
+    }
+
     /// `None` for an encryption key, and for a key of an algorithm that is not accepted.
     fn into_signing_key(self) -> Option<SigningKey> {
-        let can_verify = |operations: &Vec<String>| operations.iter().any(|one| one == "verify");
-        if self
-            .r#use
-            .as_deref()
-            .is_some_and(|purpose| purpose != "sig")
-            || !self.key_ops.as_ref().is_none_or(can_verify)
-        {
+        if !self.is_for_signatures() {
             return None;
         }
+
         let (mut algorithms, key) = match (self.kty.as_str(), self.crv.as_str()) {
             ("RSA", _) => {
                 let modulus = integer(&self.n).filter(|n| RSA_BYTES.contains(&n.len()))?;
@@ -61,6 +63,7 @@ impl Jwk {
             }
             _ => return None,
         };
+
         if let Some(name) = &self.alg {
             algorithms.retain(|algorithm| super::algorithm(name) == Some(*algorithm));
         }

@@ -98,6 +98,7 @@ impl<'t> Token<'t> {
         if text.len() > MAX_TOKEN_BYTES {
             return Err(TokenError::Malformed);
         }
+
         let object = |part: &str| {
             let json = BASE64URL_NOPAD.decode(part.as_bytes()).ok();
             json.and_then(|json| Claims::parse(&json))
@@ -129,6 +130,8 @@ impl<'t> Token<'t> {
         signature_only.required_spec_claims.clear();
         signature_only.validate_exp = false;
         signature_only.validate_aud = false;
+
+        // Without a key id, a wrong signature may be that of a key that is not known yet.
         let mut error = TokenError::UnknownKey;
         for key in keys.candidates(self.algorithm, self.key_id.as_deref()) {
             if jsonwebtoken::decode::<IgnoredAny>(self.text, key, &signature_only).is_ok() {
@@ -232,6 +235,7 @@ impl Claims {
     ) -> Result<(), TokenError> {
         self.require("iss", issuer)?;
         self.subject()?;
+
         let audiences = self.audiences();
         if !audiences.contains(&audience) {
             return Err(TokenError::Mismatch {
@@ -240,6 +244,7 @@ impl Claims {
                 expected: quoted(audience),
             });
         }
+
         if now >= self.valid_until()? {
             return Err(TokenError::Expired(self.time("exp")?));
         }
