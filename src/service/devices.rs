@@ -24,7 +24,8 @@ use crate::backend::Request;
 use crate::properties::TOKEN_DAYS;
 use crate::{AuditText, Caller, ServiceError};
 
-const HOUR: i64 = 60 * 60 * 1000;
+/// A login that only resumes the known session of a device is recorded at most this often.
+const LAST_LOGIN_INTERVAL_MS: i64 = 60 * 60 * 1000;
 
 /// A token and its secret.
 pub type KnownToken = (Token, Secret);
@@ -61,7 +62,7 @@ impl DeviceManager {
         let state = self.backend.read().await?;
         let found = state.devices.get(username, device).into_iter();
         let tokens = found.flat_map(Device::tokens);
-        let known = |token: &Token| (*token, text(&state, username, device, token));
+        let known = |token: &Token| (*token, derive_secret(&state, username, device, token));
         Ok(tokens.map(known).collect())
     }
 
@@ -75,29 +76,36 @@ impl DeviceManager {
         wanted: Option<TokenBinding>,
         used: Option<&Token>,
     ) -> Option<KnownToken> {
-        let (lifetime, now) = (self.token_lifetime()?, Timestamp::now());
+        let lifetime = self.token_lifetime()?;
+        let now = Timestamp::now();
         let state = self.backend.local();
+
         let entry = state
             .users
             .get(username)
             .and_then(|user| user.entry.as_ref());
-        let is_fixed = state.properties.has_directory()
+        let has_fixed_expiry = state.properties.has_directory()
             && entry.is_some_and(|entry| !entry.shows_password_changes());
-        let is_old = |token: &&Token| {
-            !is_fixed && token.expires_at.0 - now.0 < lifetime - DAY_MS.min(lifetime / 4)
+
+        let rotation_age = DAY_MS.min(lifetime / 4);
+        let is_due_for_rotation = |token: &&Token| {
+            !has_fixed_expiry && token.expires_at.0 - now.0 < lifetime - rotation_age
         };
-        let ends = Timestamp(now.0 + lifetime);
-        let signed = wanted.or_else(|| used.filter(is_old).map(|token| token.binding))?;
+        let binding =
+            wanted.or_else(|| used.filter(is_due_for_rotation).map(|token| token.binding))?;
+
+        let full_expiry = Timestamp(now.0 + lifetime);
+        let expires_at = match used {
+            Some(used) if has_fixed_expiry => used.expires_at.min(full_expiry),
+            _ => full_expiry,
+        };
         let token = Token {
             number: u64::from_be_bytes(random_bytes().ok()?),
-            binding: signed,
-            expires_at: used
-                .filter(|_| is_fixed)
-                .map_or(ends, |used| used.expires_at.min(ends)),
+            binding,
+            expires_at,
             count: None,
         };
-        let text = text(&state, username, device, &token);
-        Some((token, text))
+        Some((token, derive_secret(&state, username, device, &token)))
     }
 
     /// The device's last session, if it still exists.
@@ -124,12 +132,13 @@ impl DeviceManager {
         if !needs_recording(device, &login, session) {
             return Ok(());
         }
-        let visit = SessionlessLogin {
+
+        let sessionless = SessionlessLogin {
             user: user.clone(),
             login,
             session,
         };
-        let command = Command::Devices(Change::LogIn(visit));
+        let command = Command::Devices(Change::LogIn(sessionless));
         self.backend.execute(Request::as_node(command)).await
     }
 
@@ -157,9 +166,11 @@ impl DeviceManager {
     }
 }
 
-fn text(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
-    let (number, binding) = (token.number, binding_label(token.binding));
+fn derive_secret(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
+    let number = token.number;
+    let binding = binding_label(token.binding);
     let about = format!("token {number} {binding} of {device} {username}");
+
     let key = state.properties.cluster_key().as_bytes();
     let bytes = ScramHash::Sha256.hmac(key, about.as_bytes());
     Secret::new(BASE64URL_NOPAD.encode(&bytes))
@@ -177,17 +188,23 @@ fn binding_label(binding: TokenBinding) -> &'static str {
 /// Whether the login has to be replicated, because it changes which tokens are valid or shows that
 /// the device is in use.
 fn needs_recording(device: Option<&Device>, login: &DeviceLogin, session: Option<u64>) -> bool {
-    let revokes_others = |shown: &PresentedToken| {
+    let revokes_others = |presented: &PresentedToken| {
         let mut tokens = device.into_iter().flat_map(Device::tokens);
-        let is_newest = tokens.next().is_some_and(|new| new.number == shown.number);
+        let is_newest = tokens
+            .next()
+            .is_some_and(|new| new.number == presented.number);
         is_newest && tokens.next().is_some()
     };
-    let changes = |shown: &PresentedToken| shown.invalidate || revokes_others(shown);
-    let is_old = |device: &Device| Timestamp::now().0 - device.last_login.0 > HOUR;
+    let changes_tokens =
+        |presented: &PresentedToken| presented.invalidate || revokes_others(presented);
+
+    let is_old =
+        |device: &Device| Timestamp::now().0 - device.last_login.0 > LAST_LOGIN_INTERVAL_MS;
     let is_unknown =
         |session| device.is_none_or(|device: &Device| device.session != session || is_old(device));
+
     login.issued.is_some()
-        || login.presented.as_ref().is_some_and(changes)
+        || login.presented.as_ref().is_some_and(changes_tokens)
         || session.is_some_and(is_unknown)
 }
 

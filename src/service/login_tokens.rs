@@ -21,10 +21,21 @@ const PREFIX: &str = "hearthlogin_";
 const RANDOM_BYTES: usize = 20;
 const NAME_MAX: usize = 64;
 const DAY: u64 = 86_400;
-/// The default and the maximum lifetime of an unnamed token, in seconds.
-const TOKEN_SECONDS: (u64, u64) = (600, DAY);
-/// The same for an app password.
-const APP_PASSWORD_SECONDS: (u64, u64) = (365 * DAY, 3650 * DAY);
+
+/// The lifetime of an unnamed token.
+const TOKEN_LIFETIME: LifetimeLimits = LifetimeLimits {
+    default_seconds: 600,
+    max_seconds: DAY,
+};
+const APP_PASSWORD_LIFETIME: LifetimeLimits = LifetimeLimits {
+    default_seconds: 365 * DAY,
+    max_seconds: 3650 * DAY,
+};
+
+struct LifetimeLimits {
+    default_seconds: u64,
+    max_seconds: u64,
+}
 
 #[derive(Clone, Debug, Default)]
 pub struct TokenRequest {
@@ -67,9 +78,13 @@ impl LoginTokenManager {
         let state = self.backend.read_for(caller).await?;
         let account = state.users.get(&user);
         let account = account.ok_or_else(|| Refusal::UserNotFound(user.to_string()))?;
+
         let bytes = self.backend.secret_bytes(caller, b"login token")?;
         let random = HEXLOWER.encode(bytes.get(..RANDOM_BYTES).unwrap_or(&bytes));
         let password = Secret::new(format!("{PREFIX}{random}"));
+
+        // A SCRAM challenge names one salt, so the token must use the salts of the account's own
+        // credentials.
         let models = [ScramHash::Sha256, ScramHash::Sha1].map(|hash| {
             let verifier = &account.verifier;
             self.backend
@@ -84,16 +99,8 @@ impl LoginTokenManager {
             verifier: verifier.await?,
             digest: Digest::of(password.expose()),
         };
-        let summary = match &request.name {
-            Some(name) => format!("issued the app password {name} for {user}"),
-            None => format!("issued a login token for {user}"),
-        };
-        let text = AuditText::with_details(summary, format!("seconds = {}", lifetime.as_secs()));
-        let text = text.personal_in_summary(
-            &user,
-            "password ",
-            request.name.as_deref().unwrap_or_default(),
-        );
+
+        let text = request.audit_text(&user, lifetime);
         let command = Command::LoginTokens(Change::Issue(Box::new(new)));
         let issued = self
             .backend
@@ -101,8 +108,10 @@ impl LoginTokenManager {
         let Reply::Number(id) = issued.await? else {
             return Err(ServiceError::internal("the new login token has no id"));
         };
+
         // A retry may come after the token has expired or was revoked.
-        let (state, now) = (self.backend.local_for(caller), Timestamp::now());
+        let state = self.backend.local_for(caller);
+        let now = Timestamp::now();
         let token = state.login_tokens.of(&user, now).find(|one| one.id == id);
         Ok(IssuedToken {
             id,
@@ -134,23 +143,35 @@ impl LoginTokenManager {
 }
 
 impl TokenRequest {
+    fn audit_text(&self, user: &Localpart, lifetime: Duration) -> AuditText {
+        let summary = match &self.name {
+            Some(name) => format!("issued the app password {name} for {user}"),
+            None => format!("issued a login token for {user}"),
+        };
+        let text = AuditText::with_details(summary, format!("seconds = {}", lifetime.as_secs()));
+        text.personal_in_summary(user, "password ", self.name.as_deref().unwrap_or_default())
+    }
+
     fn checked_lifetime(&self, user: &Localpart) -> Result<Duration, Invalid> {
         let Some(name) = &self.name else {
             let rule =
                 "seconds must be from 1 to 86400; for a longer lifetime, give the token a name";
-            return self.lifetime_within(TOKEN_SECONDS, rule);
+            return self.lifetime_within(TOKEN_LIFETIME, rule);
         };
+
         Invalid::check_length(name, NAME_MAX, "name", user)?;
         if name.trim().is_empty() || name.chars().any(char::is_control) {
             return Err(Invalid::Request("name must be one line of text".into()));
         }
         let rule = "seconds must be from 1 to 315360000, which is ten years";
-        self.lifetime_within(APP_PASSWORD_SECONDS, rule)
+        self.lifetime_within(APP_PASSWORD_LIFETIME, rule)
     }
 
-    fn lifetime_within(&self, (default, max): (u64, u64), rule: &str) -> Result<Duration, Invalid> {
-        let seconds = self.lifetime.map_or(default, |lifetime| lifetime.as_secs());
-        match (1..=max).contains(&seconds) {
+    fn lifetime_within(&self, limits: LifetimeLimits, rule: &str) -> Result<Duration, Invalid> {
+        let seconds = self
+            .lifetime
+            .map_or(limits.default_seconds, |lifetime| lifetime.as_secs());
+        match (1..=limits.max_seconds).contains(&seconds) {
             true => Ok(Duration::from_secs(seconds)),
             false => Err(Invalid::Request(rule.into())),
         }

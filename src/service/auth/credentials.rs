@@ -134,12 +134,15 @@ impl AuthManager {
     fn login<'s>(&self, state: &'s State, name: &str, from: IpAddr) -> Option<Login<'s>> {
         let name = Localpart::parse(name).ok()?;
         let user = state.users.get(&name)?;
+
+        // Where single sign-on is required, the password gives no administrative access.
+        let operator = self
+            .operator(state, &name, from)
+            .filter(|_| !oidc_settings::Settings::is_required_for(state, &name));
         Some(Login {
-            operator: self
-                .operator(state, &name, from)
-                .filter(|_| !oidc_settings::Settings::is_required_for(state, &name)),
             name,
             user,
+            operator,
         })
     }
 
@@ -176,9 +179,11 @@ impl AuthManager {
         let Some(login) = login.filter(|_| is_correct) else {
             return Ok(None);
         };
+
         let Some(operator) = login.operator else {
             return Ok(None);
         };
+
         if let Some(digest) = self.credentials.digest(&operator.name, password) {
             self.credentials.insert(digest, login.user);
         }
@@ -204,13 +209,9 @@ impl AuthManager {
 
     /// The caller, with the parts of `state` that made its credentials valid.
     pub fn authenticated(&self, caller: Caller, state: &State) -> Caller {
-        let authenticated = Some(Arc::new(AuthSnapshot::new(
-            &caller,
-            state,
-            self.backend.domain(),
-        )));
+        let snapshot = AuthSnapshot::new(&caller, state, self.backend.domain());
         Caller {
-            authenticated,
+            authenticated: Some(Arc::new(snapshot)),
             ..caller
         }
     }

@@ -75,6 +75,7 @@ impl AuthManager {
             // The result depends on all accounts, so a slightly stale state is good enough.
             None => self.backend.local(),
         };
+
         let uses_directory = match name {
             Some(name) => self
                 .user_or_decoy_model(&state, name)
@@ -84,11 +85,14 @@ impl AuthManager {
         if uses_directory {
             return Vec::new();
         }
+
+        // Without a name, SHA-256 is offered only if every account has it, or the operator insists.
         let verifier = name.map(|name| self.verifier_or_decoy(&state, name));
-        let is_for_all = state.users.without_sha256() == 0 || SCRAM_SHA_256_ALWAYS.get(&state);
+        let offers_sha256_to_all =
+            state.users.without_sha256() == 0 || SCRAM_SHA_256_ALWAYS.get(&state);
         let can_use = |hash: &ScramHash| match &verifier {
             Some(verifier) => verifier.has(*hash),
-            None => *hash == ScramHash::Sha1 || is_for_all,
+            None => *hash == ScramHash::Sha1 || offers_sha256_to_all,
         };
         let all = [ScramHash::Sha256, ScramHash::Sha1];
         all.into_iter().filter(can_use).collect()
@@ -114,16 +118,22 @@ impl AuthManager {
         let mut account = self
             .backend
             .credential_or_decoy(&state, &verifier, name, hash);
+
         // A directory user's credentials are only a cache for outages. Their login tokens need its salt.
-        if (state.users.get(name)).is_some_and(|user| user.entry.is_some()) {
+        if state
+            .users
+            .get(name)
+            .is_some_and(|user| user.entry.is_some())
+        {
             account = account.without_keys();
         }
-        let (user, now) = (Localpart::parse(name).ok(), Timestamp::now());
+
+        let user = Localpart::parse(name).ok();
+        let now = Timestamp::now();
         let tokens = user
             .iter()
-            .flat_map(|user| state.login_tokens.of(user, now));
-        let tokens =
-            tokens.filter_map(|one| Some((one.id, one.verifier.credential(hash)?.clone())));
+            .flat_map(|user| state.login_tokens.of(user, now))
+            .filter_map(|token| Some((token.id, token.verifier.credential(hash)?.clone())));
         Ok(ScramCredentials {
             account,
             tokens: tokens.collect(),
@@ -144,6 +154,7 @@ impl AuthManager {
         {
             return Ok((salt, model.iterations()));
         }
+
         let salt = random_bytes().map_err(ServiceError::internal)?;
         Ok((salt, self.backend.scram_iterations()))
     }
@@ -212,21 +223,21 @@ impl AuthManager {
         if state.properties.has_directory() && login_tokens::is_token(&password) {
             return Ok(Verdict::Rejected);
         }
-        match self
+
+        let directory_verdict = self
             .ldap
             .verify_directory_password(state, name, &password)
-            .await?
-        {
-            Some(Verdict::Accepted) => Ok(Verdict::Accepted),
-            Some(refusal) => {
-                self.credentials.remove(name, password.expose());
-                Ok(refusal)
-            }
-            None => Ok(self
-                .verify_local_password(state, name, password)
-                .await?
-                .into()),
+            .await?;
+        let Some(verdict) = directory_verdict else {
+            let is_correct = self.verify_local_password(state, name, password).await?;
+            return Ok(is_correct.into());
+        };
+
+        // The API's cache must not keep accepting a password that the directory has refused.
+        if verdict != Verdict::Accepted {
+            self.credentials.remove(name, password.expose());
         }
+        Ok(verdict)
     }
 
     async fn verify_local_password(
@@ -235,12 +246,14 @@ impl AuthManager {
         name: &str,
         password: Secret,
     ) -> Result<bool, ServiceError> {
+        // An unknown name is checked against its decoy, so that it takes as long as a real account.
         let verifier = self.verifier_or_decoy(state, name);
         let hasher = &self.backend.hasher;
         let is_correct = hasher.verify(verifier.clone(), password.clone()).await?;
         if !is_correct || !state.users.contains(name) {
             return Ok(false);
         }
+
         if !verifier.has(ScramHash::Sha256) {
             let upgraded = timeout(
                 HASH_UPGRADE_TIMEOUT,
@@ -267,7 +280,9 @@ impl AuthManager {
         let Ok(username) = Localpart::parse(name) else {
             return Ok(());
         };
-        let (hasher, salt) = (&self.backend.hasher, self.upgrade_salt(&username)?);
+
+        let salt = self.upgrade_salt(&username)?;
+        let hasher = &self.backend.hasher;
         let Some(new) = hasher.upgrade_hash(old.clone(), password, salt).await? else {
             return Ok(());
         };
@@ -276,11 +291,8 @@ impl AuthManager {
     }
 
     async fn replace_verifier(&self, upgrade: HashUpgrade) -> Result<(), ServiceError> {
-        self.backend
-            .execute(Request::untracked(Command::Users(Users::UpgradeHash(
-                upgrade,
-            ))))
-            .await
+        let command = Command::Users(Users::UpgradeHash(upgrade));
+        self.backend.execute(Request::untracked(command)).await
     }
 
     /// Adds SCRAM-SHA-256 credentials that a client has derived from its password (XEP-0480). The
@@ -293,23 +305,21 @@ impl AuthManager {
         upgrade: Credential,
     ) {
         let state = self.backend.local();
-        let old = state.users.get(username).map(|user| user.verifier.clone());
-        let is_same = |old: &Verifier| {
-            !old.has(ScramHash::Sha256) && old.credential(weak.hash()) == Some(weak)
-        };
-        let Some(old) = old.filter(|old| is_same(old) && state.rules().upgrades_password_hashes())
-        else {
+        let Some(old) = state.users.get(username).map(|user| user.verifier.clone()) else {
             return;
         };
+        let is_unchanged = !old.has(ScramHash::Sha256) && old.credential(weak.hash()) == Some(weak);
+        if !is_unchanged || !state.rules().upgrades_password_hashes() {
+            return;
+        }
+
         let upgrade = HashUpgrade {
             username: username.clone(),
             old,
             new: Verifier::new(upgrade, Some(weak.clone())),
         };
-        if !matches!(
-            timeout(HASH_UPGRADE_TIMEOUT, self.replace_verifier(upgrade)).await,
-            Ok(Ok(()))
-        ) {
+        let upgraded = timeout(HASH_UPGRADE_TIMEOUT, self.replace_verifier(upgrade)).await;
+        if !matches!(upgraded, Ok(Ok(()))) {
             tracing::debug!("the hash upgrade failed and will be retried at the next login");
         }
     }

@@ -118,6 +118,7 @@ pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
     {
         return invalid("a key for one account can have only the scopes of chat and archive");
     }
+
     if permissions.is_expired(Timestamp::now()) {
         return invalid("expires is in the past");
     }
@@ -127,12 +128,14 @@ pub(crate) fn check(permissions: &Permissions) -> Result<(), Invalid> {
     {
         return invalid("addresses must be IP addresses or ranges, such as 10.0.0.0/8");
     }
+
     let Some(rate) = permissions.rate else {
         return Ok(());
     };
     if rate.requests == 0 || !(1..=WINDOW_MAX).contains(&rate.seconds) {
         return invalid("a rate limit must allow at least one request in 1 to 86400 seconds");
     }
+
     // Such a key could create more keys, each with a rate limit of its own.
     let write_keys = Scope {
         area: Area::Keys,

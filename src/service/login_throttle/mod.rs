@@ -1,9 +1,9 @@
 //! Failed logins on any protocol: they are counted, audited and, after too many, throttled.
 
-use std::sync::Arc;
 mod throttle;
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hearth_base::config;
@@ -51,12 +51,15 @@ impl AuditLimiter {
     /// If this failure should be written, returns how many were omitted before it.
     fn next(&mut self, is_first_in_window: bool) -> Option<u32> {
         if self.since.elapsed() >= MINUTE {
-            (self.since, self.count) = (Instant::now(), 0);
+            self.since = Instant::now();
+            self.count = 0;
         }
+
         if !is_first_in_window || self.count == MAX_AUDITED_PER_MINUTE {
             self.omitted = self.omitted.saturating_add(1);
             return None;
         }
+
         self.count += 1;
         Some(std::mem::take(&mut self.omitted))
     }
@@ -137,7 +140,8 @@ impl LoginThrottle {
             Bound::Logins.hit();
             return Some(seconds);
         }
-        // A name that is no account's may be a password in the wrong field.
+
+        // The warning omits an unknown name, which may be a password typed into the wrong field.
         let user = name.filter(|name| self.backend.local().users.contains(name));
         let cause = reason.unwrap_or(match (name, user) {
             (None, _) => "wrong secret or key",
@@ -145,6 +149,7 @@ impl LoginThrottle {
             _ => "the credentials were not accepted",
         });
         tracing::warn!(%address, via, user, reason = cause, "a login failed");
+
         if let Some(omitted) = self.failed_logins.count(address, name) {
             let name = name.unwrap_or(reason.map_or(SECRET_HOLDER, |_| UNIDENTIFIED));
             let audited = self.audit(name, address, via, omitted, reason).await;
@@ -180,6 +185,7 @@ impl LoginThrottle {
     ) -> Result<(), ServiceError> {
         let name = one_line(name.chars().take(NAME_MAX).collect());
         let caller = Caller::new(&name, address, via);
+
         let summary = format!("Failed {via} login attempt");
         let omitted = (omitted > 0).then(|| format!("{omitted} more before it are not listed"));
         let details: Vec<String> = reason
@@ -191,12 +197,10 @@ impl LoginThrottle {
             true => AuditText::new(summary),
             false => AuditText::with_details(summary, details),
         };
+
+        let command = Command::Audit(Audit::WriteEntry);
         self.backend
-            .execute(Request::audited(
-                &caller,
-                text,
-                Command::Audit(Audit::WriteEntry),
-            ))
+            .execute(Request::audited(&caller, text, command))
             .await
     }
 }

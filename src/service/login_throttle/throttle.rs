@@ -18,7 +18,23 @@ pub(crate) struct Throttle {
     per_address: u32,
     per_name: u32,
     capacity: usize,
-    failures: Mutex<HashMap<Key, (Instant, u32)>>,
+    failures: Mutex<HashMap<Key, Failures>>,
+}
+
+/// The failures of one address or name in its current window.
+#[derive(Debug)]
+struct Failures {
+    since: Instant,
+    count: u32,
+}
+
+impl Failures {
+    fn new_window() -> Self {
+        Self {
+            since: Instant::now(),
+            count: 0,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -54,13 +70,14 @@ impl Throttle {
     /// How many seconds a client must wait before its next attempt; `None` if it is not throttled.
     pub(crate) fn retry_after(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         let failures = self.failures.lock();
-        let over = |key: &Key, max: u32| {
-            let (since, count) = failures.get(key)?;
+        let wait_for = |key: &Key, max: u32| {
+            let Failures { since, count } = failures.get(key)?;
             let left = self.window.checked_sub(since.elapsed())?;
             (*count >= max).then(|| u32::try_from(left.as_secs()).unwrap_or(u32::MAX).max(1))
         };
-        let by_name = name.and_then(|name| over(&Key::name(name), self.per_name));
-        over(&Key::Address(address), self.per_address).max(by_name)
+
+        let by_name = name.and_then(|name| wait_for(&Key::name(name), self.per_name));
+        wait_for(&Key::Address(address), self.per_address).max(by_name)
     }
 
     /// Counts a failed login, and returns whether it is the first in this window for the address or
@@ -68,20 +85,21 @@ impl Throttle {
     pub(crate) fn record_failure(&self, address: IpAddr, name: Option<&str>) -> bool {
         let mut failures = self.failures.lock();
         if failures.len() >= self.capacity {
-            failures.retain(|_, (since, _)| since.elapsed() < self.window);
+            failures.retain(|_, entry| entry.since.elapsed() < self.window);
         }
         if failures.len() >= self.capacity {
             failures.clear();
         }
+
         let mut is_first = false;
         let name = name.map(Key::name).into_iter();
         for key in name.chain([Key::Address(address)]) {
-            let entry = failures.entry(key).or_insert((Instant::now(), 0));
-            if entry.0.elapsed() >= self.window {
-                *entry = (Instant::now(), 0);
+            let entry = failures.entry(key).or_insert_with(Failures::new_window);
+            if entry.since.elapsed() >= self.window {
+                *entry = Failures::new_window();
             }
-            entry.1 = entry.1.saturating_add(1);
-            is_first |= entry.1 == 1;
+            entry.count = entry.count.saturating_add(1);
+            is_first |= entry.count == 1;
         }
         is_first
     }

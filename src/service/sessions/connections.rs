@@ -62,6 +62,7 @@ impl SessionManager {
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;
         }
+
         let incarnation = self.backend.incarnation().await?;
         let anonymous = jid.bare.is_guest();
         let session = NewSession {
@@ -81,6 +82,7 @@ impl SessionManager {
                 .account_created
                 .filter(|_| state.rules().binds_authenticated_account()),
         };
+
         let open = match anonymous {
             true if !self.admits_guests(&state) => {
                 return Err(Refusal::UserNotFound(session.jid.to_string()).into());
@@ -92,11 +94,9 @@ impl SessionManager {
             })),
             false => Session::Open(session),
         };
-        match self
-            .backend
-            .execute_with_reply(Request::as_node(Command::Sessions(open)))
-            .await?
-        {
+
+        let request = Request::as_node(Command::Sessions(open));
+        match self.backend.execute_with_reply(request).await? {
             Reply::Number(serial) => Ok(serial),
             other => Err(ServiceError::Internal(format!(
                 "expected a serial number, got {other:?}"
@@ -148,27 +148,23 @@ impl SessionManager {
     /// Only that node knows which messages the client has acknowledged, and those must not be
     /// redelivered. Gives up after a short wait if the node does not respond.
     pub async fn replace_session(&self, session: &Arc<sessions::Session>) {
-        let (jid, serial) = (session.jid.clone(), session.serial);
-        let named = SessionRef {
-            jid: jid.clone(),
-            serial,
-        };
+        let replace = Command::Sessions(Session::Replace(SessionRef {
+            jid: session.jid.clone(),
+            serial: session.serial,
+        }));
+        let asked = self.backend.execute(Request::as_node(replace)).await;
+        if asked.is_err() {
+            return;
+        }
+
         let still_exists = || {
             let state = self.backend.local();
-            let now = state.sessions.get(&jid);
-            now.is_some_and(|now| now.serial == serial)
+            let current = state.sessions.get(&session.jid);
+            current.is_some_and(|current| current.serial == session.serial)
         };
-        let replace = Command::Sessions(Session::Replace(named));
-        if self
-            .backend
-            .execute(Request::as_node(replace))
-            .await
-            .is_ok()
-        {
-            let deadline = Instant::now() + REPLACE_TIMEOUT;
-            while still_exists() && Instant::now() < deadline {
-                sleep(REPLACE_POLL_INTERVAL).await;
-            }
+        let deadline = Instant::now() + REPLACE_TIMEOUT;
+        while still_exists() && Instant::now() < deadline {
+            sleep(REPLACE_POLL_INTERVAL).await;
         }
     }
 
