@@ -94,7 +94,9 @@ impl Archives {
         message: &Message,
         is_wanted: impl Fn(&Localpart) -> bool,
     ) -> Vec<IndexKey> {
-        let (from, to) = (&message.from.bare, &message.to.bare);
+        let from = &message.from.bare;
+        let to = &message.to.bare;
+
         let mut index_keys = Vec::with_capacity(4);
         // New archive numbers are derived from the message number, so they are unique.
         for (owner, contact, new) in [(from, to, 2 * id), (to, from, 2 * id + 1)] {

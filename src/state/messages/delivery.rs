@@ -53,17 +53,19 @@ impl Messages {
         if account.is_none() && !cx.is_guest(&user) {
             return Err(not_found());
         }
+
         let sessions = reads.sessions_of(&user);
         let recipients = recipients(sessions, &message.to, message.handling.is_chat);
         let recipients = recipients.ok_or_else(not_found)?;
         let copied = carbon_recipients(sessions, &message.from, &recipients);
         let filter = reads.privacy_filter(&message.to.bare, &message.from);
         let targets = permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
+
         self.accept(cx, message, caller, (&user, account), targets, max_offline)
     }
 
-    /// Sends a new message to these sessions of a user, or queues it if there are none. All limits on what waits for a user
-    /// are here.
+    /// Sends a new message to these sessions of a user, or queues it if there are none. It enforces all limits
+    /// on the messages that wait for a user.
     pub(super) fn accept(
         &mut self,
         cx: &Context,
@@ -73,38 +75,51 @@ impl Messages {
         (mut recipients, mut copied): (Vec<Arc<Session>>, Vec<Arc<Session>>),
         max_offline: usize,
     ) -> Result<(Output, bool), Refusal> {
-        let not_found = || Refusal::UserNotFound(message.to.to_string());
         if cx.rules().keeps_unacknowledged_messages() {
-            // What a detached session has not acknowledged enters the offline queue when it ends.
-            let is_limited = |session: &Session| {
-                max_offline < MAX_OFFLINE_MESSAGES && session.detached.is_some()
-            };
-            let has_room = |session: &Arc<Session>| match is_limited(session) {
-                true => session.deliveries.unconfirmed().count() < max_offline,
-                false => !session.deliveries.is_full(),
-            };
+            let has_room = |session: &Arc<Session>| has_room(session, max_offline);
             if !recipients.is_empty() && !recipients.iter().any(has_room) {
                 return Err(Refusal::TooMany(Exceeded::UserQueue));
             }
             recipients.retain(has_room);
             copied.retain(has_room);
         }
+
         if recipients.is_empty() {
-            // Nothing waits for a guest.
-            let account = account.ok_or_else(not_found)?;
-            match !cx.rules().has_optional_offline_queue() || account.has_offline_queue() {
-                true if self.offline(user) >= max_offline => {
-                    return Err(Refusal::TooMany(Exceeded::UserQueue));
-                }
-                true => self.enqueue(user, message),
-                // Neither the archive nor the feed would have it.
-                false if message.handling.is_transient => return Err(not_found()),
-                false => {}
-            }
+            self.accept_offline(cx, message, user, account, max_offline)?;
         }
+
         let is_offline = none_is_connected(&recipients);
         let output = self.store(cx, message.clone(), caller, (recipients, copied));
         Ok((output, is_offline))
+    }
+
+    /// Queues a message that no session receives. For an account without an offline queue, it is only
+    /// archived.
+    fn accept_offline(
+        &mut self,
+        cx: &Context,
+        message: &Message,
+        user: &Localpart,
+        account: Option<&Arc<User>>,
+        max_offline: usize,
+    ) -> Result<(), Refusal> {
+        let not_found = || Refusal::UserNotFound(message.to.to_string());
+        // A guest has no account, and so no offline queue.
+        let account = account.ok_or_else(not_found)?;
+
+        if cx.rules().has_optional_offline_queue() && !account.has_offline_queue() {
+            return match message.handling.is_transient {
+                // Neither the archive nor the feed would have it.
+                true => Err(not_found()),
+                false => Ok(()),
+            };
+        }
+
+        if self.offline(user) >= max_offline {
+            return Err(Refusal::TooMany(Exceeded::UserQueue));
+        }
+        self.enqueue(user, message);
+        Ok(())
     }
 
     /// Adds the message that is archived next to a user's offline messages.
@@ -136,11 +151,13 @@ impl Messages {
             is_offline: none_is_connected(&recipients) && message.to.domain() == cx.domain.as_str(),
             caller: caller.cloned(),
         });
-        let (_, _, put) = self.archive(cx, message.clone(), None, index_keys, feed);
+        let appended = self.archive(cx, message.clone(), None, index_keys, feed);
         self.apply_archiving_policy();
+
         if message.handling.is_private {
             copied.clear();
         }
+
         // Carbon copies are acknowledged too, so that a session with a copy does not get the
         // message again if the recipient disconnects before acknowledging it.
         let confirms_copies = cx.rules().confirms_carbon_copies() && !recipients.is_empty();
@@ -153,10 +170,11 @@ impl Messages {
                 .collect(),
             messages: vec![id],
         });
+
         let woken = self.push.on_message(cx, (id, &message), &recipients);
         let mut output = Output {
             effects: delivered.into_iter().collect(),
-            table: vec![put],
+            table: vec![appended.put],
             events: vec![Event::Message(Arc::new(Sent {
                 id,
                 message,
@@ -176,6 +194,7 @@ impl Messages {
         let Some(offline) = user.and_then(|user| self.offline.remove(&user)) else {
             return Output::default();
         };
+
         // An eviction queues messages that the user's other detached sessions have been sent too.
         let sent = session
             .deliveries
@@ -190,13 +209,14 @@ impl Messages {
     /// queues them as offline messages.
     pub(super) fn redeliver(&mut self, cx: &Context, departures: Vec<Departure>) -> Output {
         let mut output = Output::default();
-        for Departure {
-            user,
-            is_offline,
-            mut unconfirmed,
-            available,
-        } in departures
-        {
+        for departure in departures {
+            let Departure {
+                user,
+                is_offline,
+                mut unconfirmed,
+                available,
+            } = departure;
+
             if cx.is_guest(&user) {
                 self.delete(cx, &user);
                 continue;
@@ -204,6 +224,7 @@ impl Messages {
             if is_offline {
                 self.unread.insert(user.clone(), 0);
             }
+
             if cx.rules().skips_removed_messages_on_redelivery() {
                 let exists = |message| message > self.purged && !self.erased.contains(message);
                 unconfirmed.retain(|message| exists(*message));
@@ -211,20 +232,36 @@ impl Messages {
             if unconfirmed.is_empty() {
                 continue;
             }
+
             if cx.rules().redelivers_to_other_sessions() && !available.is_empty() {
                 unconfirmed.sort_unstable();
                 unconfirmed.dedup();
                 output.append(deliver_archived(&available, unconfirmed));
             } else {
-                let offline = self.offline.remove(&user).unwrap_or_default();
-                let mut all: Vec<u64> = offline.into_iter().chain(unconfirmed).collect();
-                all.sort_unstable();
-                all.dedup();
-                self.offline.insert(user, all.into());
+                self.requeue(user, unconfirmed);
             }
         }
         output
     }
+
+    /// Merges messages into a user's offline queue, in the order of the archive.
+    fn requeue(&mut self, user: Localpart, messages: Vec<u64>) {
+        let offline = self.offline.remove(&user).unwrap_or_default();
+        let mut all: Vec<u64> = offline.into_iter().chain(messages).collect();
+        all.sort_unstable();
+        all.dedup();
+        self.offline.insert(user, all.into());
+    }
+}
+
+/// Whether a session can take another unacknowledged message.
+fn has_room(session: &Session, max_offline: usize) -> bool {
+    // What a detached session has not acknowledged enters the offline queue when it ends, so the
+    // lower limit for outsiders applies to it too.
+    if max_offline < MAX_OFFLINE_MESSAGES && session.detached.is_some() {
+        return session.deliveries.unconfirmed().count() < max_offline;
+    }
+    !session.deliveries.is_full()
 }
 
 fn none_is_connected(sessions: &[Arc<Session>]) -> bool {

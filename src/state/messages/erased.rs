@@ -106,7 +106,8 @@ impl Erased {
     }
 
     pub(super) fn remove(&mut self, message: u64) {
-        let (number, (word, bit)) = (message / PAGE_BITS, bit_position(message));
+        let number = message / PAGE_BITS;
+        let (word, bit) = bit_position(message);
         let Some(page) = self.pages.get_mut(&number) else {
             return;
         };

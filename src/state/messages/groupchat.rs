@@ -7,7 +7,7 @@ use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
 
 use super::delivery::MAX_OFFLINE_FOR_OUTSIDERS;
 use super::legacy_formats::send_unarchived;
-use super::{FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
+use super::{Appended, FeedInfo, Handling, Message, Messages, NewMessage, RoomMessageKind, Sent};
 use crate::Lookup;
 use crate::communication_rules::Target;
 use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
@@ -75,6 +75,7 @@ impl Messages {
         {
             return Err(Refusal::TooMany(Exceeded::MessageBytes));
         }
+
         let (speaker, text, is_subject) = match &new.room {
             Some(RoomMessageKind::Subject(text)) => (room.subject_setter(serial)?, text, true),
             Some(RoomMessageKind::Body(text)) => (room.speaker(serial)?, text, false),
@@ -84,6 +85,7 @@ impl Messages {
             _ => return self.send_privately(cx, reads, (&address, room), (serial, None), new),
         };
         reads.check_communication(cx, &speaker.session.bare, Target::Room(&new.to.bare))?;
+
         let groupchat = Groupchat {
             nick: speaker.nick.clone(),
             from: speaker.session.clone(),
@@ -97,6 +99,7 @@ impl Messages {
         Ok(self.send_groupchat(cx, &address, room, groupchat))
     }
 
+    /// Archives a groupchat message. The room reacts to the effect, and notifies its occupants.
     pub(super) fn send_groupchat(
         &mut self,
         cx: &Context,
@@ -110,6 +113,7 @@ impl Messages {
             stanza: Arc::clone(new.stanza),
             handling: new.handling,
         };
+
         let is_logged = room.settings.log_enabled && !new.handling.is_transient;
         let index_keys = match is_logged || cx.rules().unlists_all_unarchived() {
             true => index_keys(room, &message, &new.from.bare),
@@ -119,13 +123,17 @@ impl Messages {
             is_offline: false,
             caller: new.caller.cloned(),
         });
-        let (id, at, put) = self.archive(cx, message, Some(new.from.clone()), index_keys, feed);
+        let Appended { id, at, put } =
+            self.archive(cx, message, Some(new.from.clone()), index_keys, feed);
+
+        // Even a message that the room does not log has a record, which no query returns.
         if !is_logged {
             self.unlist(cx, id);
         }
         if !room.settings.log_enabled {
             self.note_gap(super::GapSource::Room(address.jid()));
         }
+
         let woken = self
             .push
             .on_groupchat(cx, (id, new.stanza), room, &new.from.bare);
@@ -185,9 +193,11 @@ impl Messages {
             [client] => client.clone(),
             [client, ..] => client.bare.clone().into(),
         };
+
         for target in [Target::Room(&new.to.bare), Target::Peer(&to.bare)] {
             reads.check_communication(cx, &speaker.session.bare, target)?;
         }
+
         let is_to_oneself = to.bare == speaker.session.bare;
         let message = Message {
             from: occupant_jid(address, speaker),
@@ -199,45 +209,19 @@ impl Messages {
                 ..new.handling
             },
         };
+
         let mut output = Output::default();
         let author = speaker.session.bare.local_user(&cx.domain);
         if room.with_nick(nick).any(|one| one.is_remote()) {
             for to in clients {
-                output.append(self.send_out(
-                    cx,
-                    Message {
-                        to,
-                        ..message.clone()
-                    },
-                    caller,
-                ));
+                let copy = Message {
+                    to,
+                    ..message.clone()
+                };
+                output.append(self.send_out(cx, copy, caller));
             }
         } else if cx.rules().has_one_delivery_path() {
-            let user = message
-                .to
-                .bare
-                .local_user(&cx.domain)
-                .ok_or(Refusal::NotAnOccupant)?;
-            let sessions = reads
-                .sessions_of(&user)
-                .iter()
-                .filter(|one| clients.contains(&one.jid));
-            let targets = (sessions.cloned().collect(), Vec::new());
-            let recipient = (&user, reads.user(&user));
-            (output, _) = self
-                .accept(
-                    cx,
-                    &message,
-                    caller,
-                    recipient,
-                    targets,
-                    MAX_OFFLINE_FOR_OUTSIDERS,
-                )
-                .map_err(|refusal| match refusal {
-                    // It would name the occupant's real JID.
-                    Refusal::UserNotFound(_) => Refusal::NotAnOccupant,
-                    other => other,
-                })?;
+            output = self.deliver_to_occupant(cx, reads, &message, &clients, caller)?;
         } else {
             let author = author
                 .as_ref()
@@ -248,12 +232,15 @@ impl Messages {
                 author,
             });
         }
-        // A transient message gets the key with the sender's other ones.
-        if let Some(author) =
-            author.filter(|_| cx.rules().tracks_all_authors() && !new.handling.is_transient)
+
+        // A transient message gets its author key from `index_by_author`.
+        if let Some(author) = author
+            && cx.rules().tracks_all_authors()
+            && !new.handling.is_transient
         {
             self.add_author_key(&author, &mut output.table);
         }
+
         if !is_to_oneself && !speaker.is_remote() {
             let sent = Message {
                 from: speaker.session.clone(),
@@ -267,6 +254,39 @@ impl Messages {
         Ok(output)
     }
 
+    /// Delivers a private message to those `clients` of a local user that are in the room.
+    fn deliver_to_occupant(
+        &mut self,
+        cx: &Context,
+        reads: &ReadSet,
+        message: &Message,
+        clients: &[Jid],
+        caller: Option<&Arc<str>>,
+    ) -> Result<Output, Refusal> {
+        let user = message.to.bare.local_user(&cx.domain);
+        let user = user.ok_or(Refusal::NotAnOccupant)?;
+        let sessions = reads
+            .sessions_of(&user)
+            .iter()
+            .filter(|session| clients.contains(&session.jid));
+
+        let targets = (sessions.cloned().collect(), Vec::new());
+        let recipient = (&user, reads.user(&user));
+        match self.accept(
+            cx,
+            message,
+            caller,
+            recipient,
+            targets,
+            MAX_OFFLINE_FOR_OUTSIDERS,
+        ) {
+            Ok((output, _is_offline)) => Ok(output),
+            // It would name the occupant's real JID.
+            Err(Refusal::UserNotFound(_)) => Err(Refusal::NotAnOccupant),
+            Err(other) => Err(other),
+        }
+    }
+
     /// Stores a message only in the archive of its sender, whose other sessions get carbon copies.
     pub(super) fn archive_for_sender(&mut self, cx: &Context, message: Message) -> Output {
         let is_sender =
@@ -278,7 +298,8 @@ impl Messages {
                     .assign_index_keys_for(&cx.domain, self.last + 1, &message, is_sender)
             }
         };
-        let (id, _, put) = self.archive(cx, message.clone(), None, index_keys, None);
+        let Appended { id, put, .. } = self.archive(cx, message.clone(), None, index_keys, None);
+
         let sent = Sent {
             id,
             message,

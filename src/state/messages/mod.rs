@@ -24,6 +24,7 @@ pub(crate) mod remote;
 mod restore;
 mod retention_hold;
 mod retraction;
+mod send;
 pub(crate) mod skipped;
 mod snapshot;
 #[cfg(test)]
@@ -71,10 +72,10 @@ pub use visibility::Audience;
 
 use super::communication_rules::Target;
 use super::encoding::{self, DecodeError};
-use super::quotas::{DailyUsage, Quota, message_cost};
+use super::quotas::DailyUsage;
 use super::{
-    Collection, Context, Effect, Event, Exceeded, IndexKey, Lookup, LookupResult, Output, ReadSet,
-    Records, Refusal, Table, TablePut,
+    Collection, Context, Effect, IndexKey, Lookup, LookupResult, Output, ReadSet, Records, Refusal,
+    Table, TablePut,
 };
 use crate::undeletions::ARCHIVE_LABEL;
 
@@ -177,6 +178,15 @@ pub struct Messages {
     on_behalf_of: Option<(u64, Localpart)>,
 }
 
+/// A message that has been appended to the archive.
+struct Appended {
+    /// Its number.
+    id: u64,
+    at: Timestamp,
+    /// The write that stores it.
+    put: TablePut,
+}
+
 impl Messages {
     /// The number of messages with a body received since the user went offline. `None` if the user
     /// is online or never was.
@@ -218,6 +228,7 @@ impl Messages {
         if purged <= self.purged {
             return;
         }
+
         self.purged = purged;
         self.times.forget_before(purged + 1);
         self.coverage.forget_before(purged + 1);
@@ -226,6 +237,7 @@ impl Messages {
         self.retracted.forget_before(purged + 1);
         self.unlisted.messages.forget_before(purged + 1);
         self.visibility.forget_before(purged + 1);
+
         let is_old = |messages: &Vector<u64>| messages.front().is_some_and(|id| *id <= purged);
         let old = self.offline.iter().filter(|(_, messages)| is_old(messages));
         let old: Vec<Localpart> = old.map(|(user, _)| user.clone()).collect();
@@ -245,91 +257,7 @@ impl Messages {
         }
     }
 
-    fn send(
-        &mut self,
-        cx: &Context,
-        from: &Jid,
-        serial: u64,
-        messages: Vec<NewMessage>,
-        history: u32,
-        reads: &ReadSet,
-    ) -> Result<Output, Refusal> {
-        let sender = reads.session(from).filter(|one| one.serial == serial);
-        let sender = sender.ok_or_else(|| Refusal::SessionNotFound(from.to_string()))?;
-        if messages.len() > MAX_MESSAGES_PER_COMMAND {
-            return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
-        }
-        let mut output = Output::default();
-        let mut last = sender.last_message;
-        let sent_before = self.daily_usage(sender.username()).bytes_at(cx.at);
-        let mut sent_today = sent_before;
-        let mut check_rules = reads.communication_checker(cx, &from.bare);
-        for new in messages {
-            if new.number <= last {
-                continue;
-            }
-            last = new.number;
-            let message = Message {
-                from: from.clone(),
-                to: new.to.clone(),
-                stanza: Arc::clone(&new.stanza),
-                handling: new.handling,
-            };
-            let total = sent_today.saturating_add(message_cost(&message));
-            let allowed = reads.quotas.check(Quota::MessageBytes, sent_today, total);
-            let sent = allowed.and_then(|()| match new.room {
-                Some(_) => self.send_to_room(cx, reads, serial, &new, history),
-                None => check_rules(Target::Peer(&message.to.bare))
-                    .and_then(|()| self.route(cx, &message, None, reads)),
-            });
-            match sent {
-                Ok(mut delivered) => {
-                    sent_today = total;
-                    self.index_by_author(cx, from, &new, &mut delivered.table);
-                    output.append(delivered);
-                }
-                Err(refusal) => output.events.push(Event::MessageRefused {
-                    session: Arc::clone(sender),
-                    message: Arc::new(message),
-                    refusal,
-                }),
-            }
-        }
-        if let Some(user) = sender.to_username() {
-            self.charge(cx, user, sent_today - sent_before);
-        }
-        if last > sender.last_message {
-            output.effects.push(Effect::MessagesAccepted {
-                from: from.clone(),
-                last,
-            });
-        }
-        Ok(output)
-    }
-
-    /// Sends a message to whoever has its recipient's domain. The caller has applied the communication rules.
-    fn route(
-        &mut self,
-        cx: &Context,
-        message: &Message,
-        caller: Option<&Arc<str>>,
-        reads: &ReadSet,
-    ) -> Result<Output, Refusal> {
-        let Some(domain) = other_domain(cx, &message.to) else {
-            return Ok(self.deliver(cx, message, caller, reads)?.0);
-        };
-        match (
-            reads.component(&domain),
-            reads.capacity(&message.from, &message.to),
-        ) {
-            (Some(component), _) => components::check_capacity(component)?,
-            (None, Some(capacity)) => capacity.check()?,
-            (None, None) => return Err(Refusal::UserNotFound(message.to.to_string())),
-        }
-        Ok(self.send_out(cx, message.clone(), caller))
-    }
-
-    /// Appends a message to the archive. Returns its number, its timestamp and the write.
+    /// Appends a message to the archive.
     fn archive(
         &mut self,
         cx: &Context,
@@ -337,7 +265,7 @@ impl Messages {
         publisher: Option<Jid>,
         mut index_keys: Vec<IndexKey>,
         feed: Option<FeedInfo>,
-    ) -> (u64, Timestamp, TablePut) {
+    ) -> Appended {
         if cx.rules().hides_message_numbers() {
             self.last_exposed_number.get_or_insert(self.last);
         }
@@ -348,10 +276,12 @@ impl Messages {
             true if self.backfill.contains(self.last) => cx.at,
             true => self.times.next(self.last, cx.at),
         };
+
         self.apply_recording_policy(cx);
         if message.handling.is_transient && publisher.is_none() {
             self.unlist(cx, self.last);
         }
+
         let archived = Archived {
             at,
             message,
@@ -362,6 +292,7 @@ impl Messages {
         if cx.rules().indexes_message_purposes() {
             purpose::add_index_keys(&archived, &mut index_keys);
         }
+
         let put = TablePut {
             table: Table::Archive,
             key: self.last,
@@ -371,29 +302,10 @@ impl Messages {
             ),
             index_keys,
         };
-        (self.last, at, put)
-    }
-
-    /// Indexes a message by author if it is not in the author's own archive.
-    fn index_by_author(
-        &mut self,
-        cx: &Context,
-        author: &Jid,
-        new: &NewMessage,
-        table: &mut [TablePut],
-    ) {
-        let is_public = matches!(
-            new.room,
-            Some(RoomMessageKind::Body(_) | RoomMessageKind::Subject(_))
-        );
-        let is_hidden =
-            new.handling.is_transient && (new.handling.has_body || cx.rules().tracks_all_authors());
-        let author = author.bare.local_user(&cx.domain);
-        if let (true, Some(author)) = (
-            cx.rules().indexes_message_authors() && (is_public || is_hidden),
-            author,
-        ) {
-            self.add_author_key(&author, table);
+        Appended {
+            id: self.last,
+            at,
+            put,
         }
     }
 
@@ -414,6 +326,25 @@ impl Messages {
             put.index_keys
                 .push(self.archives.assign_author_key(author, put.key));
         }
+    }
+
+    fn on_user_deleted(&mut self, cx: &Context, user: Localpart) -> Output {
+        // Read before the deletion, which forgets the number of the archive.
+        let tombstone = undeletions::Tombstone {
+            archive: self.archives.number(&user),
+            ..Default::default()
+        };
+        let item = Digest::user(&BareJid::new(Some(&user), &cx.domain));
+
+        let mut output = self.delete(cx, &user);
+        output.effects.extend(tombstone.into_effect(cx, item));
+        if cx.rules().has_recording() {
+            let recorded_end = self.recorded_files_end();
+            output
+                .effects
+                .push(Effect::FilesOrphaned { user, recorded_end });
+        }
+        output
     }
 
     /// The audit entry names the archive, which may be newer than the backup that undeletes the account.
@@ -468,37 +399,40 @@ fn recipient_lookups(cx: &Context, from: &Jid, to: &Jid) -> impl Iterator<Item =
         .chain(other.into_iter().flatten())
 }
 
+/// What [`Messages::send`] needs to know.
+fn send_lookups(cx: &Context, from: &Jid, messages: &[NewMessage]) -> Vec<Lookup> {
+    let (to_rooms, to_users): (Vec<_>, Vec<_>) =
+        messages.iter().partition(|new| new.room.is_some());
+
+    let users = to_users
+        .iter()
+        .flat_map(|new| recipient_lookups(cx, from, &new.to));
+    let rooms = to_rooms.into_iter().flat_map(room_lookups);
+    let sender = [Lookup::Session(from.clone()), Lookup::CommunicationRules];
+    users.chain(rooms).chain(sender).collect()
+}
+
 impl Collection for Messages {
     type Command = Command;
 
     fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
-        let (from, messages) = match command {
-            Command::Send { from, messages, .. } => (from, messages),
-            Command::Retract(retraction) => return retraction.lookups(),
-            Command::Post(post) => return post.lookups(cx),
-            Command::Receive(inbound) => return inbound.lookups(cx),
-            Command::ReceiveRemote(inbound) => return inbound.lookups(cx),
-            Command::Push(command) => return command.lookups(),
-            Command::Remove(removal) => return vec![Lookup::Room(removal.room.address.clone())],
+        match command {
+            Command::Send { from, messages, .. } => send_lookups(cx, from, messages),
+            Command::Retract(retraction) => retraction.lookups(),
+            Command::Post(post) => post.lookups(cx),
+            Command::Receive(inbound) => inbound.lookups(cx),
+            Command::ReceiveRemote(inbound) => inbound.lookups(cx),
+            Command::Push(command) => command.lookups(),
+            Command::Remove(removal) => vec![Lookup::Room(removal.room.address.clone())],
             Command::Purge { .. }
             | Command::Erase(_)
             | Command::Withdraw(_)
             | Command::Unlist(_)
             | Command::UnlistBefore(_)
             | Command::ReleaseRetention(_)
-            | Command::Discard(_) => return Vec::new(),
-            Command::Restore(restoration) => return restore::lookups(cx, restoration),
-        };
-        let (to_rooms, to_users): (Vec<_>, Vec<_>) =
-            messages.iter().partition(|new| new.room.is_some());
-
-        let lookups = to_users
-            .iter()
-            .flat_map(|new| recipient_lookups(cx, from, &new.to));
-        let lookups = lookups.chain(to_rooms.into_iter().flat_map(room_lookups));
-        lookups
-            .chain([Lookup::Session(from.clone()), Lookup::CommunicationRules])
-            .collect()
+            | Command::Discard(_) => Vec::new(),
+            Command::Restore(restoration) => restore::lookups(cx, restoration),
+        }
     }
 
     fn lookup(&self, lookup: &Lookup) -> LookupResult {
@@ -583,6 +517,7 @@ impl Collection for Messages {
                 self.epochs.insert(self.last + 1, rewind.cluster);
             }
             Effect::SendingOnBehalf(user) => self.on_behalf_of = Some((cx.index, user)),
+
             Effect::SessionAvailable(session) => {
                 self.push.on_session(&session);
                 return self.deliver_offline(cx, session);
@@ -602,6 +537,7 @@ impl Collection for Messages {
                 output.events.extend(woken);
                 return output;
             }
+
             Effect::DevicesRevoked { user, sessions } => {
                 self.push.on_devices_revoked(&user, &sessions)
             }
@@ -610,6 +546,7 @@ impl Collection for Messages {
             Effect::PasswordChanged(user) => {
                 self.push.remove(&user, |one| !one.is_connected);
             }
+
             Effect::MessagesReceived { user, messages } => {
                 self.drop_offline(&user, |message| messages.contains(&message))
             }
@@ -624,23 +561,8 @@ impl Collection for Messages {
             }
             Effect::RecordingSet(is_on) => self.visibility.set_recording(cx, is_on),
             Effect::RetentionChanged([old, new]) => return self.follow_retention(cx, old, new),
-            Effect::UserDeleted(user) => {
-                let tombstone = undeletions::Tombstone {
-                    archive: self.archives.number(&user),
-                    ..Default::default()
-                };
-                let item = Digest::user(&BareJid::new(Some(&user), &cx.domain));
 
-                let mut output = self.delete(cx, &user);
-                output.effects.extend(tombstone.into_effect(cx, item));
-                if cx.rules().has_recording() {
-                    let recorded_end = self.recorded_files_end();
-                    output
-                        .effects
-                        .push(Effect::FilesOrphaned { user, recorded_end });
-                }
-                return output;
-            }
+            Effect::UserDeleted(user) => return self.on_user_deleted(cx, user),
             Effect::UserRenamed { from, to } => {
                 let archive = self.archives.number(&from);
                 self.coverage.on_rename(cx, archive, &to, self.last);

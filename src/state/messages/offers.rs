@@ -22,7 +22,9 @@ impl Messages {
         messages: Vec<Arc<Message>>,
         reads: &ReadSet,
     ) -> Output {
-        let (mut output, mut tally) = (Output::default(), Posted::default());
+        let mut output = Output::default();
+        let mut tally = Posted::default();
+
         for message in messages {
             let mut message = Arc::unwrap_or_clone(message);
             let user = message.to.bare.local_user(&cx.domain);
@@ -31,6 +33,7 @@ impl Messages {
             if !sessions.any(|one| one.jid == message.to) {
                 message.to.resource = None;
             }
+
             match self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS) {
                 Ok((delivered, _)) => {
                     tally.accepted += 1;
@@ -40,6 +43,7 @@ impl Messages {
                 Err(_) => tally.accepted += 1,
             }
         }
+
         output.reply = Some(Reply::Posted(Box::new(tally)));
         output
     }

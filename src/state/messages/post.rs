@@ -131,6 +131,7 @@ impl Post {
             Recipient::OwnArchive(to) => lookups.extend(Address::of(&to.bare).map(Lookup::Room)),
             Recipient::Nobody => {}
         }
+
         if let Some(sender) = self.sender(cx) {
             lookups.extend([Lookup::User(sender.clone()), Lookup::IsLocked(sender)]);
         }
@@ -202,6 +203,7 @@ impl Messages {
             }
             _ => {}
         }
+
         let is_removed = |number| {
             self.retracted.contains(number)
                 || !self.is_visible(number, super::Audience::Participants)
@@ -209,6 +211,7 @@ impl Messages {
         if post.corrects.is_some_and(is_removed) {
             return Err(Refusal::MessageRemoved);
         }
+
         match post.retraction.take() {
             Some(retraction) => self.post_retraction(cx, &post, retraction, reads),
             None => self.send_post(cx, &post, reads),
@@ -227,6 +230,7 @@ impl Messages {
         if tombstones.len() > TOMBSTONES_MAX {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
+
         let original = tombstones.first().filter(|one| {
             room.is_none()
                 && !matches!(
@@ -237,31 +241,10 @@ impl Messages {
         let mut output = match (self.send_post(cx, post, reads), original) {
             (Ok(sent), _) => sent,
             (Err(refusal), _) if matches!(post.to, Recipient::Room(_)) => return Err(refusal),
-            (
-                Err(_),
-                Some(Tombstone {
-                    archived,
-                    index_keys,
-                    ..
-                }),
-            ) => {
-                let message = Message {
-                    from: archived.message.from.clone(),
-                    ..post.message_to(archived.message.to.clone())
-                };
-                let feed = FeedInfo {
-                    is_offline: false,
-                    caller: Some(Arc::clone(&post.caller)),
-                };
-                let (.., put) = self.archive(cx, message, None, index_keys.clone(), Some(feed));
-                self.apply_archiving_policy();
-                Output {
-                    table: vec![put],
-                    ..Output::default()
-                }
-            }
+            (Err(_), Some(original)) => self.archive_next_to(cx, post, original),
             (Err(_), None) => Output::default(),
         };
+
         // A moderation notice could be refused, after the retraction has been sent.
         let room = room.map(|room| RoomRetraction {
             notice: None,
@@ -271,39 +254,59 @@ impl Messages {
         Ok(output)
     }
 
+    /// Stores an undeliverable retraction in the same archives as the message that it retracts.
+    fn archive_next_to(&mut self, cx: &Context, post: &Post, original: &Tombstone) -> Output {
+        let retracted = &original.archived.message;
+        let message = Message {
+            from: retracted.from.clone(),
+            ..post.message_to(retracted.to.clone())
+        };
+        let feed = FeedInfo {
+            is_offline: false,
+            caller: Some(Arc::clone(&post.caller)),
+        };
+
+        let appended = self.archive(cx, message, None, original.index_keys.clone(), Some(feed));
+        self.apply_archiving_policy();
+        Output {
+            table: vec![appended.put],
+            ..Output::default()
+        }
+    }
+
     fn send_post(&mut self, cx: &Context, post: &Post, reads: &ReadSet) -> Result<Output, Refusal> {
-        let users = match &post.to {
-            Recipient::Room(room) => return self.post_to_room(cx, post, room, reads),
+        match &post.to {
+            Recipient::User(user) => self.post_to_users(cx, post, vec![user.clone()], reads),
+            Recipient::Group(name) => {
+                let group = reads.group_recipients(name, &post.from);
+                let group = group.ok_or_else(|| Refusal::GroupNotFound(name.clone()))?;
+                let users = group_recipients(group, &post.from);
+                let users = users.ok_or(Refusal::TooMany(Exceeded::GroupRecipients))?;
+                self.post_to_users(cx, post, users, reads)
+            }
+            Recipient::Room(room) => self.post_to_room(cx, post, room, reads),
             Recipient::Occupant((address, nick)) => {
-                return self.post_to_occupant(cx, post, (address, nick), reads);
+                self.post_to_occupant(cx, post, (address, nick), reads)
             }
             Recipient::Foreign(to) => {
                 post.check_own_blocks(to, reads)?;
                 let message = post.message_to(to.clone());
-                return self.post_one(cx, post, &message, reads, |messages| {
+                self.post_one(cx, post, &message, reads, |messages| {
                     check_communication(cx, &message, reads)?;
                     messages.route(cx, &message, Some(&post.caller), reads)
-                });
+                })
             }
             Recipient::OwnArchive(to) => {
                 let mut message = post.message_to(to.clone());
                 // A room's messages have no carbon copies.
                 message.handling.is_private = to.resource.is_none()
                     && Address::of(&to.bare).is_some_and(|address| reads.room(&address).is_some());
-                return self.post_one(cx, post, &message, reads, |messages| {
+                self.post_one(cx, post, &message, reads, |messages| {
                     Ok(messages.archive_for_sender(cx, message.clone()))
-                });
+                })
             }
-            Recipient::Nobody => return Err(Refusal::NoRecipients),
-            Recipient::User(user) => vec![user.clone()],
-            Recipient::Group(name) => {
-                let group = reads.group_recipients(name, &post.from);
-                let group = group.ok_or_else(|| Refusal::GroupNotFound(name.clone()))?;
-                let users = group_recipients(group, &post.from);
-                users.ok_or(Refusal::TooMany(Exceeded::GroupRecipients))?
-            }
-        };
-        self.post_to_users(cx, post, users, reads)
+            Recipient::Nobody => Err(Refusal::NoRecipients),
+        }
     }
 
     /// Fails only if nobody accepts the message.
@@ -320,6 +323,7 @@ impl Messages {
             ..Posted::default()
         };
         let mut check_rules = reads.communication_checker(cx, &post.from);
+
         for user in users {
             let message = post.message_to(BareJid::new(Some(&user), &cx.domain));
             let delivered = self.metered(cx, post, &message, reads, |messages| {
@@ -341,6 +345,7 @@ impl Messages {
                 }
             }
         }
+
         if posted.accepted == 0 {
             let first = posted.rejections.into_iter().next();
             return Err(first.map_or(Refusal::NoRecipients, |(_, refusal)| refusal));
@@ -363,6 +368,7 @@ impl Messages {
         }
         let message = post.message_to(to.address.jid());
         reads.check_communication(cx, &post.from, Target::Room(&message.to.bare))?;
+
         let groupchat = Groupchat {
             nick: room.nick_for(&post.from, to.nick.as_ref())?,
             from: message.from.clone(),
@@ -376,6 +382,7 @@ impl Messages {
         let mut output = self.post_one(cx, post, &message, reads, |messages| {
             Ok(messages.send_groupchat(cx, &to.address, room, groupchat))
         })?;
+
         if let Some(author) = post.sender(cx) {
             self.add_author_key(&author, &mut output.table);
         }
@@ -398,6 +405,7 @@ impl Messages {
         {
             return Err(Refusal::UserNotFound(message.to.to_string()));
         }
+
         let new = NewMessage {
             number: 0,
             to: message.to.clone(),
@@ -442,10 +450,12 @@ impl Messages {
         let Some(sender) = post.sender(cx) else {
             return send(self);
         };
+
         let cost = message_cost(message);
         let before = self.daily_usage(&sender).bytes_at(cx.at);
         let after = before.saturating_add(cost);
         reads.quotas.check(Quota::MessageBytes, before, after)?;
+
         let sent = send(self)?;
         self.charge(cx, sender, cost);
         Ok(sent)

@@ -159,14 +159,14 @@ impl Push {
         is_selected: impl Fn(&Registration) -> bool,
         change: impl FnMut(&mut Registration),
     ) -> bool {
-        let has_some = self.of(user).iter().any(&is_selected);
-        if has_some {
+        let has_match = self.of(user).iter().any(&is_selected);
+        if has_match {
             let mut all = self.of(user).to_vec();
             let selected = all.iter_mut().filter(|one| is_selected(one));
             selected.for_each(change);
             self.set(user, all);
         }
-        has_some
+        has_match
     }
 
     /// Removes the selected registrations of a user. Returns whether there were any.
@@ -175,12 +175,12 @@ impl Push {
         user: &Localpart,
         is_selected: impl Fn(&Registration) -> bool,
     ) -> bool {
-        let has_some = self.of(user).iter().any(&is_selected);
-        if has_some {
+        let has_match = self.of(user).iter().any(&is_selected);
+        if has_match {
             let kept = self.of(user).iter().filter(|one| !is_selected(one));
             self.set(user, kept.cloned().collect());
         }
-        has_some
+        has_match
     }
 
     fn wake(
@@ -241,12 +241,15 @@ impl Push {
         if size > MAX_TARGET_BYTES {
             return Err(Refusal::TooMany(Exceeded::PushRegistrationBytes));
         }
+
+        // A registration that is enabled again keeps its id, and becomes the newest.
         let mut all = self.of(&user).to_vec();
         let is_same = |one: &Registration| {
             one.target.service == target.service && one.target.node == target.node
         };
         let old = all.iter().position(is_same).map(|at| all.remove(at));
         let (id, created) = old.map_or((cx.new_id(), cx.at), |old| (old.id, old.created));
+
         all.drain(..all.len().saturating_sub(MAX_REGISTRATIONS.get() - 1));
         all.push(Registration {
             id,
@@ -263,8 +266,8 @@ impl Push {
     }
 
     fn record(&mut self, result: &PushResult) {
-        let is_meant = |one: &Registration| one.id == result.id && one.due.is_some();
-        self.update(&result.user, is_meant, |one| {
+        let is_answered = |one: &Registration| one.id == result.id && one.due.is_some();
+        self.update(&result.user, is_answered, |one| {
             one.due.take_if(|due| due.index <= result.index);
             one.rejections = match result.is_rejected {
                 true => one.rejections.saturating_add(1),
@@ -285,6 +288,7 @@ impl Push {
         if self.asleep.is_empty() {
             return None;
         }
+
         let user = message.to.bare.local_user(&cx.domain)?;
         let is_for_all = !message.handling.is_private || recipients.is_empty();
         self.wake(cx, &user, Some(number), |one| {
@@ -305,6 +309,7 @@ impl Push {
         if self.asleep.is_empty() || !is_urgent(stanza) {
             return None;
         }
+
         let mut event = None;
         for occupant in room.iter().filter(|one| one.session.bare != *author) {
             if let Some(user) = self.asleep.get(&occupant.serial).cloned() {
@@ -325,7 +330,8 @@ impl Push {
         if let Some(user) = session.to_username() {
             let is_own = |one: &Registration| one.resource == session.jid.resource;
             self.update(&user, is_own, |one| {
-                (one.session, one.is_connected) = (session.serial, session.detached.is_none());
+                one.session = session.serial;
+                one.is_connected = session.detached.is_none();
                 one.due.take_if(|_| one.is_connected);
             });
         }
@@ -345,6 +351,7 @@ impl Push {
             let Some(user) = is_enabled.then(|| session.to_username()).flatten() else {
                 continue;
             };
+
             let has_missed = |one: &Departure| one.user == user && !one.unconfirmed.is_empty();
             let wakes = match reason {
                 EndReason::NodeGone => true,
@@ -353,6 +360,7 @@ impl Push {
                 }
                 EndReason::Conflict | EndReason::NotAuthorized => false,
             };
+
             let is_own = |one: &Registration| one.session == session.serial;
             self.update(&user, is_own, |one| one.is_connected = false);
             event = self

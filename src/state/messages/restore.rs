@@ -145,7 +145,8 @@ impl Messages {
         rules: FormatRules,
         exists: impl Fn(&ArchiveOwner) -> bool,
     ) -> Result<RestorePlan, Refusal> {
-        let (source, offset) = (&batch.source, batch.offset);
+        let source = &batch.source;
+        let offset = batch.offset;
         if !self.can_restore(source) {
             return Err(Refusal::ArchiveInUse);
         }
@@ -308,7 +309,8 @@ impl Messages {
         }
         let at = backfilled.unwrap_or(at);
         let cx = Context { at, ..cx.clone() };
-        let (id, _, put) = self.archive(&cx, message, publisher, index_keys, None);
+        let super::Appended { id, put, .. } =
+            self.archive(&cx, message, publisher, index_keys, None);
         let output = Output {
             table: vec![put],
             ..Output::default()

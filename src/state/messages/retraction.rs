@@ -9,7 +9,7 @@ use std::sync::Arc;
 use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
-use super::{Archived, Handling, Message, Messages, room_index_key};
+use super::{Appended, Archived, Handling, Message, Messages, room_index_key};
 use crate::quotas::{Quota, message_cost};
 use crate::rooms::{Address, GroupchatMessage, default_nick};
 use crate::{
@@ -101,10 +101,12 @@ impl Messages {
             tombstones,
             room,
         } = retraction;
+
         let is_remote = crate::rooms::is_remote_sender(cx, &by, serial);
         if !is_remote && reads.session(&by).is_none_or(|one| one.serial != serial) {
             return Err(Refusal::SessionNotFound(by.to_string()));
         }
+
         self.write_tombstones(cx, reads, tombstones, room, Some(serial))
     }
 
@@ -130,12 +132,14 @@ impl Messages {
         if tombstones.len() > TOMBSTONES_MAX {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
+
         tombstones.retain(|one| {
             one.message <= self.last
                 && !self.retracted.contains(one.message)
                 // A room's history can still have a message that was discarded for its age.
                 && (!self.erased.contains(one.message) || one.message < self.unlisted.header.before)
         });
+
         let mut output = Output::default();
         if let Some(room) = room {
             let subjects = tombstones.iter().filter(|one| one.was_subject);
@@ -149,23 +153,31 @@ impl Messages {
                 output.append(self.announce_moderation(cx, reads, room.address, serial, notice)?);
             }
         }
-        for mut tombstone in tombstones {
-            if tombstone.message > self.purged
-                && !self.erased.contains(tombstone.message)
-                && self.retracted.insert(tombstone.message)
-            {
-                if !self.keep_on_record(tombstone.message) {
-                    tombstone.archived.original = None;
-                }
-                output.table.push(TablePut {
-                    table: Table::Archive,
-                    key: tombstone.message,
-                    value: encoding::record(&tombstone.archived),
-                    index_keys: tombstone.index_keys,
-                });
-            }
+
+        for tombstone in tombstones {
+            output.table.extend(self.overwrite(tombstone));
         }
         Ok(output)
+    }
+
+    /// Marks a message as retracted, and returns the write that replaces its record. `None` if it has
+    /// no record any more, or has a tombstone already.
+    fn overwrite(&mut self, mut tombstone: Tombstone) -> Option<TablePut> {
+        let number = tombstone.message;
+        let has_record = number > self.purged && !self.erased.contains(number);
+        if !has_record || !self.retracted.insert(number) {
+            return None;
+        }
+
+        if !self.keep_on_record(number) {
+            tombstone.archived.original = None;
+        }
+        Some(TablePut {
+            table: Table::Archive,
+            key: number,
+            value: encoding::record(&tombstone.archived),
+            index_keys: tombstone.index_keys,
+        })
     }
 
     /// Archives the notice as a message of the room itself. It counts as the moderator's for quotas,
@@ -186,6 +198,7 @@ impl Messages {
             Some(moderator) => (moderator.nick.clone(), moderator.session.clone()),
             None => (default_nick(&server)?, server.into()),
         };
+
         let message = Message {
             from: jid.clone().into(),
             to: jid.clone().into(),
@@ -196,6 +209,7 @@ impl Messages {
         if room.settings.log_enabled || cx.rules().unlists_all_unarchived() {
             index_keys.push(room_index_key(&jid, room.since, None));
         }
+
         if let Some(user) = from.bare.local_user(&cx.domain) {
             let cost = message_cost(&message);
             let before = self.daily_usage(&user).bytes_at(cx.at);
@@ -204,10 +218,12 @@ impl Messages {
             index_keys.push(self.archives.assign_author_key(&user, self.last + 1));
             self.charge(cx, user, cost);
         }
-        let (id, at, put) = self.archive(cx, message, None, index_keys, None);
+
+        let Appended { id, at, put } = self.archive(cx, message, None, index_keys, None);
         if !room.settings.log_enabled {
             self.unlist(cx, id);
         }
+
         let entry = GroupchatMessage {
             author: None,
             id,

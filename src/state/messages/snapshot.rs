@@ -79,6 +79,7 @@ impl Messages {
             last_exposed_number: self.last_exposed_number,
             restored: self.restored,
         });
+
         let offline = self.offline.iter().map(|(username, messages)| {
             Record::Offline(username.clone(), messages.iter().copied().collect())
         });
@@ -86,30 +87,39 @@ impl Messages {
         let unread = unread.map(|(username, count)| Record::Unread(username.clone(), *count));
         let archives = self.archives.iter();
         let archives = archives.map(|(username, number)| Record::Archive(username.clone(), number));
-        let erased = self.erased.pages();
-        let erased = erased.map(|(number, page)| Record::Erased((number, page.clone())));
-        let records = header.chain(offline).chain(unread).chain(archives);
-        let sent = self.sent.iter();
-        let sent = sent.map(|(username, usage)| Record::Sent((username.clone(), *usage)));
-        let records = records.chain(erased).chain(sent);
-        let retracted = self.retracted.pages();
-        let retracted = retracted.map(|(number, page)| Record::Retracted((number, page.clone())));
-        let records = records.chain(retracted);
-        let records = records.chain(self.import_records().map(Record::Import));
-        let received = self.received.iter();
-        let received = received.map(|(peer, usage)| Record::Received((peer.clone(), *usage)));
         let push = self.push.iter();
         let push = push.map(|(user, all)| Record::Push((user.clone(), all.to_vec())));
-        let records = records.chain(received).chain(push);
+
+        let sent = self.sent.iter();
+        let sent = sent.map(|(username, usage)| Record::Sent((username.clone(), *usage)));
+        let received = self.received.iter();
+        let received = received.map(|(peer, usage)| Record::Received((peer.clone(), *usage)));
+
+        let erased = self.erased.pages();
+        let erased = erased.map(|(number, page)| Record::Erased((number, page.clone())));
+        let retracted = self.retracted.pages();
+        let retracted = retracted.map(|(number, page)| Record::Retracted((number, page.clone())));
         let unlisted =
             Some(self.unlisted.header).filter(|header| *header != unlisted::Header::default());
         let chats = self.unlisted.messages.pages();
         let chats = chats.map(|(number, page)| Record::UnlistedChats((number, page.clone())));
-        let records = records.chain(unlisted.map(Record::Unlisted)).chain(chats);
-        let records = records.chain(self.coverage.records().map(Record::Coverage));
-        let records = records.chain(self.visibility.records().map(Record::Visibility));
-        let records = records.chain(self.retention_hold.map(Record::RetentionHold));
-        let records = records.chain(self.epochs.clone().into_iter().map(Record::Epoch));
+
+        let records = header
+            .chain(offline)
+            .chain(unread)
+            .chain(archives)
+            .chain(erased)
+            .chain(sent)
+            .chain(retracted)
+            .chain(self.import_records().map(Record::Import))
+            .chain(received)
+            .chain(push)
+            .chain(unlisted.map(Record::Unlisted))
+            .chain(chats)
+            .chain(self.coverage.records().map(Record::Coverage))
+            .chain(self.visibility.records().map(Record::Visibility))
+            .chain(self.retention_hold.map(Record::RetentionHold))
+            .chain(self.epochs.clone().into_iter().map(Record::Epoch));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -125,8 +135,9 @@ impl Messages {
                 last_exposed_number,
                 restored,
             } => {
-                (self.purged, self.last, self.last_exposed_number) =
-                    (purged, last, last_exposed_number);
+                self.purged = purged;
+                self.last = last;
+                self.last_exposed_number = last_exposed_number;
                 self.restored = restored;
                 self.times = ArchiveClock {
                     last: time,

@@ -46,7 +46,8 @@ impl Messages {
 
     /// The unlisted messages from this number on that are still stored, oldest first.
     pub fn unlisted_from(&self, first: u64) -> impl Iterator<Item = u64> {
-        let (first, border) = (first.max(self.archived().start), self.retained().start);
+        let first = first.max(self.archived().start);
+        let border = self.retained().start;
         let kept = iter::successors(Some(self.erased.next_kept(first)), |one| {
             Some(self.erased.next_kept(one + 1))
         });

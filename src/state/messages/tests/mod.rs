@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::*;
 use crate::sessions::{Activity, Command as Session, Presence, Received, SessionRef};
 use crate::testing::{World, name};
-use crate::{Applied, IndexKey, Reply, nodes, users};
+use crate::{Applied, Event, IndexKey, Reply, nodes, users};
 
 const NODE: Uuid = Uuid::from_u128(7);
 
