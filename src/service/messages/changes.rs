@@ -42,6 +42,16 @@ pub enum ChangeError {
     Service(#[from] ServiceError),
 }
 
+impl ChangeError {
+    /// Whether it concerns only one copy of a message, in contrast to a failure of the cluster or the disk.
+    fn is_refusal(&self) -> bool {
+        match self {
+            Self::Service(error) => matches!(error, ServiceError::Refused(_)),
+            _ => true,
+        }
+    }
+}
+
 impl From<io::Error> for ChangeError {
     fn from(error: io::Error) -> Self {
         ServiceError::from(ArchiveError::from(error)).into()
@@ -80,40 +90,15 @@ struct Target {
 
 impl Presenter<'_> {
     fn target(&self, selector: &Selector) -> Result<Target, ChangeError> {
-        let (state, domain) = (&self.resolver.archive.state, self.resolver.domain);
-        let original = match selector {
-            Selector::Named(owner, id) => {
-                self.viewer
-                    .check(state, owner)
-                    .map_err(ServiceError::from)?;
-                self.message(owner, id)?
-            }
-            Selector::Copy(number) => self.resolver.get(*number)?,
-        };
-        let original = original.ok_or(ChangeError::NotFound)?;
-        let user = |number| {
-            Some(BareJid::new(
-                Some(state.messages.archives.owner(number)?),
-                domain,
-            ))
-        };
+        let domain = self.resolver.domain;
+        let original = self.selected(selector)?.ok_or(ChangeError::NotFound)?;
+
         let written_by = original.author(domain);
-        let author = match &written_by {
-            Author::Archive(number) => user(*number).filter(|jid| !jid.is_guest()),
-            Author::Address(address) => {
-                (address == domain.as_str()).then(|| BareJid::new(None, domain))
-            }
-        };
-        let is_own = |author: &BareJid| match selector {
-            Selector::Named(Owner::User(name), _) => {
-                author.local_user(domain).is_none_or(|own| own == *name)
-            }
-            _ => true,
-        };
-        let author = author.filter(|author| is_own(author) && self.viewer.sees_user(author));
+        let author = self.permitted_author(selector, &written_by);
         let author = author.ok_or(ChangeError::NotAllowed(
             "only its author can change a message",
         ))?;
+
         let message = original.message();
         let mut occupant = None;
         let to = if message.to.domain() != domain.as_str() {
@@ -128,18 +113,66 @@ impl Presenter<'_> {
         } else if message.to.bare == message.from.bare {
             Some(author.clone().into())
         } else {
+            // The recipient is found by their archive, because the account may have been renamed.
             let mut archives = archives_with(&original.found.index_keys);
             archives
                 .find(|number| written_by != Author::Archive(*number))
-                .and_then(user)
+                .and_then(|number| self.archive_owner(number))
                 .map(Jid::from)
         };
+
         Ok(Target {
             original,
             author,
             to,
             occupant,
         })
+    }
+
+    fn selected(&self, selector: &Selector) -> Result<Option<Stored>, ChangeError> {
+        match selector {
+            Selector::Named(owner, id) => {
+                let state = &self.resolver.archive.state;
+                self.viewer
+                    .check(state, owner)
+                    .map_err(ServiceError::from)?;
+                Ok(self.message(owner, id)?)
+            }
+            Selector::Copy(number) => Ok(self.resolver.get(*number)?),
+        }
+    }
+
+    /// The current JID of a message's author, if the caller may act in their name. That is only
+    /// possible for a local account and for the server.
+    fn permitted_author(&self, selector: &Selector, written_by: &Author) -> Option<BareJid> {
+        let domain = self.resolver.domain;
+        let author = match written_by {
+            Author::Archive(number) => self.archive_owner(*number).filter(|jid| !jid.is_guest()),
+            Author::Address(address) => {
+                (address == domain.as_str()).then(|| BareJid::new(None, domain))
+            }
+        }?;
+
+        // A user's archive also has the messages of their contacts.
+        let is_own = match selector {
+            Selector::Named(Owner::User(name), _) => {
+                author.local_user(domain).is_none_or(|own| own == *name)
+            }
+            _ => true,
+        };
+        (is_own && self.viewer.sees_user(&author)).then_some(author)
+    }
+
+    /// The current JID of the user whose archive has this number.
+    fn archive_owner(&self, number: u64) -> Option<BareJid> {
+        let user = self
+            .resolver
+            .archive
+            .state
+            .messages
+            .archives
+            .owner(number)?;
+        Some(BareJid::new(Some(user), self.resolver.domain))
     }
 
     /// Whether an archive lists the message, and would not list a correction.
@@ -158,6 +191,7 @@ impl Presenter<'_> {
         let resolver = &self.resolver;
         let latest = resolver.updates(original, false)?.latest()?;
         let content = latest.as_ref().unwrap_or(original).content();
+
         if original.content().is_tombstone() {
             return Err(ChangeError::NotAllowed("the message has been retracted"));
         }
@@ -174,13 +208,16 @@ impl Presenter<'_> {
                 "archiving is off, so the archive would keep the old text; retract the message and send a new one",
             ));
         }
-        let id = resolver.ids.of(original.id());
-        let client_id = original.content().0.attr("id").unwrap_or(&id);
+
         let mut stanza = with_text(content, body);
         let is_new = stanza.child("body", ns::CLIENT).map(Element::text)
             != content.bodies().next().map(Element::text);
+
+        let id = resolver.ids.of(original.id());
+        let client_id = original.content().0.attr("id").unwrap_or(&id);
         stanza.push(Element::new("replace", ns::CORRECT).with_attr("id", client_id));
         stanza.push(archive_reference(id));
+
         let replied_to = resolver.replied_to(original)?;
         let reply = replied_to.iter().flat_map(|one| reply_elements(self, one));
         Ok((stanza.with_children(reply), is_new))
@@ -210,12 +247,12 @@ async fn change_all<F: Future<Output = Result<(), ChangeError>>>(
     change: impl Fn(Selector) -> F,
     on_progress: impl Fn(),
 ) -> Result<(), ChangeError> {
-    let (mut refused, mut reason) = (0, None);
+    let mut refused = 0;
+    let mut reason = None;
     for batch in copies.chunks(CONCURRENT_COPIES) {
         let outcomes = join_all(batch.iter().cloned().map(&change)).await;
         for error in outcomes.into_iter().filter_map(Result::err) {
-            if matches!(&error, ChangeError::Service(error) if !matches!(error, ServiceError::Refused(_)))
-            {
+            if !error.is_refusal() {
                 return Err(error);
             }
             refused += 1;
@@ -223,6 +260,7 @@ async fn change_all<F: Future<Output = Result<(), ChangeError>>>(
         }
         on_progress();
     }
+
     match reason {
         None => Ok(()),
         Some(reason) if refused == copies.len() => Err(reason),
@@ -275,14 +313,11 @@ impl MessageManager {
     async fn recipient_of(&self, target: &Target) -> Result<Recipient, ServiceError> {
         let message = target.original.message();
         let gone = || {
-            Refusal::UserNotFound(
-                target
-                    .original
-                    .party(&message.to, self.backend.domain())
-                    .to_string(),
-            )
+            let party = target.original.party(&message.to, self.backend.domain());
+            Refusal::UserNotFound(party.to_string())
         };
         let to = target.to.as_ref().ok_or_else(gone)?;
+
         let mut recipient = self.recipient(&target.author, &to.to_string()).await?;
         if let Recipient::Room(room) = &mut recipient {
             room.nick.clone_from(&message.from.resource);
@@ -321,10 +356,12 @@ impl MessageManager {
             presenter.correction(&target.original, &body)
         };
         let (target, (stanza, is_new)) = self.with_target(caller, copy, correction).await?;
+
         // An earlier attempt has changed this copy, or its member has been deleted.
         if is_for_group && (!is_new || target.to.is_none()) {
             return Ok(());
         }
+
         let to = self.recipient_of(&target).await?;
         let mut post = self.new_post(caller, target.author, to, stanza);
         post.occupant = target.occupant;
@@ -359,7 +396,8 @@ impl MessageManager {
         Ok(())
     }
 
-    /// Returns whether the original was among them.
+    /// Retracts the versions of one copy that have no tombstone yet. Returns whether the original was
+    /// among them.
     async fn retract_versions(
         &self,
         caller: &Caller,
@@ -379,6 +417,7 @@ impl MessageManager {
         let (target, (retraction, tombstones)) =
             self.with_target(caller, copy.clone(), prepare).await?;
         let has_original = !target.original.content().is_tombstone();
+
         let recipient = match self.recipient_of(&target).await {
             Err(ServiceError::Refused(_)) if !target.original.is_groupchat() => Recipient::Nobody,
             recipient => recipient?,
@@ -392,12 +431,13 @@ impl MessageManager {
             _ => None,
         };
         let summary = format!("retracted a message of {}", target.author);
+
         // The original comes last, so that a retry finds the versions that are left.
         for (left, batch) in batches(&tombstones).enumerate().rev() {
-            let to = if left == 0 && has_original {
-                recipient.clone()
-            } else {
-                Recipient::Nobody
+            let sends_notice = left == 0 && has_original;
+            let to = match sends_notice {
+                true => recipient.clone(),
+                false => Recipient::Nobody,
             };
             let mut post = self.new_post(caller, target.author.clone(), to, retraction.clone());
             if let Recipient::Room(room) = &mut post.to {
@@ -408,9 +448,10 @@ impl MessageManager {
                 tombstones: batch.to_vec(),
                 room: room.clone(),
             });
+
             let command = Command::Messages(messages::Command::Post(Box::new(post)));
             // Only the notice must not be repeated.
-            let key = caller.idempotency_key.filter(|_| left == 0 && has_original);
+            let key = caller.idempotency_key.filter(|_| sends_notice);
             let request = match copy {
                 Selector::Named(_, id) => {
                     let text = AuditText::with_details(summary.clone(), format!("id = {id}"));

@@ -76,12 +76,14 @@ impl MessageManager {
         if body.is_empty() {
             return Err(Invalid::Missing("body").into());
         }
+
         let mut excerpt: String = body.chars().take(AUDIT_BODY_MAX).collect();
         if excerpt.len() < body.len() {
             excerpt.push_str("...");
         }
         let details = ["jid = all active".into(), format!("message = {excerpt}")];
         let text = AuditText::with_details("send server message", details);
+
         let command = match subject {
             None => Session::Broadcast(body.into()),
             Some(subject) => Session::Announce(Announcement {
@@ -125,14 +127,15 @@ impl MessageManager {
     ) -> Result<(), ServiceError> {
         let mut rest = &messages[..];
         while !rest.is_empty() {
-            let (next, later) =
-                rest.split_at(affordable_messages(&from, rest, &self.backend.local())?);
+            let count = affordable_messages(&from, rest, &self.backend.local())?;
+            let (next, later) = rest.split_at(count);
             let command = Command::Messages(Message::Send {
                 from: from.clone(),
                 serial,
                 messages: next.to_vec(),
                 history: HISTORY_LENGTH,
             });
+
             match self
                 .backend
                 .execute(Request::untracked(command).until_applied())
@@ -144,6 +147,7 @@ impl MessageManager {
                 Err(error) => return Err(error),
             }
         }
+
         // An untracked command has no outcome. It was refused if the session had ended by then.
         match self.backend.local().sessions.get(&from) {
             Some(session) if session.serial == serial => Ok(()),
@@ -171,9 +175,12 @@ impl MessageManager {
         messages: &mut Vec<u64>,
         max_bytes: usize,
     ) -> Result<Vec<(u64, Archived)>, ServiceError> {
-        let (state, table) = (self.backend.local(), Arc::clone(&self.backend.tables));
-        // They would hold up their queue, and disconnect its owner, until an operator accepts the loss.
+        let state = self.backend.local();
+        let table = Arc::clone(&self.backend.tables);
+        // Lost messages are skipped. Reading one would hold up its queue, and disconnect the owner,
+        // until an operator accepts the loss.
         let lost = self.backend.cluster.lost_messages();
+
         let mut unread = messages.clone().into_iter();
         let read = trace::spawn_blocking(move || {
             let kept = unread.by_ref().filter(|id| {
@@ -182,6 +189,7 @@ impl MessageManager {
             (read(table.as_ref(), kept, max_bytes), unread)
         });
         let (read, unread) = read.await.map_err(ServiceError::internal)?;
+
         *messages = unread.collect();
         read
     }
@@ -233,17 +241,16 @@ fn read(
     mut messages: impl Iterator<Item = u64>,
     max_bytes: usize,
 ) -> Result<Vec<(u64, Archived)>, ServiceError> {
-    let (mut found, mut bytes) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut bytes = 0;
     while bytes < max_bytes
         && let Some(id) = messages.next()
     {
         let stored = table.get(Keyspace::Archive, id);
         if let Some(stored) = stored.map_err(ServiceError::internal)? {
             bytes += stored.len();
-            found.push((
-                id,
-                encoding::decode(&stored).map_err(ServiceError::internal)?,
-            ));
+            let message = encoding::decode(&stored).map_err(ServiceError::internal)?;
+            found.push((id, message));
         }
     }
     Ok(found)

@@ -75,6 +75,7 @@ impl MessageManager {
     ) -> Result<Posted, ServiceError> {
         check_content(message.body, &message.extras)?;
         let from = self.sender(caller, message.from)?;
+
         let mut to = match message.to {
             Destination::Group(name) => Recipient::Group(name.to_owned()),
             Destination::Address(address) => self.recipient(&from, address).await?,
@@ -87,15 +88,18 @@ impl MessageManager {
             }
             _ => return Err(Invalid::Request("nick applies only to a room".into()).into()),
         }
+
         let mut children = message.extras.to_elements(message.body);
-        // Without it, some clients do not say that they have displayed the message.
-        let has_body = children.iter().any(|child| child.is("body", ns::CLIENT));
-        children.extend(has_body.then(|| Element::new("markable", ns::MARKERS)));
+        if children.iter().any(|child| child.is("body", ns::CLIENT)) {
+            // Without it, some clients do not say that they have displayed the message.
+            children.push(Element::new("markable", ns::MARKERS));
+        }
         let (reply, occupant) = match message.reply_to {
             Some(id) => Box::pin(self.reply(caller, &from, &to, id)).await?,
             None => (Vec::new(), None),
         };
         children.extend(reply);
+
         let post = self.new_post(caller, from, to, new_stanza(children));
         self.send(caller, Post { occupant, ..post }).await
     }
@@ -119,6 +123,7 @@ impl MessageManager {
         if is_for_room || stanza.attr("type") != Some("normal") {
             stanza.set_attr("type", if is_for_room { "groupchat" } else { "chat" });
         }
+
         let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
         let is_bodiless = body.is_none();
         match &mut to {
@@ -135,6 +140,7 @@ impl MessageManager {
         if is_bodiless {
             stanza.push(Element::new("store", ns::HINTS));
         }
+
         Post {
             from,
             to,
@@ -153,6 +159,7 @@ impl MessageManager {
                 format!("body and the URLs of the attachments are longer than {BODY_MAX} bytes");
             return Err(Invalid::Request(rule).into());
         }
+
         let command = Command::Messages(messages::Command::Post(Box::new(post)));
         match self
             .backend
@@ -192,7 +199,8 @@ impl MessageManager {
         from: &BareJid,
         to: &str,
     ) -> Result<Recipient, ServiceError> {
-        let (own, state) = (self.backend.domain(), self.backend.local());
+        let own = self.backend.domain();
+        let state = self.backend.local();
         let is_domain = || {
             state.components.get(to).is_some()
                 || !to.contains('@') && state.federation.rule_for(to).is_some()
@@ -203,6 +211,7 @@ impl MessageManager {
         {
             return Ok(Recipient::User(user));
         }
+
         let jid = Jid::parse(to).map_err(|_| Refusal::UserNotFound(to.to_owned()))?;
         match self.route(&state, from, &jid) {
             Ok(recipient) => Ok(recipient),
@@ -214,11 +223,9 @@ impl MessageManager {
     fn route(&self, state: &State, from: &BareJid, to: &Jid) -> Result<Recipient, ServiceError> {
         let own = self.backend.domain();
         let unknown = || Refusal::UserNotFound(to.to_string());
-        match (
-            domains::owner(state, own, to.domain()),
-            Address::of(&to.bare),
-            &to.resource,
-        ) {
+        let owner = domains::owner(state, own, to.domain());
+
+        match (owner, Address::of(&to.bare), &to.resource) {
             (DomainOwner::Rooms, Some(address), None) => Ok(Recipient::Room(RoomPost {
                 address,
                 nick: None,
@@ -231,18 +238,16 @@ impl MessageManager {
             }
             (DomainOwner::Accounts, _, Some(_)) => Err(has_resource("to")),
             (DomainOwner::Component, ..) => Ok(Recipient::Foreign(to.clone())),
-            (DomainOwner::Remote, room, _) => match domains::check_link(
-                state,
-                own,
-                &LinkId::between(&from.clone().into(), to),
-                false,
-            ) {
-                Ok(()) => Ok(Recipient::Foreign(to.clone())),
-                Err(_) if room.is_some() && to.domain().ends_with(&format!(".{own}")) => {
-                    Err(Refusal::RoomNotFound(to.bare.to_string()).into())
+            (DomainOwner::Remote, room, _) => {
+                let link = LinkId::between(&from.clone().into(), to);
+                match domains::check_link(state, own, &link, false) {
+                    Ok(()) => Ok(Recipient::Foreign(to.clone())),
+                    Err(_) if room.is_some() && to.domain().ends_with(&format!(".{own}")) => {
+                        Err(Refusal::RoomNotFound(to.bare.to_string()).into())
+                    }
+                    Err(_) => Err(unknown().into()),
                 }
-                Err(_) => Err(unknown().into()),
-            },
+            }
             _ => Err(unknown().into()),
         }
     }
@@ -258,16 +263,16 @@ impl MessageManager {
         let room =
             room_of(state, &to.bare).ok_or_else(|| Refusal::RoomNotFound(to.bare.to_string()))?;
         let speaker = room.occupant_of(from).ok_or(Refusal::NotAnOccupant)?;
-        let (domain, known_as) = (
-            self.backend.domain(),
-            Jid::new(to.bare.clone(), Some(speaker.nick.clone())),
-        );
         if room.with_nick(nick).next().is_none() {
             return Err(Refusal::UserNotFound(to.to_string()));
         }
+
+        let domain = self.backend.domain();
         if !state.privacy_allows(domain, &speaker.session, to, StanzaKind::Other) {
             return Err(Refusal::RecipientBlocked);
         }
+
+        let known_as = Jid::new(to.bare.clone(), Some(speaker.nick.clone()));
         let accepts = room.with_nick(nick).all(|one| {
             reach(state, domain, from, &one.session.bare) != Reach::Unsupported
                 && state.privacy_allows(domain, &one.session, &known_as, StanzaKind::Message)
@@ -284,27 +289,11 @@ impl MessageManager {
         to: &Recipient,
         id: &str,
     ) -> Result<(Vec<Element>, Option<BareJid>), ServiceError> {
-        let (state, domain) = (self.backend.read().await?, self.backend.domain());
+        let state = self.backend.read().await?;
         let unknown =
             || Invalid::Request("replyTo is not the id of a message in this conversation".into());
-        let archive = |user: &BareJid, contact: BareJid| {
-            Some((Owner::User(user.local_user(domain)?), Some(contact)))
-        };
-        let conversation = match to {
-            Recipient::Room(post) => {
-                let jid = post.address.jid();
-                let room =
-                    room_of(&state, &jid).ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
-                Some((Owner::Room(jid, room.since), None))
-            }
-            Recipient::User(user) => {
-                let jid = self.backend.jid(user);
-                archive(from, jid.clone()).or_else(|| archive(&jid, from.clone()))
-            }
-            Recipient::Occupant((address, _)) => archive(from, address.jid()),
-            Recipient::Foreign(jid) => archive(from, jid.bare.clone()),
-            _ => None,
-        };
+
+        let conversation = self.conversation(&state, from, to)?;
         let (owner, contact) = conversation.ok_or_else(unknown)?;
         let chat = match &owner {
             Owner::User(user) => Some(state.messages.archives.index_key(user, contact.as_ref())),
@@ -316,6 +305,7 @@ impl MessageManager {
             }
             _ => None,
         };
+
         let id = id.to_owned();
         self.archive
             .present_with_unlisted(caller, Arc::clone(&state), move |presenter| {
@@ -326,6 +316,7 @@ impl MessageManager {
                     })
                 };
                 let original = found.filter(is_in_chat).ok_or_else(unknown)?;
+
                 let holder =
                     occupant.map(|to| nickname_holder(&presenter.resolver, &original, &to));
                 let occupant = match holder.transpose().map_err(ArchiveError::from)? {
@@ -338,6 +329,37 @@ impl MessageManager {
                 Ok((reply_elements(presenter, &original), occupant))
             })
             .await
+    }
+
+    /// The archive that has the conversation between `from` and `to`, and the contact in a user's
+    /// archive. `None` if there is no such archive.
+    fn conversation(
+        &self,
+        state: &State,
+        from: &BareJid,
+        to: &Recipient,
+    ) -> Result<Option<(Owner, Option<BareJid>)>, Refusal> {
+        let domain = self.backend.domain();
+        let archive = |user: &BareJid, contact: BareJid| {
+            Some((Owner::User(user.local_user(domain)?), Some(contact)))
+        };
+
+        Ok(match to {
+            Recipient::Room(post) => {
+                let jid = post.address.jid();
+                let room =
+                    room_of(state, &jid).ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
+                Some((Owner::Room(jid, room.since), None))
+            }
+            // The server has no archive, so its messages are found in the recipient's.
+            Recipient::User(user) => {
+                let jid = self.backend.jid(user);
+                archive(from, jid.clone()).or_else(|| archive(&jid, from.clone()))
+            }
+            Recipient::Occupant((address, _)) => archive(from, address.jid()),
+            Recipient::Foreign(jid) => archive(from, jid.bare.clone()),
+            _ => None,
+        })
     }
 }
 
@@ -374,7 +396,8 @@ pub(super) fn new_stanza(children: impl IntoIterator<Item = Element>) -> Element
 }
 
 pub(super) fn reply_elements(presenter: &Presenter, original: &Stored) -> Vec<Element> {
-    let (resolver, from) = (&presenter.resolver, &original.message().from);
+    let resolver = &presenter.resolver;
+    let from = &original.message().from;
     let author = match original.is_groupchat() {
         true => from.clone(),
         false => original.party(from, resolver.domain),

@@ -15,7 +15,7 @@ use hearth_xml::{Element, ns};
 use super::post::new_stanza;
 use super::{ChangeError, MessageManager};
 use crate::archive::{
-    Owner, Presenter, Summariser, all_occupants, archive_reference, rank, synced_stanza_id,
+    Owner, Presenter, Stored, Summariser, all_occupants, archive_reference, rank, synced_stanza_id,
 };
 use crate::backend::Request;
 use crate::{Caller, Invalid, ServiceError};
@@ -44,7 +44,8 @@ impl MessageManager {
         with: &str,
         up_to: Option<String>,
     ) -> Result<(), ChangeError> {
-        let (state, jid) = (self.backend.read().await?, self.backend.jid(&user));
+        let state = self.backend.read().await?;
+        let jid = self.backend.jid(&user);
         self.archive
             .viewer(caller)
             .check(&state, &Owner::User(user.clone()))
@@ -52,9 +53,11 @@ impl MessageManager {
         if !state.users.contains(&user) {
             return Err(ServiceError::from(Refusal::UserNotFound(user.to_string())).into());
         }
+
         // A name without `@` is a user's, or else a domain.
         let addresses = [self.archive.contact(with).ok(), Jid::parse(with).ok()];
-        let (tables, name) = (Arc::clone(&self.backend.tables), user.clone());
+        let tables = Arc::clone(&self.backend.tables);
+        let name = user.clone();
         let marks = self
             .archive
             .present(caller, state, move |presenter| {
@@ -66,6 +69,7 @@ impl MessageManager {
                 Ok(marks(presenter, &summariser, addresses, up_to.as_deref()))
             })
             .await??;
+
         for (n, mark) in marks.into_iter().enumerate() {
             let with = mark.with;
             // The marker comes first, because its log entry checks the caller's permissions.
@@ -77,6 +81,7 @@ impl MessageManager {
                 stanza,
             );
             let posted = self.send(&caller.nth(n), post).await?;
+
             // A retry gets the marker of its first attempt, which does not cover later messages.
             if let Some(stanza_id) = mark.stanza_id.filter(|_| mark.number < posted.id) {
                 self.synchronise(caller, &user, &with, stanza_id).await?;
@@ -95,10 +100,16 @@ impl MessageManager {
         address: &pubsub::Address,
         item: &mut NewItem,
     ) -> Result<(), ServiceError> {
-        if !matches!(&address.host, pubsub::Host::Account(user) if *address == pubsub::Address::of_account(user, ns::DISPLAYED_SYNC))
-        {
+        let is_marker_node = match &address.host {
+            pubsub::Host::Account(user) => {
+                *address == pubsub::Address::of_account(user, ns::DISPLAYED_SYNC)
+            }
+            _ => false,
+        };
+        if !is_marker_node {
             return Ok(());
         }
+
         let state = self.backend.read().await?;
         let Some(stored) = state
             .pubsub
@@ -108,6 +119,7 @@ impl MessageManager {
         else {
             return Ok(());
         };
+
         let tables = Arc::clone(&self.backend.tables);
         let read = trace::spawn_blocking(move || crate::pubsub::read(&*tables, stored)).await;
         if let Some((_, stored)) = read.map_err(ServiceError::internal)??
@@ -119,7 +131,10 @@ impl MessageManager {
     }
 
     fn goes_back(&self, state: &State, old: &str, new: &str) -> bool {
-        let (ids, [old, new]) = (self.archive.ids(state), [old, new].map(synced_stanza_id));
+        let ids = self.archive.ids(state);
+        let old = synced_stanza_id(old);
+        let new = synced_stanza_id(new);
+
         // The ids of a room at another server cannot be compared.
         let by = new
             .as_ref()
@@ -128,6 +143,7 @@ impl MessageManager {
             by.domain() != self.backend.domain().as_str()
                 && state.services.get(by.domain()).is_none()
         });
+
         let position =
             |stanza_id: Option<Element>| Some(rank(state, ids.number(stanza_id?.attr("id")?)?));
         !is_foreign && position(new) < position(old)
@@ -145,6 +161,7 @@ impl MessageManager {
             .with_attr("id", id)
             .with_attr("by", by.to_string());
         let displayed = Element::new("displayed", ns::DISPLAYED_SYNC).with_child(stanza_id);
+
         let address = pubsub::Address::of_account(user, ns::DISPLAYED_SYNC);
         let publication = Publication {
             limits: crate::pubsub::limits(&self.backend.local(), &address.host),
@@ -159,6 +176,7 @@ impl MessageManager {
             }),
             options: Vec::new(),
         };
+
         let publish = Command::PubSub(pubsub::Command::Publish(publication));
         match self
             .backend
@@ -174,13 +192,17 @@ impl MessageManager {
     }
 }
 
+/// The marks for the conversations with the first of the `addresses` that has any. With `up_to`, only for
+/// the one that has this message.
 fn marks(
     presenter: &Presenter,
     summariser: &Summariser,
     addresses: [Option<Jid>; 2],
     up_to: Option<&str>,
 ) -> Result<Vec<Mark>, ChangeError> {
-    let (resolver, mut ends) = (&presenter.resolver, Vec::new());
+    let resolver = &presenter.resolver;
+
+    let mut ends = Vec::new();
     let mut is_for_all = true;
     for address in addresses.iter().flatten() {
         if ends.is_empty() {
@@ -192,6 +214,7 @@ fn marks(
     if ends.is_empty() {
         return Err(ChangeError::NotFound);
     }
+
     if let Some(id) = up_to {
         let named = resolver.by_id(id)?.filter(|one| one.content().is_listed());
         let end = named.as_ref().and_then(|one| {
@@ -208,33 +231,47 @@ fn marks(
             .zip(end)
             .ok_or_else(unknown)
             .map_err(ServiceError::from)?;
+
         let mut end = ends.swap_remove(at);
         end.last = named;
         ends = vec![end];
     }
-    let mut marks = Vec::new();
-    for end in ends.into_iter().filter(|end| end.has_unread) {
-        let with = summariser.contact(&end.last);
-        let by = match end.last.is_groupchat() {
-            true => with.bare.clone(),
-            false => BareJid::new(Some(summariser.user), resolver.domain),
-        };
-        let is_synced = summariser.is_synced(&with, end.last.id())?;
-        let mut marker =
-            vec![Element::new("displayed", ns::MARKERS).with_attr("id", resolver.name(&end.last))];
-        if !end.last.is_groupchat() {
-            marker.push(archive_reference(resolver.ids.of(end.last.id())));
-        }
-        if with.resource.is_some() {
-            marker.push(Element::new("x", ns::MUC_USER));
-            marker.extend(is_for_all.then(all_occupants));
-        }
-        marks.push(Mark {
-            number: end.last.id(),
-            marker,
-            stanza_id: (!is_synced).then(|| (resolver.ids.of(end.last.id()), by)),
-            with,
-        });
+
+    let unread = ends.iter().filter(|end| end.has_unread);
+    unread
+        .map(|end| mark_up_to(summariser, &end.last, is_for_all))
+        .collect()
+}
+
+/// The mark for a conversation that is read up to `last`. `is_for_all` extends a marker for one occupant of
+/// a room to all of them.
+fn mark_up_to(
+    summariser: &Summariser,
+    last: &Stored,
+    is_for_all: bool,
+) -> Result<Mark, ChangeError> {
+    let resolver = summariser.resolver;
+    let with = summariser.contact(last);
+    let by = match last.is_groupchat() {
+        true => with.bare.clone(),
+        false => BareJid::new(Some(summariser.user), resolver.domain),
+    };
+    let is_synced = summariser.is_synced(&with, last.id())?;
+
+    let mut marker =
+        vec![Element::new("displayed", ns::MARKERS).with_attr("id", resolver.name(last))];
+    if !last.is_groupchat() {
+        marker.push(archive_reference(resolver.ids.of(last.id())));
     }
-    Ok(marks)
+    if with.resource.is_some() {
+        marker.push(Element::new("x", ns::MUC_USER));
+        marker.extend(is_for_all.then(all_occupants));
+    }
+
+    Ok(Mark {
+        number: last.id(),
+        marker,
+        stanza_id: (!is_synced).then(|| (resolver.ids.of(last.id()), by)),
+        with,
+    })
 }

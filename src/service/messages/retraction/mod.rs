@@ -104,6 +104,7 @@ impl MessageManager {
             }
             Ok(versions)
         };
+
         let Request {
             by,
             serial,
@@ -111,6 +112,7 @@ impl MessageManager {
             markers,
         } = request;
         let tombstones = self.prepare_tombstones(&by.bare, &conversation, markers, find);
+
         for batch in batches(&tombstones.await?) {
             let room = match &conversation {
                 Conversation::Room(address) => Some(RoomRetraction {
@@ -160,6 +162,8 @@ impl MessageManager {
                 moderation.reason.as_deref().unwrap_or_default()
             ),
         ];
+
+        // Only the first log entry of a removal gets an audit entry.
         let mut text = Some(AuditText::with_details(summary, details));
         let mut remove = async |removal, key| {
             let command = Command::Messages(messages::Command::Remove(Box::new(removal)));
@@ -169,17 +173,15 @@ impl MessageManager {
             };
             self.backend.execute(request.with_key(key)).await
         };
-        for (n, removal) in self
-            .prepare_removals(&moderation)
-            .await?
-            .into_iter()
-            .enumerate()
-        {
+
+        let removals = self.prepare_removals(&moderation).await?;
+        for (n, removal) in removals.into_iter().enumerate() {
             let key = caller
                 .idempotency_key
                 .filter(|_| removal.room.notice.is_some());
             remove(removal, key.map(|key| key.nth(n))).await?;
         }
+
         // An edit can be committed after the search for versions, but not after the removal. The original is
         // left only after a dry run, or if it was in the history alone.
         let left = self.prepare_removals(&moderation).await?;
@@ -207,17 +209,20 @@ impl MessageManager {
         let tombstones =
             self.prepare_tombstones(&server, &conversation, moderation.markers(), find);
         let mut tombstones = tombstones.await?;
+
         let state = self.backend.local();
-        if tombstones
-            .iter()
-            .all(|one| state.messages.retracted.contains(one.message))
-        {
+        let is_retracted =
+            |tombstone: &Tombstone| state.messages.retracted.contains(tombstone.message);
+        if tombstones.iter().all(is_retracted) {
             return Ok(Vec::new());
         }
+
+        // The original has the lowest number, and its latest correction the highest.
         tombstones.sort_by_key(|one| one.message);
         let ids = ArchiveIds::new(state.properties.cluster_key(), &state.messages);
         let original = tombstones.first().map(|one| ids.of(one.message));
         let original = original.unwrap_or_else(|| moderation.stanza_id.clone());
+
         let removal = |tombstones: &[Tombstone], notice: Option<Element>| Removal {
             tombstones: tombstones.to_vec(),
             room: RoomRetraction {
@@ -230,12 +235,12 @@ impl MessageManager {
                 }),
             },
         };
-        let is_announced = tombstones
-            .first()
-            .is_some_and(|one| state.messages.retracted.contains(one.message));
+
+        let is_announced = tombstones.first().is_some_and(is_retracted);
         let mut notice = (!is_announced).then(|| moderation.notice(&original));
         let batches = batches(&tombstones);
         let mut removals: Vec<_> = batches.map(|batch| removal(batch, notice.take())).collect();
+
         if let [_, .., latest] = &tombstones[..] {
             let notice = moderation.notice_for_correction(&ids.of(latest.message), original);
             removals.push(removal(&[], Some(notice)));
@@ -251,6 +256,7 @@ impl MessageManager {
         find: impl FnOnce(&RetractionSearch) -> Result<Vec<Version>, RetractionError> + Send + 'static,
     ) -> Result<Vec<Tombstone>, RetractionError> {
         let _permit = SEARCHES.acquire().await.map_err(ServiceError::internal)?;
+
         let archive = self.archive.open(self.backend.read().await?).await;
         let archive = archive.map_err(ServiceError::from)?;
         let search = RetractionSearch {
@@ -261,6 +267,7 @@ impl MessageManager {
             user: by.local_user(self.backend.domain()),
             jid: by.clone(),
         };
+
         let prepare = move || -> Result<Vec<Tombstone>, RetractionError> {
             let versions = find(&search)?.into_iter();
             Ok(versions

@@ -59,7 +59,8 @@ impl RetractionSearch {
         let found = found.ok_or(RetractionError::NotFound)?;
         // Format 1 recorded the author by address only.
         let by_address = || {
-            let ((address, room), author) = (self.room()?, found.archived.publisher.as_ref()?);
+            let (address, room) = self.room()?;
+            let author = found.archived.publisher.as_ref()?;
             let author = Some(author.bare.as_str());
             Some(room_index_key(&address.jid(), room.since, author))
         };
