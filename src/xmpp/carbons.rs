@@ -45,11 +45,12 @@ impl IqRequest<'_> {
         if !self.is_set {
             return Err(StanzaCondition::BadRequest.into());
         }
-        let (jid, serial) = (self.session.jid.clone(), self.session.serial);
-        self.session
+
+        let session = &self.session;
+        session
             .service()
             .sessions
-            .set_carbons(jid, serial, is_enabled)
+            .set_carbons(session.jid.clone(), session.serial, is_enabled)
             .await?;
         Ok(None)
     }

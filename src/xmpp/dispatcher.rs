@@ -44,14 +44,8 @@ pub fn needs_dispatch(before: &State, after: &State, events: &[(u64, Event)]) ->
 
 /// Dispatches events until the node stops.
 pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
-    let state = server.service.local();
-    server
-        .pubsub
-        .interests
-        .lock()
-        .set_next(state.pubsub.payloads().end);
-    server.node.set_dispatched(state.index);
-    drop(state);
+    mark_dispatched(&server, &server.service.local());
+
     while let Some(update) = updates.queue.recv().await {
         match update {
             Update::Applied {
@@ -60,36 +54,39 @@ pub(crate) async fn run(server: Arc<Server>, mut updates: Updates) {
                 state,
             } => {
                 dispatch_events(&server, &before, &state, &events).await;
-                server
-                    .pubsub
-                    .interests
-                    .lock()
-                    .set_next(state.pubsub.payloads().end);
-                server.node.set_dispatched(state.index);
+                mark_dispatched(&server, &state);
             }
-            Update::Replaced(state) => {
-                tracing::warn!(
-                    "this node installed a snapshot, so its XMPP clients must reconnect"
-                );
-                let error = StreamError::new(StreamCondition::Reset);
-                server.router.clients.end_all(
-                    &error.with_text(
-                        "this node has resynchronized with its cluster; please reconnect",
-                    ),
-                );
-                server.pubsub.interests.lock().clear();
-                server.router.components.wake_all();
-                server.federation.follow_link_owner(&state);
-                server.node.set_dispatched(state.index);
-            }
+            Update::Replaced(state) => reset_after_snapshot(&server, &state),
         }
     }
 }
 
+/// Records that all events up to this state have been dispatched.
+fn mark_dispatched(server: &Server, state: &State) {
+    let next_payload = state.pubsub.payloads().end;
+    server.pubsub.interests.lock().set_next(next_payload);
+    server.node.set_dispatched(state.index);
+}
+
+/// Ends all sessions, because the events of the entries that a snapshot has replaced are missing.
+fn reset_after_snapshot(server: &Server, state: &State) {
+    tracing::warn!("this node installed a snapshot, so its XMPP clients must reconnect");
+    let error = StreamError::new(StreamCondition::Reset)
+        .with_text("this node has resynchronized with its cluster; please reconnect");
+    server.router.clients.end_all(&error);
+    server.pubsub.interests.lock().clear();
+
+    server.router.components.wake_all();
+    server.federation.follow_link_owner(state);
+    server.node.set_dispatched(state.index);
+}
+
+/// Dispatches the events of one batch of log entries to clients, components and other servers.
 async fn dispatch_events(server: &Server, before: &State, state: &State, events: &[(u64, Event)]) {
     server.federation.follow_link_owner(state);
     server.federation.follow_domain_rules(before, state, events);
     record_group_changes(&server.router, [before, state], events);
+
     let states = Transition {
         before,
         after: state,
@@ -97,12 +94,17 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
     let changes_contacts = events
         .iter()
         .any(|(_, event)| matches!(event, Event::Regrouped(_) | Event::RosterChanged { .. }));
+
     for (at, (index, event)) in events.iter().enumerate() {
         if at % EVENTS_PER_TURN == EVENTS_PER_TURN - 1 {
             tokio::task::yield_now().await;
         }
+
         let id = PushId { index: *index, at };
         dispatch_event(server, states, event, id, &events[at + 1..]);
+
+        // The broadcast of unavailable presence goes by the state after the batch, so it misses
+        // the contacts that the same batch has removed.
         if let Event::SessionEnded { session, .. } = event
             && changes_contacts
             && session.presence.available
@@ -114,6 +116,7 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
         if let Event::SharedBookmarksChanged(change) = event {
             server.pubsub.notify_shared_bookmarks(before, state, change);
         }
+
         components::notify_components(&server.router, before, state, event);
         server
             .federation
@@ -122,6 +125,7 @@ async fn dispatch_events(server: &Server, before: &State, state: &State, events:
     }
 }
 
+/// Notifies this node's clients of one event. `later` has the remaining events of the batch.
 fn dispatch_event(
     server: &Server,
     states: Transition<'_>,
@@ -140,48 +144,18 @@ fn dispatch_event(
         Event::SessionMoved { before, session } => handover::relocate(server, before, session),
         Event::SessionEnded { session, reason } => {
             end_session(server, session, *reason);
-            server.pubsub.unregister_interest(session);
-            let unavailable = stanzas::unavailable(&session.jid);
-            server
-                .presence
-                .end_directed_presence(&session.jid, &unavailable);
-            if session.presence.available {
-                server
-                    .presence
-                    .broadcast_presence(state, session, unavailable, Change::Removed);
-            }
+            announce_session_end(server, state, session);
         }
         Event::PresenceChanged { before, session }
             if before.presence.available || session.presence.available =>
         {
-            let presence = presence::write(state, session);
-            if !session.presence.available {
-                server
-                    .presence
-                    .end_directed_presence(&session.jid, &presence);
-            }
-            let change = match (before.presence.available, session.presence.available) {
-                (false, _) => {
-                    server.pubsub.register_interest(state, session);
-                    Change::Added
-                }
-                (true, false) => {
-                    server.pubsub.unregister_interest(session);
-                    Change::Removed
-                }
-                (true, true) => Change::Modified,
-            };
-            server.presence.broadcast_presence(
-                state,
-                final_form(state, session, later),
-                presence,
-                change,
-            );
+            announce_presence(server, state, before, session, later);
         }
+
         Event::RosterChanged {
             owner,
             contact,
-            previous: had,
+            previous,
         } => {
             roster::push_roster_item(
                 &server.router,
@@ -193,7 +167,7 @@ fn dispatch_event(
             );
             server
                 .presence
-                .notify_subscription_change(state, owner, contact, *had);
+                .notify_subscription_change(state, owner, contact, *previous);
         }
         Event::Subscription {
             from,
@@ -213,6 +187,7 @@ fn dispatch_event(
         Event::PrivacyChanged { owner, edited } => {
             blocking::push_privacy_lists(&server.router, state, owner, edited, id)
         }
+
         Event::Message(sent) => message::deliver_message(&server.router, state, sent),
         Event::OfflineMessagesReady { session, messages } => {
             message::deliver_offline_messages(&server.router, session, messages)
@@ -228,17 +203,19 @@ fn dispatch_event(
             event,
             cause,
         } => {
-            let at = RoomEventContext {
+            let same_entry = later.partition_point(|(index, _)| *index == id.index);
+            let context = RoomEventContext {
                 before: states.before,
                 state,
                 address,
                 room,
                 cause,
                 index: id.index,
-                later: &later[..later.partition_point(|(index, _)| *index == id.index)],
+                later: &later[..same_entry],
             };
-            server.rooms.deliver_room_event(&at, event);
+            server.rooms.deliver_room_event(&context, event);
         }
+
         Event::PubSub(notice) => server
             .pubsub
             .dispatch_pubsub_event(state, notice, id, later),
@@ -250,6 +227,7 @@ fn dispatch_event(
     }
 }
 
+/// Ends the stream of a session that the cluster has ended, if its client is on this node.
 fn end_session(server: &Server, session: &Arc<Session>, reason: EndReason) {
     let Some(client) = server.router.local_client(session) else {
         return;
@@ -262,16 +240,59 @@ fn end_session(server: &Server, session: &Arc<Session>, reason: EndReason) {
     });
 }
 
+/// Sends unavailable presence to everybody who has seen the session available.
+fn announce_session_end(server: &Server, state: &State, session: &Arc<Session>) {
+    server.pubsub.unregister_interest(session);
+
+    let unavailable = stanzas::unavailable(&session.jid);
+    server
+        .presence
+        .end_directed_presence(&session.jid, &unavailable);
+    if session.presence.available {
+        server
+            .presence
+            .broadcast_presence(state, session, unavailable, Change::Removed);
+    }
+}
+
+/// Broadcasts the new presence of a session that is available, or was `before`.
+fn announce_presence(
+    server: &Server,
+    state: &State,
+    before: &Session,
+    session: &Arc<Session>,
+    later: &[(u64, Event)],
+) {
+    let presence = presence::write(state, session);
+    if !session.presence.available {
+        server
+            .presence
+            .end_directed_presence(&session.jid, &presence);
+    }
+
+    let change = match (before.presence.available, session.presence.available) {
+        (false, _) => {
+            server.pubsub.register_interest(state, session);
+            Change::Added
+        }
+        (true, false) => {
+            server.pubsub.unregister_interest(session);
+            Change::Removed
+        }
+        (true, true) => Change::Modified,
+    };
+
+    let session = at_end_of_batch(state, session, later);
+    server
+        .presence
+        .broadcast_presence(state, session, presence, change);
+}
+
 /// Sends an announcement to every session, available or not.
 fn broadcast(server: &Server, subject: Option<&str>, text: &str) {
-    let outgoing = Outgoing::new(
-        StanzaText::new(stanzas::announcement(
-            server.service.domain(),
-            subject,
-            text,
-        ))
-        .into(),
-    );
+    let announcement = stanzas::announcement(server.service.domain(), subject, text);
+    let outgoing = Outgoing::new(StanzaText::new(announcement).into());
+
     let all = server.router.clients.all().into_iter();
     for client in all.filter(|one| one.is_local.load(Ordering::Relaxed)) {
         client.outbox.push(outgoing.clone());
@@ -280,7 +301,7 @@ fn broadcast(server: &Server, subject: Option<&str>, text: &str) {
 
 /// A session as it is at the end of the batch, or as it was when it ended. All its presence in the batch
 /// then passes the same privacy list, so nobody sees it arrive without seeing it leave.
-fn final_form<'s>(
+fn at_end_of_batch<'s>(
     state: &'s State,
     session: &'s Session,
     later: &'s [(u64, Event)],

@@ -32,13 +32,11 @@ impl Session {
             self.service().read().await?;
             *is_caught_up = true;
         }
+
         // The session's rights end with it, even if its connection has not been closed yet.
         let state = self.service().local();
-        match state
-            .sessions
-            .get(&self.jid)
-            .is_some_and(|one| one.serial == self.serial)
-        {
+        let session = state.sessions.get(&self.jid);
+        match session.is_some_and(|session| session.serial == self.serial) {
             true => Ok(()),
             false => Err(Refusal::SessionNotFound(self.jid.to_string()).into()),
         }
@@ -50,10 +48,11 @@ impl Session {
         if matches!(stanza.attr("type"), Some("result" | "error")) {
             return true;
         }
+
         let is_own = |to: &Jid| to.resource.is_none() && to.bare == self.jid.bare;
         let is_server = |to: &Jid| to.bare.as_str() == self.service().domain().as_str();
         match stanza.name() {
-            "message" => to.is_some_and(|to| self.is_plain_message(stanza, to)),
+            "message" => to.is_some_and(|to| self.message_tolerates_stale_state(stanza, to)),
             // A ping only tests the connection.
             "iq" if stanza.child("ping", ns::PING).is_some() => to.is_none_or(is_server),
             // Publications and broadcast presence are validated when they are applied from the log.
@@ -63,27 +62,28 @@ impl Session {
     }
 
     /// Messages are validated when they are applied from the log, and chat states may be lost. But
-    /// neither may be rejected or dropped on the basis of stale state.
-    fn is_plain_message(&self, stanza: &Element, to: &Jid) -> bool {
+    /// neither may be rejected or dropped on the basis of stale state, so a message needs the barrier
+    /// if the local state would stop it.
+    fn message_tolerates_stale_state(&self, stanza: &Element, to: &Jid) -> bool {
         let state = self.service().local();
         if reach(&state, self.service().domain(), &self.jid.bare, &to.bare).is_denied_by_rule() {
             return false;
         }
+
+        let may_use_link = || {
+            let router = &self.server.router;
+            router.check_link(&state, &self.jid, to, false).is_ok()
+        };
         match self.service().owner_of(&state, to.domain()) {
             DomainOwner::Accounts => {}
             DomainOwner::Rooms if stanza.attr("type") == Some("groupchat") => {
                 return is_logged(stanza) || is_chat_state(stanza);
             }
             // The owner of the link checks the rules again.
-            DomainOwner::Remote
-                if is_logged(stanza)
-                    && self
-                        .server
-                        .router
-                        .check_link(&state, &self.jid, to, false)
-                        .is_ok() => {}
+            DomainOwner::Remote if is_logged(stanza) && may_use_link() => {}
             _ => return false,
         }
+
         let is_form = stanza.child("x", ns::DATA).is_some();
         if is_form
             || !state.privacy_allows(self.service().domain(), &self.jid, to, StanzaKind::Other)
@@ -93,6 +93,8 @@ impl Session {
         if !is_chat_state(stanza) {
             return is_logged(stanza);
         }
+
+        // A chat state is dropped if it has no recipient, whose login this node may not have applied yet.
         let mut sessions = state.sessions.of_jid(&to.bare);
         sessions.any(|one| match to.resource {
             Some(_) => one.jid == *to,

@@ -57,10 +57,13 @@ pub(crate) async fn handle_iq(
         session?.handle_caps_result(stanza);
         return None;
     }
+
     let outcome = respond((sender, session), stanza, to, owner).await;
     if stanza.attr("type") == Some("set") {
+        // The response must not overtake the events of the change that the request has made.
         sender.server.node.wait_until_dispatched().await;
     }
+
     match outcome {
         Ok(payload) => result_response(sender, stanza, payload),
         Err(error) => error.reply_to(stanza),
@@ -81,6 +84,7 @@ fn forward(sender: &Sender, stanza: &Element, to: &Jid, owner: DomainOwner) -> O
     let forwarded = stanza.clone().with_attr("from", from);
     let state = sender.service().local();
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
+
     // Last activity is only available to those who may see the user's presence (XEP-0012 §4).
     let is_about_activity = is_request && stanza.child("query", ns::LAST_ACTIVITY).is_some();
     if is_about_activity
@@ -97,6 +101,7 @@ fn forward(sender: &Sender, stanza: &Element, to: &Jid, owner: DomainOwner) -> O
     if is_request && let Err(error) = check_recipient(sender, to) {
         return error.reply_to(stanza);
     }
+
     let is_allowed =
         state.privacy_allows(sender.service().domain(), to, &sender.jid, StanzaKind::Iq);
     let routed = match is_allowed {
@@ -117,11 +122,16 @@ async fn respond(
         Some("get") => false,
         _ => return Err(StanzaCondition::BadRequest.into()),
     };
+
+    // A request has an id and exactly one child (RFC 6120 §8.2.3).
     let mut children = stanza.children();
-    let (Some(payload), None, Some(_)) = (children.next(), children.next(), stanza.attr("id"))
-    else {
+    let (Some(payload), None) = (children.next(), children.next()) else {
         return Err(StanzaCondition::BadRequest.into());
     };
+    if stanza.attr("id").is_none() {
+        return Err(StanzaCondition::BadRequest.into());
+    }
+
     let public = PublicRequest {
         sender,
         session,
@@ -132,6 +142,7 @@ async fn respond(
     if !public.is_known_to_target() {
         return unknown();
     }
+
     match session {
         Some(session) => IqRequest { session, public }.dispatch().await,
         None => public.dispatch().await,
@@ -147,6 +158,7 @@ fn addressee(
     if stanza.attr("to").is_none() {
         return Ok(IqTarget::Account);
     }
+
     let to = to.ok_or(StanzaCondition::JidMalformed)?;
     match (to.bare.has_node(), &to.resource) {
         (false, None) => match owner {

@@ -11,6 +11,7 @@ pub(crate) mod iq;
 mod stanzas;
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -44,6 +45,14 @@ const HANDOVER_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to wait for a disconnected client's messages to be committed.
 const FINAL_COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The result of [`Session::execute`].
+struct Executed {
+    /// `None` if the session ended before the stanza was handled.
+    outcome: Option<MessageOutcome>,
+    /// Why the session ended in the meantime, if it did.
+    end: Option<StreamEnd>,
+}
+
 impl Session {
     /// Starts the session's task. A session that was taken over from another node has no connection yet.
     pub(crate) fn spawn(self, connection: Option<Connection>, progress: InFlight) {
@@ -73,6 +82,7 @@ impl Session {
                     }
                     None => Err(StreamEnd::ConnectionLost),
                 };
+
                 let resumption = match served {
                     Ok(resumption) => resumption,
                     // Boxed, so that the future of an idle session stays small.
@@ -85,6 +95,7 @@ impl Session {
                         }
                     }
                 };
+
                 let Resumption {
                     connection: new,
                     received,
@@ -94,11 +105,13 @@ impl Session {
                 }
                 self.address = new.address;
                 let connection = connection.insert(new);
+
                 let resumed = self.resume(connection, &mut progress, received);
                 if let Err(error) = Box::pin(resumed).await {
                     break error.into();
                 }
             };
+
             Box::pin(self.stop(connection, progress, stop)).await;
         }
     }
@@ -123,6 +136,7 @@ impl Session {
             }
             stop => stop,
         };
+
         let stop = match stop {
             StreamEnd::ConnectionLost => match self.wait_for_client(progress).await {
                 Ok(resumption) => return Ok(resumption),
@@ -130,21 +144,23 @@ impl Session {
             },
             stop => stop,
         };
+
         match stop {
             StreamEnd::ShuttingDown
                 if progress.is_resumable() && !handover_candidates(self.service()).is_empty() =>
             {
-                let old = connection.take();
-                let comes_soon = old.is_some();
-                old.into_iter()
-                    .for_each(|old| close_in_background(old, StreamEnd::ShuttingDown));
-                Err(self.find_successor(progress, comes_soon).await)
+                let may_reconnect = connection.is_some();
+                if let Some(old) = connection.take() {
+                    close_in_background(old, StreamEnd::ShuttingDown);
+                }
+                Err(self.find_successor(progress, may_reconnect).await)
             }
             StreamEnd::ShuttingDown => Err(StreamCondition::SystemShutdown.into()),
             stop => Err(stop),
         }
     }
 
+    /// Closes the connection while the session is handed over or ended.
     async fn stop(self, mut connection: Option<Connection>, progress: InFlight, stop: StreamEnd) {
         let close = async {
             if let Some(connection) = &mut connection {
@@ -172,49 +188,54 @@ impl Session {
                 // Boxed, so that the future of an idle session stays small.
                 Box::pin(self.write_backlog(Some(&mut *channel), progress)).await?;
             }
-            if progress
-                .management
-                .as_mut()
-                .is_some_and(|one| one.should_request_ack())
-            {
+            if progress.should_request_ack() {
                 channel.put(&Element::new("r", ns::SM));
             }
+
+            // The flush may never finish, because the client may have resumed on another node.
             tokio::select! {
                 biased;
                 stop = outbox.disconnected() => return Err(stop),
                 written = channel.flush() => written?,
             }
-            if let written @ 1.. = std::mem::take(&mut progress.written) {
-                let client = std::sync::Arc::clone(&self.client);
-                channel.when_received(move || client.confirm(written));
-            }
+            self.confirm_written(channel, progress);
+
             let is_window_full = progress.is_window_full();
             outbox.set_window_full(is_window_full);
             let ack_deadline = progress.ack_deadline();
             let sleeps_at = self.sleeps_at(progress);
-            let has_room = progress.messages.has_room();
-            let is_idle = progress.backlog.is_empty();
+            let can_read = progress.messages.has_room();
+            let is_backlog_empty = progress.backlog.is_empty();
+
             tokio::select! {
                 biased;
                 stop = outbox.disconnected() => return Err(stop),
                 resumption = outbox.resumed() => return Ok(resumption),
-                () = outbox.items_due(), if is_idle => self.fill_backlog(progress, progress.preceding()),
-                () = outbox.next_turn(&self.server.turns), if is_idle && !is_window_full => {
+
+                // Stanzas for the client.
+                () = outbox.items_due(), if is_backlog_empty => {
+                    self.fill_backlog(progress, progress.preceding());
+                }
+                () = outbox.next_turn(&self.server.turns), if is_backlog_empty && !is_window_full => {
                     let started = Instant::now();
                     self.fill_backlog(progress, Amount::Chunk);
                     self.server.turns.record(started.elapsed());
                 }
-                done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
-                    if let Err(error) = done {
+
+                // Stanzas from the client. A message is acknowledged only once it is committed.
+                committed = progress.messages.advance(self.service(), &self.jid, self.serial) => {
+                    if let Err(error) = committed {
                         return Err(Box::pin(self.commit_failed(error)).await);
                     }
                     self.acknowledge(channel, progress);
                 }
-                received = channel.receive(), if has_room => {
+                received = channel.receive(), if can_read => {
                     self.client.touch();
                     // Boxed for the same reason.
                     Box::pin(self.handle_input(channel, progress, received?)).await?;
                 }
+
+                // A client that has stopped acknowledging.
                 () = wait_until(ack_deadline), if ack_deadline.is_some() => {
                     if let Some(management) = &mut progress.management {
                         return Err(management.time_out().into());
@@ -227,6 +248,16 @@ impl Session {
         }
     }
 
+    /// A client without stream management acknowledges nothing, so its archived messages count as
+    /// received once the transport has delivered them.
+    fn confirm_written(&self, channel: &Channel, progress: &mut InFlight) {
+        let written = std::mem::take(&mut progress.written);
+        if written > 0 {
+            let client = Arc::clone(&self.client);
+            channel.when_received(move || client.confirm(written));
+        }
+    }
+
     /// Reads on while messages follow each other, so that those that arrived together share a log entry.
     async fn handle_input(
         &self,
@@ -235,14 +266,16 @@ impl Session {
         mut received: Received,
     ) -> Result<(), StreamEnd> {
         loop {
-            let queued = progress.messages.queued();
+            let queued_before = progress.messages.queued();
             match received {
                 Received::Stanza(stanza) => self.handle_element(channel, progress, stanza).await?,
                 Received::KeepAlive => {}
                 Received::End => return Err(StreamEnd::ClosedByClient),
                 Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
             }
-            if progress.messages.queued() <= queued || !progress.messages.has_room() {
+
+            let was_queued = progress.messages.queued() > queued_before;
+            if !was_queued || !progress.messages.has_room() {
                 return Ok(());
             }
             match channel.receive().now_or_never() {
@@ -252,6 +285,7 @@ impl Session {
         }
     }
 
+    /// Handles one top-level element of the stream, which is a stanza or a control element.
     async fn handle_element(
         &self,
         channel: &mut Channel,
@@ -263,47 +297,68 @@ impl Session {
             ns::CLIENT_STATE => return Ok(self.set_client_state(&stanza)?),
             _ => {}
         }
+
         self.preserve_order(channel, progress, &stanza).await?;
+
         metrics::STANZAS_IN.add(1);
         let number = progress.received + 1;
-        let (outcome, end) = match channel.check_size(&stanza) {
+        let Executed { outcome, end } = match channel.check_size(&stanza) {
             Ok(()) => self.execute(channel, stanza, number).await?,
-            Err(error) => (Some(MessageOutcome::Done(error.reply_to(&stanza))), None),
+            Err(error) => Executed {
+                outcome: Some(MessageOutcome::Done(error.reply_to(&stanza))),
+                end: None,
+            },
         };
         let outcome = outcome.map(|outcome| self.within_budget(outcome));
+
         // A stanza without an outcome is not counted, so the client resends it after resuming.
         if outcome.is_some() {
             progress.received = number;
         }
+
         match outcome {
             Some(MessageOutcome::Logged(message)) => progress.messages.push(message),
             Some(MessageOutcome::Done(Some(response))) => {
-                let outbox = &self.client.outbox;
-                let is_here = !matches!(end, Some(StreamEnd::Moved));
-                // Queued stanzas precede the response. If the connection fails, it is kept for a resumption.
-                let mut written = Ok(());
-                if is_here && progress.backlog.is_empty() {
-                    self.fill_backlog(progress, progress.preceding());
-                    written = self.write_backlog(Some(&mut *channel), progress).await;
-                }
-                let is_next = is_here && written.is_ok() && progress.backlog.is_empty();
-                let response = Outgoing::new(StanzaText::addressed(&response).into());
-                if is_next && progress.can_send(&response) {
-                    channel.put_stanza(&response.stanza, None);
-                    progress.sent(response)?;
-                } else {
-                    outbox.push(response);
-                }
-                outbox.note_response();
-                written?;
+                let has_moved = matches!(end, Some(StreamEnd::Moved));
+                self.send_response(channel, progress, &response, has_moved)
+                    .await?;
             }
             Some(MessageOutcome::Done(None)) | None => {}
         }
         end.map_or(Ok(()), Err)
     }
 
-    /// Executes a stanza, unless the session ends first. Returns the outcome, and the reason if the
-    /// session ended.
+    /// Writes a response behind the stanzas that are queued for the client, or queues it if it
+    /// cannot be written yet. If the session has moved, it is handed over with the queue.
+    async fn send_response(
+        &self,
+        channel: &mut Channel,
+        progress: &mut InFlight,
+        response: &Element,
+        has_moved: bool,
+    ) -> Result<(), StreamEnd> {
+        // A failure is returned only at the end, so that the response is kept for a resumption.
+        let mut written = Ok(());
+        if !has_moved && progress.backlog.is_empty() {
+            self.fill_backlog(progress, progress.preceding());
+            written = self.write_backlog(Some(&mut *channel), progress).await;
+        }
+
+        let outbox = &self.client.outbox;
+        let is_next = !has_moved && written.is_ok() && progress.backlog.is_empty();
+        let response = Outgoing::new(StanzaText::addressed(response).into());
+        if is_next && progress.can_send(&response) {
+            channel.put_stanza(&response.stanza, None);
+            progress.sent(response)?;
+        } else {
+            outbox.push(response);
+        }
+        outbox.note_response();
+
+        written
+    }
+
+    /// Executes a stanza, unless the session ends first.
     ///
     /// Without quorum, the stanza and all later ones wait. Returning an error would be wrong,
     /// because a command may still be committed. Either quorum is soon restored, or the session
@@ -313,7 +368,7 @@ impl Session {
         channel: &mut Channel,
         stanza: Element,
         number: u64,
-    ) -> Result<(Option<MessageOutcome>, Option<StreamEnd>), StreamError> {
+    ) -> Result<Executed, StreamError> {
         let handling = pin!(async {
             let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
             let caught_up = self.read_barrier(&mut channel.is_caught_up, &stanza, to.as_ref());
@@ -325,15 +380,16 @@ impl Session {
             }
         });
         let mut handling = pin!(self.service().lease().while_valid(handling));
+
         tokio::select! {
-            outcome = &mut handling => Ok((Some(outcome?), None)),
+            outcome = &mut handling => Ok(Executed { outcome: Some(outcome?), end: None }),
             stop = self.client.outbox.ended() => {
-                let time = match stop {
+                let grace = match stop {
                     StreamEnd::Error(_) => FINAL_RESPONSE_TIMEOUT,
                     _ => HANDOVER_RESPONSE_TIMEOUT,
                 };
-                let last = timeout(time, handling).await;
-                Ok((last.ok().and_then(Result::ok), Some(stop)))
+                let outcome = timeout(grace, handling).await.ok().and_then(Result::ok);
+                Ok(Executed { outcome, end: Some(stop) })
             }
         }
     }
@@ -352,6 +408,7 @@ impl Session {
     /// the client received.
     async fn end(self, mut progress: InFlight) {
         self.bounce_unacked(&mut progress);
+
         let ended = self.client.ended.get().cloned();
         if ended.is_none() {
             // A client may send a message and disconnect immediately.
@@ -361,6 +418,8 @@ impl Session {
             )
             .await;
         }
+
+        // A node that shuts down reports the activity of all its clients together.
         if self.server.node.is_stopping() {
             self.server
                 .router
@@ -368,6 +427,7 @@ impl Session {
                 .record_final_activity(self.client.take_activity());
             return;
         }
+
         let is_replaced = self.client.is_replaced.load(Ordering::Relaxed);
         let last = Activity {
             jid: self.jid.clone(),
@@ -376,6 +436,7 @@ impl Session {
             confirmed: self.client.confirmed(),
         };
         drop(self.client);
+
         let service = &self.sender.server.service;
         match ended {
             None => service.sessions.close_session(last, is_replaced).await,
@@ -387,6 +448,19 @@ impl Session {
                     .await;
             }
         }
+    }
+
+    /// Ends a stream whose messages could not be committed, so that the client does not assume they were sent.
+    async fn commit_failed(&self, error: ServiceError) -> StreamEnd {
+        // The dispatcher is about to say why the session has ended.
+        if matches!(error, ServiceError::Refused(Refusal::SessionNotFound(_)))
+            && let Ok(end) = timeout(FINAL_COMMIT_TIMEOUT, self.client.outbox.ended()).await
+        {
+            return end;
+        }
+
+        tracing::error!(%error, "cannot commit a client's messages");
+        StreamCondition::InternalServerError.into()
     }
 }
 
@@ -401,18 +475,4 @@ async fn wait_until(deadline: Option<Instant>) {
 fn close_in_background(mut old: Connection, reason: StreamEnd) {
     let close = async move { old.channel.close(&reason).await };
     tokio::spawn(contain(Protocol::Client, close));
-}
-
-impl Session {
-    /// Ends a stream whose messages could not be committed, so that the client does not assume they were sent.
-    async fn commit_failed(&self, error: ServiceError) -> StreamEnd {
-        // The dispatcher is about to say why the session has ended.
-        if matches!(error, ServiceError::Refused(Refusal::SessionNotFound(_)))
-            && let Ok(end) = timeout(FINAL_COMMIT_TIMEOUT, self.client.outbox.ended()).await
-        {
-            return end;
-        }
-        tracing::error!(%error, "cannot commit a client's messages");
-        StreamCondition::InternalServerError.into()
-    }
 }

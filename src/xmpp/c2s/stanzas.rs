@@ -28,7 +28,8 @@ impl Session {
         if !progress.messages.has_undispatched || !self.can_overtake(stanza) {
             return Ok(());
         }
-        let has_sent = !progress.messages.is_empty();
+
+        let had_pending = !progress.messages.is_empty();
         let settled = async {
             self.commit_pending_messages(progress).await?;
             self.server.node.wait_until_dispatched().await;
@@ -42,8 +43,9 @@ impl Session {
         if let Err(error) = settled {
             return Err(self.commit_failed(error).await);
         }
+
         progress.messages.has_undispatched = false;
-        if has_sent {
+        if had_pending {
             self.acknowledge(channel, progress);
         }
         Ok(())
@@ -55,7 +57,9 @@ impl Session {
         let Some(node) = self.exit_node(stanza) else {
             return;
         };
-        let routed_to = (stanza.name() != "message" || !is_logged(stanza)).then_some(node);
+
+        let bypasses_log = stanza.name() != "message" || !is_logged(stanza);
+        let routed_to = bypasses_log.then_some(node);
         let earlier = std::mem::replace(&mut progress.messages.routed_to, routed_to);
         if let Some(earlier) = earlier.filter(|earlier| Some(*earlier) != routed_to) {
             self.server.router.wait_until_routed(earlier).await;
@@ -68,6 +72,7 @@ impl Session {
         if state.components.iter().next().is_none() && !state.is_federating() {
             return None;
         }
+
         let to = Jid::parse(stanza.attr("to")?).ok()?;
         let node = match self.service().owner_of(&state, to.domain()) {
             DomainOwner::Component => state.component_connection(to.domain())?.endpoint.node,
@@ -103,6 +108,7 @@ impl Session {
             return Err(StreamCondition::UnsupportedStanzaType.into());
         }
         self.check_sender(&stanza)?;
+
         let owner = to
             .as_ref()
             .map_or(DomainOwner::Accounts, |to| self.owner_of(to));
@@ -120,6 +126,7 @@ impl Session {
             }
             return Ok(MessageOutcome::Done(reply));
         }
+
         let to = match to {
             Some(to) if owner == DomainOwner::Rooms => {
                 return muc::handle_stanza(self, to, stanza, number).await;
@@ -144,11 +151,14 @@ impl Session {
 
     /// A client may only use its own JID as `from` (RFC 6120 §8.1.2.1).
     fn check_sender(&self, stanza: &Element) -> Result<(), StreamError> {
+        let Some(from) = stanza.attr("from") else {
+            return Ok(());
+        };
+
         let is_own = |from: Jid| from == self.jid || from == Jid::from(self.jid.bare.clone());
-        match stanza.attr("from").map(Jid::parse) {
-            None => Ok(()),
-            Some(Ok(from)) if is_own(from.clone()) => Ok(()),
-            Some(_) => Err(StreamCondition::InvalidFrom.into()),
+        match Jid::parse(from).is_ok_and(is_own) {
+            true => Ok(()),
+            false => Err(StreamCondition::InvalidFrom.into()),
         }
     }
 }

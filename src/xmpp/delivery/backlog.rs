@@ -64,6 +64,8 @@ impl Backlog {
                 self.0 = VecDeque::new(); // frees the buffer of an idle client
                 return None;
             };
+
+            // A list stays at the front and yields its next part. A single item is removed below.
             let part = match first {
                 Item::Stanza(one) if !can_send(one) => return None,
                 Item::Stanza(_) => None,
@@ -81,6 +83,7 @@ impl Backlog {
             if part.is_some() {
                 return part;
             }
+
             match self.0.pop_front() {
                 Some(Item::Stanza(one)) => return Some(BacklogPart::Stanza(one)),
                 Some(Item::Notification(one)) => return Some(BacklogPart::Notification(one)),
@@ -90,6 +93,7 @@ impl Backlog {
     }
 }
 
+/// Removes the next page from the front of `messages`.
 fn page(messages: &mut Vec<u64>) -> Option<Vec<u64>> {
     let rest = messages.split_off(messages.len().min(ARCHIVE_PAGE_SIZE));
     Some(std::mem::replace(messages, rest)).filter(|page| !page.is_empty())

@@ -39,6 +39,7 @@ impl Deferred {
         }
     }
 
+    /// Keeps only the newest stanza with each key.
     pub(super) fn compact(&mut self) {
         let mut later = HashSet::new();
         let keys = self
@@ -47,6 +48,8 @@ impl Deferred {
             .rev()
             .map(|one| one.stanza.class().key());
         let mut is_newest = Vec::from_iter(keys.map(|key| key.is_none_or(|key| later.insert(key))));
+
+        // The flags run from newest to oldest, so popping them follows the order of the stanzas.
         self.stanzas.retain(|_| is_newest.pop().unwrap_or(true));
         self.recount();
     }
@@ -63,7 +66,13 @@ impl Deferred {
 
     /// Takes the presence from the account or the room of this JID.
     pub(super) fn take_presence_from(&mut self, jid: &str) -> Vec<Outgoing> {
-        let is_related = |one: &mut Outgoing| matches!(one.stanza.class(), StanzaClass::Availability { from, .. } if from.split('/').next() == jid.split('/').next());
+        let is_related = |one: &mut Outgoing| match one.stanza.class() {
+            StanzaClass::Availability { from, .. } => {
+                from.split('/').next() == jid.split('/').next()
+            }
+            _ => false,
+        };
+
         self.compact();
         let taken = self.stanzas.extract_if(.., is_related).collect();
         self.recount();

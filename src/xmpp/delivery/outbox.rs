@@ -156,16 +156,18 @@ pub(crate) struct Outbox {
 struct OutboxQueue {
     items: VecDeque<Item>,
     bytes: usize,
-    /// The cost of the items, and that of the most expensive one.
+    /// The cost of the items.
     cost: usize,
+    /// The cost of the most expensive item.
     largest: usize,
     /// The cost of the items that were taken last, until the session asks for more.
     taken: usize,
     memory: Option<Box<Reservation>>,
     /// Since when the queue has been long without progress.
     stalled_since: Option<Instant>,
-    /// How many of the items are PubSub events or presence, and the coalescing window of the last one.
+    /// How many of the items are PubSub events or presence.
     events: usize,
+    /// The coalescing window of the last of those.
     window: Duration,
     /// The end of the coalescing window that the last events opened.
     next_events: Option<Instant>,
@@ -244,6 +246,7 @@ impl Outbox {
         if queue.is_closed() {
             return !queue.is_drained;
         }
+
         let must_wake = change(&mut queue) || queue.is_closed();
         drop(queue);
         if must_wake {
@@ -271,11 +274,13 @@ impl Outbox {
     /// Ends the session if the queue has been long since an earlier call, without progress.
     pub(crate) fn check_progress(&self, now: Instant) {
         let mut queue = self.lock();
-        queue.stalled_since = queue.is_long().then(|| queue.stalled_since.unwrap_or(now));
-        if queue
-            .stalled_since
-            .is_some_and(|since| now >= since + STALL_TIMEOUT)
-        {
+        if !queue.is_long() {
+            queue.stalled_since = None;
+            return;
+        }
+
+        let stalled_since = *queue.stalled_since.get_or_insert(now);
+        if now >= stalled_since + STALL_TIMEOUT {
             queue.drop_client();
             drop(queue);
             self.waker.wake();
@@ -354,6 +359,7 @@ impl Outbox {
     pub(crate) async fn items_due(&self) {
         self.lock().release_taken();
         self.until(|queue| !queue.items.is_empty()).await;
+
         let pause = self.lock().coalesce_until();
         if let Some(end) = pause {
             let others = self.until(|queue| !queue.can_coalesce());
@@ -400,7 +406,8 @@ impl Outbox {
 
 impl std::fmt::Debug for OutboxQueue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (items, lists) = (self.items.len(), self.lists.len());
+        let items = self.items.len();
+        let lists = self.lists.len();
         write!(f, "{items} items and {lists} lists")
     }
 }
@@ -410,12 +417,15 @@ impl OutboxQueue {
     fn add(&mut self, item: Item, window: Option<Duration>) -> bool {
         let cost = item.cost();
         self.bytes += item.stanza().map_or(0, |stanza| stanza.size());
-        (self.cost, self.largest) = (self.cost + cost, self.largest.max(cost));
+        self.cost += cost;
+        self.largest = self.largest.max(cost);
         self.items.push_back(item);
         if let Some(window) = window {
-            (self.events, self.window) = (self.events + 1, window);
+            self.events += 1;
+            self.window = window;
         }
         self.reserve();
+
         // The first event has already woken the session.
         self.events < 2 || !self.can_coalesce()
     }
@@ -437,6 +447,7 @@ impl OutboxQueue {
             self.memory = None;
             return;
         }
+
         let party = std::ptr::from_ref(self).addr();
         let memory = self
             .memory
@@ -453,13 +464,15 @@ impl OutboxQueue {
     }
 
     fn is_long(&self) -> bool {
-        let others = self
+        let irreplaceable = self
             .items
             .iter()
             .filter(|item| !matches!(item, Item::Stanza(one) if one.is_replaceable()));
-        let sizes: Vec<usize> = others
+        let sizes: Vec<usize> = irreplaceable
             .map(|item| item.stanza().map_or(0, |one| one.size()))
             .collect();
+
+        // The largest stanza is not counted, so that a single response can have any size.
         let bytes = sizes.iter().sum::<usize>() - sizes.iter().max().unwrap_or(&0);
         sizes.len() > LONG_QUEUE_ITEMS
             || bytes.max(self.taken) > LONG_QUEUE_BYTES
@@ -484,10 +497,17 @@ impl OutboxQueue {
         if self.events > 0 {
             self.next_events = Some(Instant::now() + self.window);
         }
+
         self.taken = self.cost.saturating_sub(self.largest);
-        (self.bytes, self.cost, self.largest, self.events) = (0, 0, 0, 0);
+        self.bytes = 0;
+        self.cost = 0;
+        self.largest = 0;
+        self.events = 0;
         self.pacing.is_queue_older = false;
-        self.stalled_since = self.stalled_since.filter(|_| self.items.is_empty());
+        if !self.items.is_empty() {
+            self.stalled_since = None;
+        }
+
         if self.memory.is_some() {
             self.reserve();
         }
@@ -524,13 +544,16 @@ impl OutboxQueue {
 
     fn take_all(&mut self) -> impl Iterator<Item = Item> + Send + use<> {
         self.memory = None;
-        let (items, lists) = (self.take_items(), std::mem::take(&mut self.lists));
+        let items = self.take_items();
+        let lists = std::mem::take(&mut self.lists);
         self.taken = 0;
+
         let deferred = self.deferred.take(usize::MAX).into_iter().map(Item::Stanza);
         let listed = lists.into_iter().flatten().map(Item::Notification);
         items.into_iter().chain(deferred).chain(listed)
     }
 
+    /// Ends the session because its queue has overflowed.
     fn drop_client(&mut self) {
         self.end = None; // cancels a handover: the queue would overflow there too
         metrics::xmpp::OUTBOXES_DROPPED.add(1);

@@ -25,7 +25,8 @@ fn own_id(ids: &ArchiveIds, id: u64, message: &Message, by: &BareJid) -> Option<
 
 /// A stored message with its addresses, and with `more` children.
 pub(crate) fn message_text(message: &Message, more: &[Element]) -> StanzaText {
-    let (from, to) = (message.from.to_string(), message.to.to_string());
+    let from = message.from.to_string();
+    let to = message.to.to_string();
     StanzaText::archived(&message.stanza, &from, Some(&to), more)
 }
 

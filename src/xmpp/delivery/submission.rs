@@ -26,12 +26,18 @@ pub(crate) enum MessageOutcome {
     Done(Option<Element>),
 }
 
+/// The messages that have been proposed, but not committed yet.
+struct ProposedBatch {
+    /// The sequence number of the first one.
+    first: u64,
+    proposal: PendingProposal,
+}
+
 #[derive(Default)]
 pub(crate) struct Submission {
     queued: Vec<NewMessage>,
     bytes: usize,
-    /// The sequence number of the first in-flight message, and the pending proposal.
-    in_flight: Option<(u64, PendingProposal)>,
+    in_flight: Option<ProposedBatch>,
     /// The sequence number of the first message whose proposal has failed.
     failed: Option<u64>,
     /// Whether the last message may not have been dispatched to its recipients yet.
@@ -57,10 +63,9 @@ impl Submission {
 
     /// The sequence number of the first uncommitted message.
     pub(crate) fn first(&self) -> Option<u64> {
-        let first = self
-            .failed
-            .or(self.in_flight.as_ref().map(|(first, _)| *first));
-        first.or_else(|| self.queued.first().map(|message| message.number))
+        let in_flight = self.in_flight.as_ref().map(|batch| batch.first);
+        let queued = self.queued.first().map(|message| message.number);
+        self.failed.or(in_flight).or(queued)
     }
 
     pub(crate) fn push(&mut self, message: NewMessage) {
@@ -77,24 +82,37 @@ impl Submission {
         jid: &Jid,
         serial: u64,
     ) -> Result<(), ServiceError> {
-        if self.in_flight.is_none()
-            && let Some(first) = self.queued.first()
-        {
-            let first = first.number;
-            let messages = std::mem::take(&mut self.queued);
-            self.bytes = 0;
-            let proposal =
-                Arc::clone(&service.messages).send_messages(jid.clone(), serial, messages);
-            self.in_flight = Some((first, Box::pin(proposal)));
+        if self.in_flight.is_none() {
+            self.in_flight = self.propose_queued(service, jid, serial);
         }
-        let Some((_, proposal)) = &mut self.in_flight else {
+        let Some(batch) = &mut self.in_flight else {
             return std::future::pending().await;
         };
-        let done = poll_fn(|cx| proposal.as_mut().poll(cx)).await;
-        if done.is_err() {
+
+        // The proposal stays in `self`, so that it survives if this future is cancelled.
+        let committed = poll_fn(|cx| batch.proposal.as_mut().poll(cx)).await;
+        if committed.is_err() {
             self.failed = self.first();
         }
         self.in_flight = None;
-        done
+        committed
+    }
+
+    /// Turns all queued messages into one batch. `None` if there are none.
+    fn propose_queued(
+        &mut self,
+        service: &Service,
+        jid: &Jid,
+        serial: u64,
+    ) -> Option<ProposedBatch> {
+        let first = self.queued.first()?.number;
+        let messages = std::mem::take(&mut self.queued);
+        self.bytes = 0;
+
+        let proposal = Arc::clone(&service.messages).send_messages(jid.clone(), serial, messages);
+        Some(ProposedBatch {
+            first,
+            proposal: Box::pin(proposal),
+        })
     }
 }

@@ -19,12 +19,20 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 fn deliver_carbon(
     router: &Router,
     sessions: &[Arc<Session>],
-    copied: impl FnOnce() -> Option<Outgoing>,
+    build_carbon: impl FnOnce() -> Option<Outgoing>,
 ) {
-    let here = sessions.iter().filter_map(|one| router.local_client(one));
-    let here: Vec<_> = here.collect();
-    if let Some(copy) = (!here.is_empty()).then(copied).flatten() {
-        here.iter().for_each(|one| one.outbox.push(copy.clone()));
+    let clients: Vec<_> = sessions
+        .iter()
+        .filter_map(|session| router.local_client(session))
+        .collect();
+    if clients.is_empty() {
+        return;
+    }
+
+    if let Some(carbon) = build_carbon() {
+        for client in &clients {
+            client.outbox.push(carbon.clone());
+        }
     }
 }
 
@@ -32,16 +40,15 @@ fn deliver_carbon(
 /// users.
 pub(crate) fn deliver_message(router: &Router, state: &State, sent: &Sent) {
     let message = &sent.message;
-    // Most nodes have none of the recipients.
+
+    // The stanza is built lazily, because most nodes have none of the recipients.
     let ids = LazyCell::new(|| router.service.archive.ids(state));
     let stanza = LazyCell::new(|| Arc::new(live(sent, &ids, &message.to.bare)));
-    for client in sent
-        .recipients
-        .iter()
-        .filter_map(|one| router.local_client(one))
-    {
+    let recipients = sent.recipients.iter();
+    for client in recipients.filter_map(|session| router.local_client(session)) {
         client.outbox.push(Outgoing::archived(Arc::clone(&stanza)));
     }
+
     if message.handling.is_private {
         return;
     }
@@ -54,10 +61,13 @@ pub(crate) fn deliver_message(router: &Router, state: &State, sent: &Sent) {
             ..copy
         })
     });
-    let copied = sender_carbon_sessions(&router.service, state, &message.from, &message.to);
-    deliver_carbon(router, &copied, || {
+
+    let sender_sessions =
+        sender_carbon_sessions(&router.service, state, &message.from, &message.to);
+    deliver_carbon(router, &sender_sessions, || {
+        // Built again, because its `<stanza-id/>` must name the sender's archive.
         let stanza = live(sent, &ids, &message.from.bare);
-        copy(Direction::Sent, &copied, kind, &stanza)
+        copy(Direction::Sent, &sender_sessions, kind, &stanza)
     });
 }
 

@@ -15,6 +15,7 @@ pub(crate) use events::{
 use hearth_base::jid::{Domain, Jid};
 use hearth_service::domains::DomainOwner;
 use hearth_service::{Service, ServiceError};
+use hearth_state::State;
 use hearth_state::messages::NewMessage;
 use hearth_state::sessions::{carbon_recipients, permitted, recipients};
 use hearth_xml::ns;
@@ -50,31 +51,33 @@ impl Session {
             None if stanza.attr("to").is_none() => Jid::from(self.jid.bare.clone()),
             None => return refuse(&stanza, StanzaCondition::JidMalformed),
         };
+
         if stanza.attr("type") != Some("error")
             && let Err(error) = check_recipient(self, &to)
         {
             return MessageOutcome::Done(error.reply_to(&stanza));
         }
+
         remove_forged(&mut stanza, &self.jid, self.service().domain());
-        let is_kept = || is_logged(&stanza) || must_be_recorded(&stanza, self.service());
-        let is_stored = match owner {
-            DomainOwner::Accounts => must_be_stored(&stanza),
-            DomainOwner::Component => is_kept(),
-            DomainOwner::Remote => {
-                let state = self.service().local();
-                is_kept()
-                    && self
-                        .server
-                        .router
-                        .check_link(&state, &self.jid, &to, false)
-                        .is_ok()
-            }
-            _ => false,
-        };
-        if is_stored {
+        if self.goes_through_log(&stanza, &to, owner) {
             return MessageOutcome::Logged(new_message(self.service(), stanza, to, number));
         }
         send_unstored(&self.server.router, &self.jid, to, stanza, number)
+    }
+
+    /// Whether a message is proposed to the log, regardless of who is online to receive it.
+    fn goes_through_log(&self, stanza: &Element, to: &Jid, owner: DomainOwner) -> bool {
+        let is_kept = || is_logged(stanza) || must_be_recorded(stanza, self.service());
+        match owner {
+            DomainOwner::Accounts => must_be_stored(stanza),
+            DomainOwner::Component => is_kept(),
+            DomainOwner::Remote => {
+                let state = self.service().local();
+                let router = &self.server.router;
+                is_kept() && router.check_link(&state, &self.jid, to, false).is_ok()
+            }
+            _ => false,
+        }
     }
 
     /// Turns a message that exceeds the budget of a log entry into an error for its sender.
@@ -109,7 +112,7 @@ pub(crate) fn send_unstored(
 
 enum Unlogged {
     Handled,
-    /// It has a recipient, and was not sent.
+    /// It has a recipient, but was not sent: all messages are recorded, so it must go through the log.
     MustBeRecorded,
 }
 
@@ -125,24 +128,33 @@ fn send_unlogged(
         .clone()
         .with_attr("from", from.to_string())
         .with_attr("to", to.to_string());
+
     match router.service.owner_of(&state, to.domain()) {
-        DomainOwner::Accounts => {}
+        DomainOwner::Accounts => return send_to_user(router, &state, from, to, &stanza),
         DomainOwner::Component if is_chat_state(&stanza) => {
-            return router
-                .route(&state, to, &stanza)
-                .or(Ok(()))
-                .map(|()| Unlogged::Handled);
+            let _ = router.route(&state, to, &stanza); // a chat state may be lost
         }
-        _ => {
-            return router
-                .route(&state, to, &stanza)
-                .map(|()| Unlogged::Handled);
-        }
+        _ => router.route(&state, to, &stanza)?,
     }
+    Ok(Unlogged::Handled)
+}
+
+/// Sends a fully addressed message that bypasses the log to the sessions of a local user.
+fn send_to_user(
+    router: &Router,
+    state: &State,
+    from: &Jid,
+    to: &Jid,
+    stanza: &Element,
+) -> Result<Unlogged, StanzaError> {
     let sessions: Vec<_> = state.sessions.of_jid(&to.bare).cloned().collect();
-    let kind = stanza.attr("type").unwrap_or_default();
-    let found = recipients(&sessions, to, is_conversational(&stanza));
-    let found = found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
+    let kind = stanza.attr("type");
+
+    // Neither of these types is delivered to a bare JID (RFC 6121 §8.5.2.1.1).
+    let needs_resource = matches!(kind, Some("groupchat" | "error"));
+    let found = recipients(&sessions, to, is_conversational(stanza));
+    let found = found.filter(|_| !needs_resource || to.resource.is_some());
+
     let filter = state.privacy_filter(router.service.domain(), &to.bare, from);
     let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
         let copied = carbon_recipients(&sessions, from, &found);
@@ -152,19 +164,21 @@ fn send_unlogged(
         // These messages can be dropped if the recipient is offline, but a `groupchat` message
         // must be bounced.
         return match kind {
-            "groupchat" => Err(StanzaCondition::ServiceUnavailable.into()),
+            Some("groupchat") => Err(StanzaCondition::ServiceUnavailable.into()),
             _ => Ok(Unlogged::Handled),
         };
     };
-    if must_be_recorded(&stanza, &router.service) {
+
+    if must_be_recorded(stanza, &router.service) {
         return Ok(Unlogged::MustBeRecorded);
     }
-    let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
+
+    let outgoing = Outgoing::new(StanzaText::addressed(stanza).into());
     router.deliver(&found, &outgoing);
-    if is_conversational(&stanza) && !is_private(&stanza) {
-        let sender_sessions = sender_carbon_sessions(&router.service, &state, from, to);
+
+    if is_conversational(stanza) && !is_private(stanza) {
+        let sender_sessions = sender_carbon_sessions(&router.service, state, from, to);
         let direction = Direction::to_recipient(from, to);
-        let kind = stanza.attr("type");
         for (direction, sessions) in [(direction, copied), (Direction::Sent, sender_sessions)] {
             if let Some(copy) = copy(direction, &sessions, kind, &outgoing.stanza) {
                 router.deliver(&sessions, &copy);
@@ -187,6 +201,7 @@ pub(crate) fn new_message(
         handling.is_transient = true;
         handling.is_private |= !handling.is_chat;
     }
+
     stanza.remove_attr("from");
     NewMessage {
         number,
@@ -203,7 +218,8 @@ pub(crate) fn reject(from: &Jid, message: &NewMessage, error: &StanzaError) -> O
 }
 
 fn parse(from: &Jid, message: &NewMessage) -> Option<Element> {
-    let (from, to) = (from.to_string(), message.to.to_string());
+    let from = from.to_string();
+    let to = message.to.to_string();
     let text = StanzaText::archived(&message.stanza, &from, Some(&to), &[]).to_document();
     Element::stored(&text).ok()
 }
@@ -232,23 +248,24 @@ fn refuse(stanza: &Element, condition: StanzaCondition) -> MessageOutcome {
 /// Removes elements that only the server for `domain` may add. A client may add a `<delay/>` in its own
 /// name. A component or another server may add all of them for its own domain, apart from carbons.
 pub(crate) fn remove_forged(stanza: &mut Element, sender: &Jid, domain: &Domain) {
-    let foreign = Some(sender.domain()).filter(|own| *own != domain.as_str());
-    let is_of_server = |by: Option<&str>| {
+    let foreign_domain = Some(sender.domain()).filter(|own| *own != domain.as_str());
+    let claims_this_server = |by: Option<&str>| {
         let by = by.and_then(|by| Jid::parse(by).ok());
         by.is_none_or(|by| {
             let is_ours =
                 by.domain() == domain.as_str() || by.domain().ends_with(&format!(".{domain}"));
-            is_ours && Some(by.domain()) != foreign
+            is_ours && Some(by.domain()) != foreign_domain
         })
     };
-    let is_own = |by: Option<&str>| {
+    let claims_sender = |by: Option<&str>| {
         by.is_none_or(|by| Jid::parse(by).is_ok_and(|by| by.bare == sender.bare))
     };
+
     stanza.retain_children(|child| match child.namespace() {
-        ns::STANZA_ID if child.name() == "stanza-id" => !is_of_server(child.attr("by")),
-        ns::DELAY => is_own(child.attr("from")) || !is_of_server(child.attr("from")),
+        ns::STANZA_ID if child.name() == "stanza-id" => !claims_this_server(child.attr("by")),
+        ns::DELAY => claims_sender(child.attr("from")) || !claims_this_server(child.attr("from")),
         ns::CARBONS => child.name() == "private",
-        ns::MAM | ns::OCCUPANT_ID => foreign.is_some(),
+        ns::MAM | ns::OCCUPANT_ID => foreign_domain.is_some(),
         _ => true,
     });
 }

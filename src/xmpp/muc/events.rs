@@ -77,6 +77,26 @@ struct PresenceDetails<'a> {
     new_nick: Option<&'a Resource>,
 }
 
+/// The forms of an occupant's presence. Each is serialized once, when its first recipient needs it.
+#[derive(Default)]
+struct PresenceForms {
+    /// For the occupant's own clients.
+    own: Option<Outgoing>,
+    with_jid: Option<Outgoing>,
+    without_jid: Option<Outgoing>,
+}
+
+impl PresenceForms {
+    fn get(&mut self, presence: &Presence, sees_jid: bool, is_own: bool) -> &Outgoing {
+        let form = match (is_own, sees_jid) {
+            (true, _) => &mut self.own,
+            (false, true) => &mut self.with_jid,
+            (false, false) => &mut self.without_jid,
+        };
+        form.get_or_insert_with(|| presence.write(sees_jid, is_own).into())
+    }
+}
+
 /// Sends what happens in rooms to the occupants that this node serves.
 pub(crate) struct Rooms {
     service: Arc<Service>,
@@ -102,6 +122,7 @@ impl Rooms {
             let stanza = stanza.clone().with_attr("to", remote.session.to_string());
             let _ = self.router.route(state, &remote.session, &stanza); // best effort
         }
+
         let sessions = occupants
             .iter()
             .filter_map(|one| state.sessions.get(&one.session));
@@ -128,6 +149,7 @@ impl Rooms {
                 self.broadcast_occupant_presence(at, occupant, &PresenceDetails::default());
             }
             RoomEvent::NickChanged { before, after } => {
+                // The old nickname leaves with status 303, and then the new one appears (§7.6).
                 let old = PresenceDetails {
                     is_gone: true,
                     codes: &[303],
@@ -141,11 +163,12 @@ impl Rooms {
                 let leaving = PresenceDetails {
                     is_gone: true,
                     has_leave_status: *reason == LeaveReason::Left,
-                    codes: codes(*reason),
+                    codes: leave_codes(*reason),
                     ..PresenceDetails::default()
                 };
                 self.broadcast_occupant_presence(at, occupant, &leaving);
             }
+
             RoomEvent::Message {
                 message,
                 stanza,
@@ -159,6 +182,7 @@ impl Rooms {
                 let subject = subject.with_text(text.as_deref().unwrap_or_default());
                 self.broadcast_to_room(at, message(at.address).with_child(subject));
             }
+
             RoomEvent::AffiliationChanged(user, affiliation) => {
                 self.broadcast_affiliation(at, user, *affiliation);
             }
@@ -179,6 +203,12 @@ impl Rooms {
     /// Whether the occupant's client is connected to this node, or may be reached through it.
     fn serves(&self, occupant: &Occupant) -> bool {
         occupant.node == self.service.own_node() || occupant.is_remote() && self.router.is_gateway
+    }
+
+    /// The occupants whose clients are connected to this node.
+    fn local_occupants<'r>(&self, room: &'r Room) -> impl Iterator<Item = &'r Arc<Occupant>> {
+        room.iter()
+            .filter(|one| one.node == self.service.own_node())
     }
 
     fn push(&self, at: &RoomEventContext, occupant: &Occupant, outgoing: Outgoing) {
@@ -202,11 +232,7 @@ impl Rooms {
     /// Sends an archived message to the local occupants. Remote ones get it from the queue of their link.
     fn broadcast_archived(&self, at: &RoomEventContext, text: StanzaText) {
         let outgoing = Outgoing::to_client(Arc::new(text));
-        for one in at
-            .room
-            .iter()
-            .filter(|one| one.node == self.service.own_node())
-        {
+        for one in self.local_occupants(at.room) {
             self.push(at, one, outgoing.clone());
         }
     }
@@ -230,7 +256,7 @@ impl Rooms {
         &self,
         at: &RoomEventContext,
         occupant: &Occupant,
-        appearance: &PresenceDetails,
+        details: &PresenceDetails,
     ) {
         let secret = occupant_id_secret(at.state);
         let id = occupant_id(&secret, &at.address.jid(), &occupant.session.bare);
@@ -238,72 +264,83 @@ impl Rooms {
             address: at.address,
             occupant,
             id: &id,
-            is_available: !appearance.is_gone,
-            payload: match !appearance.is_gone || appearance.has_leave_status {
+            is_available: !details.is_gone,
+            payload: match !details.is_gone || details.has_leave_status {
                 true => &occupant.presence,
                 false => "",
             },
-            codes: appearance.codes,
-            new_nick: appearance.new_nick,
+            codes: details.codes,
+            new_nick: details.new_nick,
             cause: at.cause,
         };
-        if appearance.is_gone && self.serves(occupant) {
+
+        if details.is_gone && self.serves(occupant) {
             self.push(at, occupant, presence.write(true, true).into());
         }
         // While another client of the user holds the nickname, the others see no departure.
         let stays = || at.room.with_nick(&occupant.nick).next().is_some();
-        if appearance.is_gone && (stays() || at.is_repeated_later(occupant, true)) {
+        if details.is_gone && (stays() || at.is_repeated_later(occupant, true)) {
             return;
         }
-        let mut written: [Option<Outgoing>; 3] = [None, None, None];
-        let updates = [false, true]
-            .map(|sees_jid| LazyCell::new(move || self.update(at, occupant, appearance, sees_jid)));
-        let others = at.room.iter().filter(|one| self.serves(one));
+
+        let mut forms = PresenceForms::default();
+        let updates = [false, true].map(|sees_jid| {
+            LazyCell::new(move || self.journal_update(at, occupant, details, sees_jid))
+        });
+
         // A leaving client was notified above. A joining one gets its own presence at the end of
         // the occupant list.
-        let skip_self = appearance.is_gone || appearance.is_new;
-        for one in others.filter(|one| !skip_self || one.serial != occupant.serial) {
-            let is_own = one.session.bare == occupant.session.bare && one.nick == occupant.nick;
+        let skip_self = details.is_gone || details.is_new;
+        let served = at.room.iter().filter(|one| self.serves(one));
+        for recipient in served.filter(|one| !skip_self || one.serial != occupant.serial) {
+            let is_own =
+                recipient.session.bare == occupant.session.bare && recipient.nick == occupant.nick;
             if !is_own && !is_broadcast(at.room, occupant) {
                 continue;
             }
-            let sees_jid = sees_jids(at.room, one);
-            let kind = if is_own { 2 } else { usize::from(sees_jid) };
-            let outgoing =
-                written[kind].get_or_insert_with(|| presence.write(sees_jid, is_own).into());
-            if is_own || one.is_remote() {
-                self.push(at, one, outgoing.clone());
-            } else if let Some(client) = self.router.clients.get(one.stream) {
-                client.outbox.push_update(&updates[kind], outgoing.clone());
+
+            let sees_jid = sees_jids(at.room, recipient);
+            let outgoing = forms.get(&presence, sees_jid, is_own);
+            if is_own || recipient.is_remote() {
+                self.push(at, recipient, outgoing.clone());
+            } else if let Some(client) = self.router.clients.get(recipient.stream) {
+                client
+                    .outbox
+                    .push_update(&updates[usize::from(sees_jid)], outgoing.clone());
             }
         }
     }
 
+    /// The change of an occupant's presence, for the clients that catch up on it later.
     /// A client that is behind sees a change of nickname as a departure and an arrival.
-    fn update(
+    fn journal_update(
         &self,
         at: &RoomEventContext,
         occupant: &Occupant,
-        appearance: &PresenceDetails,
+        details: &PresenceDetails,
         sees_jid: bool,
     ) -> Update {
-        let (rooms, nick, user) = (&at.before.rooms, &occupant.nick, &occupant.session.bare);
+        let rooms = &at.before.rooms;
+        let nick = &occupant.nick;
+        let user = &occupant.session.bare;
         let room = rooms.get(&at.address.service, &at.address.room);
-        let affiliation =
+        let old_affiliation =
             room.and_then(|room| room.affiliations.effective(user, at.before.groups.of(user)));
         let was_taken = || {
             room.is_some_and(|room| room.with_nick(nick).next().is_some())
                 || rooms.lost_occupant(at.address, nick).is_some()
         };
-        let change = match appearance.is_gone {
-            _ if sees_jid && affiliation != occupant.affiliation => Change::Lasting,
+
+        let change = match details.is_gone {
+            _ if sees_jid && old_affiliation != occupant.affiliation => Change::Lasting,
             true => Change::Removed,
             false if was_taken() => Change::Modified,
             false => Change::Added,
         };
+
         let topic = at.topic(occupant, sees_jid);
         let update = self.router.journal.update(at.state, topic, change);
-        update.with_details(!appearance.codes.is_empty() && appearance.new_nick.is_none())
+        update.with_details(!details.codes.is_empty() && details.new_nick.is_none())
     }
 
     fn broadcast_groupchat(
@@ -315,11 +352,13 @@ impl Rooms {
     ) {
         let from = Jid::new(at.address.jid(), Some(message.nick.clone()));
         let secret = occupant_id_secret(at.state);
-        let id = occupant_id(&secret, &from.bare, &message.from.bare);
-        let in_archive = self.service.archive.ids(at.state).of(message.id);
+        let author_id = occupant_id(&secret, &from.bare, &message.from.bare);
+
         // Moderators need a stanza id for every message with a body, even one that is not archived.
-        let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
-        let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
+        let stanza_id = self.service.archive.ids(at.state).of(message.id);
+        let stanza_id = (!is_transient || !message.body.is_empty()).then_some(stanza_id);
+        let text = room_message(&from, stanza, stanza_id, &[id_element(&author_id)]);
+
         self.introduce_author(at, message);
         self.broadcast_archived(at, text);
     }
@@ -332,17 +371,16 @@ impl Rooms {
         else {
             return;
         };
+
+        // Indexed by whether the recipient sees real JIDs. `None` if no client has missed that form.
         let forms = [false, true].map(|sees_jid| {
             let entry = self.router.journal.missed(&at.topic(author, sees_jid))?;
             let write =
                 move || Outgoing::from(current::available(at.state, at.address, author, sees_jid));
             Some((entry, LazyCell::new(write)))
         });
-        for one in at
-            .room
-            .iter()
-            .filter(|one| one.node == self.service.own_node())
-        {
+
+        for one in self.local_occupants(at.room) {
             if let Some((entry, presence)) = &forms[usize::from(sees_jids(at.room, one))]
                 && let Some(client) = self.router.clients.get(one.stream)
             {
@@ -379,6 +417,7 @@ impl Rooms {
         let message =
             Element::new("message", ns::CLIENT).with_attr("from", at.address.jid().to_string());
         let outgoing = Outgoing::from(message.with_child(x));
+
         let here = at.room.iter().filter(|one| self.serves(one));
         for occupant in here.filter(|one| sees_jids(at.room, one)) {
             self.push(at, occupant, outgoing.clone());
@@ -397,47 +436,37 @@ impl Rooms {
         if !self.serves(own) {
             return;
         }
+
         if let Some(client) = self.router.clients.get(own.stream) {
             client.outbox.enter_room(&at.address.jid(), at.state.index);
         }
         self.push_item(at, own, Item::List(self.presences(at, own, is_renamed)));
-        let message_ids = at
-            .room
-            .history
-            .iter()
-            .rev()
-            .filter(|one| one.at >= history.since);
-        let mut message_ids: Vec<u64> = message_ids
-            .take(history.max_messages as usize)
-            .map(|one| one.id)
-            .collect();
-        message_ids.reverse();
+
+        let message_ids = requested_history(at.room, history);
         if !message_ids.is_empty() {
             self.push_item(at, own, Item::History(message_ids));
         }
+
         self.push(at, own, subject(at).into());
     }
 
     /// The presence of all occupants, ending with the client's self-presence.
     fn presences(&self, at: &RoomEventContext, own: &Arc<Occupant>, is_renamed: bool) -> List {
-        let (address, room, own) = (at.address.clone(), Arc::clone(at.room), Arc::clone(own));
-        let (jid, sees_jid) = (address.jid(), sees_jids(&room, &own));
+        // The list is generated as the client reads it, so it owns everything that it needs.
+        let address = at.address.clone();
+        let room = Arc::clone(at.room);
+        let own = Arc::clone(own);
+        let jid = address.jid();
+        let sees_jid = sees_jids(&room, &own);
         let secret = occupant_id_secret(at.state);
+
         let others: Vec<_> = room
             .iter()
             .filter(|one| one.serial != own.serial && is_broadcast(&room, one))
             .cloned()
             .collect();
-        let flags = [
-            (shows_jids(&room), 100),
-            (room.is_locked, 201),
-            (is_renamed, 210),
-        ];
-        let codes: Vec<u16> = flags
-            .iter()
-            .filter(|(is_set, _)| *is_set)
-            .map(|(_, code)| *code)
-            .collect();
+        let codes = self_presence_codes(&room, is_renamed);
+
         let all = others.into_iter().chain([Arc::clone(&own)]);
         Box::new(all.map(move |occupant| {
             let id = occupant_id(&secret, &jid, &occupant.session.bare);
@@ -457,7 +486,31 @@ impl Rooms {
     }
 }
 
-fn codes(reason: LeaveReason) -> &'static [u16] {
+/// The numbers of the newest messages that a joining client has asked for, oldest first.
+fn requested_history(room: &Room, request: HistoryRequest) -> Vec<u64> {
+    let newest_first = room.history.iter().rev();
+    let mut message_ids: Vec<u64> = newest_first
+        .filter(|message| message.at >= request.since)
+        .take(request.max_messages as usize)
+        .map(|message| message.id)
+        .collect();
+    message_ids.reverse();
+    message_ids
+}
+
+/// The status codes for a joining client: the room is non-anonymous (100), it has just been created
+/// (201), or the service has changed the requested nickname (210).
+fn self_presence_codes(room: &Room, is_renamed: bool) -> Vec<u16> {
+    let codes = [
+        shows_jids(room).then_some(100),
+        room.is_locked.then_some(201),
+        is_renamed.then_some(210),
+    ];
+    codes.into_iter().flatten().collect()
+}
+
+/// The status codes that say why an occupant has left.
+fn leave_codes(reason: LeaveReason) -> &'static [u16] {
     match reason {
         LeaveReason::Left => &[],
         LeaveReason::NodeGone | LeaveReason::Unreachable => &[333],
@@ -470,18 +523,28 @@ fn codes(reason: LeaveReason) -> &'static [u16] {
 
 /// The status codes that announce a configuration change (§10.2.1).
 fn config_change_codes(before: &Settings, now: &Settings) -> Vec<u16> {
-    let is_log = before.log_enabled != now.log_enabled;
-    let log = is_log.then_some(if now.log_enabled { 170 } else { 171 });
-    let is_open = now.can_anyone_discover_jid;
-    let addresses = before.can_anyone_discover_jid != is_open;
-    let addresses = addresses.then_some(if is_open { 172 } else { 173 });
-    let others = Settings {
+    let mut codes = Vec::new();
+    if before.log_enabled != now.log_enabled {
+        codes.push(if now.log_enabled { 170 } else { 171 });
+    }
+    if before.can_anyone_discover_jid != now.can_anyone_discover_jid {
+        codes.push(if now.can_anyone_discover_jid {
+            172
+        } else {
+            173
+        });
+    }
+
+    // Status 104 stands for any other change.
+    let explained = Settings {
         log_enabled: now.log_enabled,
-        can_anyone_discover_jid: is_open,
+        can_anyone_discover_jid: now.can_anyone_discover_jid,
         ..before.clone()
     };
-    let others = (others != *now).then_some(104);
-    log.into_iter().chain(addresses).chain(others).collect()
+    if explained != *now {
+        codes.push(104);
+    }
+    codes
 }
 
 /// A message from the room itself.
@@ -493,10 +556,11 @@ fn message(address: &Address) -> Element {
 
 /// The subject is always sent, even if it is empty (§7.2.15).
 fn subject(at: &RoomEventContext) -> Element {
-    let (room, element) = (at.room, Element::new("subject", ns::CLIENT));
-    let Some(subject) = &room.subject else {
+    let element = Element::new("subject", ns::CLIENT);
+    let Some(subject) = &at.room.subject else {
         return message(at.address).with_child(element);
     };
+
     let by = subject.by.clone();
     let from = Jid::new(at.address.jid(), by).to_string();
     let delay = Element::new("delay", ns::DELAY)
@@ -507,10 +571,12 @@ fn subject(at: &RoomEventContext) -> Element {
     message.with_child(text).with_child(delay)
 }
 
+/// The presence that tells an occupant that the room has been destroyed (§10.9).
 fn destroyed(at: &RoomEventContext, occupant: &Occupant) -> Element {
     let item = Element::new("item", ns::MUC_USER)
         .with_attr("affiliation", "none")
         .with_attr("role", "none");
+
     let reason = at.cause.reason.as_deref();
     let reason = reason.map(|text| Element::new("reason", ns::MUC_USER).with_text(text));
     let alternative = at.cause.alternative.as_ref().map(ToString::to_string);
@@ -521,6 +587,7 @@ fn destroyed(at: &RoomEventContext, occupant: &Occupant) -> Element {
         .with_optional_attr("jid", alternative)
         .with_children(password)
         .with_children(reason);
+
     let x = Element::new("x", ns::MUC_USER);
     let from = Jid::new(at.address.jid(), Some(occupant.nick.clone()));
     Element::new("presence", ns::CLIENT)

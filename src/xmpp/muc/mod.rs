@@ -51,6 +51,7 @@ pub(crate) async fn handle_stanza(
         remote::handle_bounce(sender, &to, &stanza).await;
         return Ok(MessageOutcome::Done(None));
     }
+
     Ok(match stanza.name() {
         "message" => {
             remove_forged(&mut stanza, &sender.jid, sender.service().domain());
@@ -95,9 +96,10 @@ fn is_open(room: &Room) -> bool {
 
 /// See [`rooms::may_read`].
 fn may_read(sender: &Sender, state: &State, address: &Address, room: &Room) -> bool {
-    let (own, user) = (sender.service().domain(), &sender.jid.bare);
+    let domain = sender.service().domain();
+    let user = &sender.jid.bare;
     let is_occupant = room.occupant(sender.serial).is_some();
-    rooms::may_read(state, own, (&address.jid(), room), user, is_occupant)
+    rooms::may_read(state, domain, (&address.jid(), room), user, is_occupant)
 }
 
 fn address(to: &Jid) -> Result<Address, StanzaError> {
@@ -134,10 +136,12 @@ impl Sender {
         if recipient_occupants.is_empty() {
             return Err(StanzaCondition::ItemNotFound.into());
         }
+
         for occupant in &recipient_occupants {
             self.check_reach(&occupant.session.bare, Contact::Request)?;
         }
         check_recipient(self, to)?;
+
         let allows = |one: &Arc<Occupant>| {
             state.privacy_allows(self.service().domain(), &one.session, own, kind)
         };

@@ -140,7 +140,8 @@ impl Backlog {
         }
         let mut costs = Vec::from_iter(costs);
         costs.sort_by_key(|(_, cost)| *cost);
-        let (mut dropped, mut freed) = (BTreeSet::new(), 0);
+        let mut dropped = BTreeSet::new();
+        let mut freed = 0;
         while 2 * freed < self.cost - self.routed
             && let Some((source, cost)) = costs.pop()
         {

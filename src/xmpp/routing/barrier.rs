@@ -30,12 +30,14 @@ impl Barriers {
 
 impl Router {
     pub(crate) async fn wait_until_routed(&self, node: Uuid) {
-        let (id, (sender, echo)) = (self.clients.new_stream_id(), oneshot::channel());
+        let id = self.clients.new_stream_id();
+        let (sender, echo) = oneshot::channel();
         {
             let mut waiting = self.barriers.lock();
             waiting.retain(|_, sender| !sender.is_closed());
             waiting.insert(id, sender);
         }
+
         if self.send_barrier(node, id, false) {
             let _ = timeout(TIMEOUT, echo).await;
         }

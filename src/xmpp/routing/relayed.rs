@@ -22,9 +22,16 @@ pub(crate) struct RelayedIqs(Mutex<Recent>);
 
 #[derive(Default)]
 struct Recent {
-    /// Each with the node that it was sent to, or `None` if it was received.
-    iqs: VecDeque<(Instant, Option<Uuid>, Arc<StanzaText>)>,
+    /// Oldest first.
+    iqs: VecDeque<RelayedIq>,
     bytes: usize,
+}
+
+struct RelayedIq {
+    at: Instant,
+    /// The node that it was sent to. `None` if it was received, or has been treated as lost already.
+    to: Option<Uuid>,
+    stanza: Arc<StanzaText>,
 }
 
 impl Recent {
@@ -32,10 +39,10 @@ impl Recent {
         while self
             .iqs
             .front()
-            .is_some_and(|(at, ..)| self.bytes > MAX_BYTES || at.elapsed() > RETENTION)
-            && let Some((.., stanza)) = self.iqs.pop_front()
+            .is_some_and(|iq| self.bytes > MAX_BYTES || iq.at.elapsed() > RETENTION)
+            && let Some(oldest) = self.iqs.pop_front()
         {
-            self.bytes -= stanza.size() + OVERHEAD_BYTES;
+            self.bytes -= oldest.stanza.size() + OVERHEAD_BYTES;
         }
     }
 }
@@ -46,9 +53,11 @@ impl RelayedIqs {
         if stanza.name() == "iq" {
             let mut recent = self.lock();
             recent.bytes += stanza.size() + OVERHEAD_BYTES;
-            recent
-                .iqs
-                .push_back((Instant::now(), to, Arc::clone(stanza)));
+            recent.iqs.push_back(RelayedIq {
+                at: Instant::now(),
+                to,
+                stanza: Arc::clone(stanza),
+            });
             recent.trim();
         }
     }
@@ -62,29 +71,29 @@ impl Router {
     pub(crate) fn bounce_unanswered_requests(&self) {
         let mut recent = self.relayed.lock();
         recent.trim();
-        let mut nodes: HashSet<Uuid> = recent.iqs.iter().filter_map(|(_, to, _)| *to).collect();
-        nodes.retain(|node| !self.service.messages.can_reach(*node));
-        if nodes.is_empty() {
+
+        let mut unreachable: HashSet<Uuid> = recent.iqs.iter().filter_map(|iq| iq.to).collect();
+        unreachable.retain(|node| !self.service.messages.can_reach(*node));
+        if unreachable.is_empty() {
             return;
         }
+
         let mut lost = Vec::new();
-        for (_, to, stanza) in &mut recent.iqs {
-            if to.take_if(|node| nodes.contains(node)).is_some() {
-                lost.push(Arc::clone(stanza));
+        for iq in &mut recent.iqs {
+            if iq.to.take_if(|node| unreachable.contains(node)).is_some() {
+                lost.push(Arc::clone(&iq.stanza));
             }
         }
-        let all: Vec<_> = recent
-            .iqs
-            .iter()
-            .map(|(.., stanza)| Arc::clone(stanza))
-            .collect();
+        let all: Vec<_> = recent.iqs.iter().map(|iq| Arc::clone(&iq.stanza)).collect();
         drop(recent);
+
+        // A request whose response has passed through this node must not get a second one.
         let answered: HashSet<_> = all
             .iter()
-            .filter_map(|stanza| exchange(stanza, ["result", "error"], "to"))
+            .filter_map(|stanza| request_key(stanza, ["result", "error"], "to"))
             .collect();
         for stanza in lost {
-            if exchange(&stanza, ["get", "set"], "from")
+            if request_key(&stanza, ["get", "set"], "from")
                 .is_some_and(|request| !answered.contains(&request))
             {
                 self.bounce(&stanza);
@@ -94,7 +103,7 @@ impl Router {
 }
 
 /// The requester and the id of an IQ that has one of these types.
-fn exchange(stanza: &StanzaText, types: [&str; 2], requester: &str) -> Option<(String, String)> {
+fn request_key(stanza: &StanzaText, types: [&str; 2], requester: &str) -> Option<(String, String)> {
     let iq = Element::stored(&stanza.to_document())
         .ok()
         .filter(|iq| iq.attr("type").is_some_and(|kind| types.contains(&kind)))?;

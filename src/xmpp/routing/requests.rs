@@ -84,8 +84,10 @@ impl Router {
         kind: &str,
         payload: Element,
     ) -> OpenRequest<'_> {
-        let (id, (waiter, response)) = (Uuid::new_v4(), oneshot::channel());
+        let id = Uuid::new_v4();
+        let (waiter, response) = oneshot::channel();
         self.requests.lock().insert(id, (to.clone(), waiter));
+
         let node = self.service.own_node();
         let stanza = Element::new("iq", ns::CLIENT)
             .with_attr("type", kind)

@@ -19,6 +19,7 @@ use super::router::Router;
 use crate::catch_up::Topic;
 use crate::delivery::handling::is_chat_state;
 use crate::delivery::outbox::Outgoing;
+use crate::session::clients::Client;
 use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// With this much waiting for a client or a component, senders are refused before the recipient would be disconnected.
@@ -67,6 +68,7 @@ impl Router {
                 streams.push(session.stream);
             }
         }
+
         for (node, streams) in remote {
             self.forward_to_node(node, streams, outgoing, directed);
         }
@@ -81,19 +83,7 @@ impl Router {
         directed: Option<&DirectedSender>,
     ) -> bool {
         if let Some(client) = self.clients.get(stream) {
-            if client.outbox.queued_bytes() > MAX_RECIPIENT_BYTES
-                && self.refuse_if_awaited(&outgoing.stanza)
-            {
-                return true;
-            }
-            let may_get_it =
-                directed.is_none_or(|directed| self.track_directed_presence(directed, stream));
-            if let Some(directed) = directed.filter(|_| may_get_it) {
-                client
-                    .outbox
-                    .supersede(&self.journal.entry(Topic::Presence(directed.sender.clone())));
-            }
-            if !may_get_it || client.outbox.try_push(outgoing.clone()) {
+            if self.offer_to_client(&client, outgoing, directed) {
                 return true;
             }
         } else if let Some(link) = self.components.by_stream(stream) {
@@ -101,11 +91,37 @@ impl Router {
                 && self.refuse_if_awaited(&outgoing.stanza);
             return is_refused || link.push(Arc::clone(&outgoing.stanza));
         }
+
         let moved = self.clients.moved_to(stream);
         if let Some(node) = moved {
             self.forward_to_node(node, vec![stream], outgoing, directed);
         }
         moved.is_some()
+    }
+
+    /// Queues, refuses or drops a stanza for a local client. Returns false if its session has been
+    /// handed over to another node.
+    fn offer_to_client(
+        &self,
+        client: &Client,
+        outgoing: &Outgoing,
+        directed: Option<&DirectedSender>,
+    ) -> bool {
+        if client.outbox.queued_bytes() > MAX_RECIPIENT_BYTES
+            && self.refuse_if_awaited(&outgoing.stanza)
+        {
+            return true;
+        }
+
+        if let Some(directed) = directed {
+            if !self.track_directed_presence(directed, client.stream) {
+                return true;
+            }
+            let topic = Topic::Presence(directed.sender.clone());
+            client.outbox.supersede(&self.journal.entry(topic));
+        }
+
+        client.outbox.try_push(outgoing.clone())
     }
 
     /// Returns a message or a request for which there is no room. Presence and responses are not refused.
@@ -131,9 +147,11 @@ impl Router {
             self.directed.remove(sender, stream);
             return true;
         }
+
         if !self.directed.add(sender, stream, &self.clients) {
             return false;
         }
+
         // If the sender's session has already ended, no unavailable presence would ever follow.
         let is_online = self.service.local().sessions.get(sender).is_some();
         if !is_online {
@@ -156,6 +174,7 @@ impl Router {
             directed: directed.cloned(),
         };
         let content = postcard::to_allocvec(&routed).map(Bytes::from);
+
         let sent = content.map(|content| self.service.messages.send_to_node(node, content));
         match sent {
             Ok(Ok(())) => self.relayed.record(Some(node), &outgoing.stanza),
@@ -166,15 +185,19 @@ impl Router {
         }
     }
 
+    /// Delivers a stanza that another node has forwarded to this one.
     pub(crate) fn deliver_routed(&self, routed: RoutedStanza) {
         let outgoing = Outgoing {
             is_addressed: routed.is_addressed,
             ..Outgoing::new(StanzaText::from_serialized(routed.stanza).into())
         };
         self.relayed.record(None, &outgoing.stanza);
-        let (streams, directed) = (routed.streams.iter(), routed.directed.as_ref());
-        let delivered = streams.filter(|one| self.enqueue_or_forward(**one, &outgoing, directed));
-        if delivered.count() == 0 {
+
+        let mut has_recipient = false;
+        for stream in &routed.streams {
+            has_recipient |= self.enqueue_or_forward(*stream, &outgoing, routed.directed.as_ref());
+        }
+        if !has_recipient {
             self.bounce(&outgoing.stanza);
         }
     }
@@ -221,7 +244,7 @@ impl Router {
         }
     }
 
-    /// The way out for a fully addressed stanza to any JID: a client's full JID, or an address at a
+    /// Routes a fully addressed stanza to any JID: a client's full JID, or an address at a
     /// component or another server. The error is the one for its sender.
     pub(crate) fn route(
         &self,
@@ -240,6 +263,7 @@ impl Router {
             _ => None,
         };
         let (node, stream) = endpoint.ok_or(StanzaCondition::ServiceUnavailable)?;
+
         let outgoing = Outgoing::new(StanzaText::addressed(stanza).into());
         if node != self.service.own_node() {
             self.forward_to_node(node, vec![stream], &outgoing, None);

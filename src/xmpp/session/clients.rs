@@ -138,10 +138,13 @@ impl Client {
 
     /// The client's activity, if it has changed since the last report.
     pub(crate) fn take_activity(&self) -> Option<Activity> {
-        let (last_active, confirmed) = (self.last_active.load(Ordering::Relaxed), self.confirmed());
+        let last_active = self.last_active.load(Ordering::Relaxed);
+        let confirmed = self.confirmed();
+
         let is_active = self.reported_active.swap(last_active, Ordering::Relaxed) < last_active;
         let has_confirmed = self.reported_confirmed.swap(confirmed, Ordering::Relaxed) < confirmed;
         let (jid, serial) = self.session.get().filter(|_| is_active || has_confirmed)?;
+
         Some(Activity {
             jid: jid.clone(),
             serial: *serial,
@@ -218,6 +221,7 @@ impl Clients {
         if registry.by_stream.contains_key(&session.stream) {
             return None;
         }
+
         registry.moved.remove(session.stream);
         let client = Client {
             session: OnceLock::from((session.jid.clone(), session.serial)),
@@ -228,6 +232,7 @@ impl Clients {
         };
         client.outbox.set_state(ClientState::Detached);
         client.outbox.edit_position(Position::expect_record);
+
         Some(self.register(&mut registry, client))
     }
 
@@ -313,6 +318,7 @@ impl Drop for RegisteredClient {
     fn drop(&mut self) {
         // A queued list can refer to its client, and would keep it in memory for ever.
         drop(self.client.outbox.drain());
+
         let mut registry = self.clients.lock();
         let stream = self.client.stream;
         // The session may have moved away and back already.
@@ -320,6 +326,7 @@ impl Drop for RegisteredClient {
         if registered.is_some_and(|registered| Arc::ptr_eq(registered, &self.client)) {
             registry.by_stream.remove(&stream);
         }
+
         registry.count -= 1;
         if registry.count == 0 {
             self.clients.emptied.notify_waiters();

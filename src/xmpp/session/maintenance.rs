@@ -7,7 +7,7 @@ use std::time::Duration;
 use hearth_base::ids;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_service::{Service, ServiceError, properties};
-use hearth_state::sessions::Activity;
+use hearth_state::sessions::{Activity, Session};
 use hearth_xml::ns;
 use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
 use tokio::runtime::Handle;
@@ -28,9 +28,11 @@ const ACTIVITY_BATCH_SIZE: usize = 1000;
 pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
     let _inside = runtime.enter();
     let workers = server.service.workers();
+
     let sessions = Arc::clone(server);
     let worker = Worker::per_node("xmpp-sessions").every(SESSION_CHECK_INTERVAL);
     workers.spawn(worker, move || check_sessions(Arc::clone(&sessions)));
+
     let orphans = Orphans {
         server: Arc::clone(server),
         seen: BTreeSet::new(),
@@ -39,6 +41,7 @@ pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
         Worker::per_node("xmpp-orphans").every(ORPHAN_CHECK_INTERVAL),
         orphans,
     );
+
     let router = Arc::clone(&server.router);
     workers.spawn(
         Worker::per_node("xmpp-relay").every(RELAY_CHECK_INTERVAL),
@@ -47,6 +50,7 @@ pub(crate) fn start(server: &Arc<Server>, runtime: &Handle) {
             std::future::ready(Ok(Next::Idle))
         },
     );
+
     runtime.spawn(report_acknowledgements(Arc::clone(server)));
 }
 
@@ -61,20 +65,15 @@ struct Orphans {
 
 impl Task for Orphans {
     async fn run(&mut self) -> RunResult {
-        let (seen, server) = (std::mem::take(&mut self.seen), &self.server);
-        let (service, state) = (&server.service, server.service.local());
-        let own = state
-            .sessions
-            .iter()
-            .filter(|one| one.node == service.own_node());
-        let orphans: Vec<_> = own
-            .filter(|one| server.router.clients.get(one.stream).is_none())
-            .cloned()
-            .collect();
-        drop(state);
+        let seen_before = std::mem::take(&mut self.seen);
+        let server = &self.server;
+        let service = &server.service;
+
+        let orphans = sessions_without_client(server);
         if orphans.is_empty() || server.node.is_stopping() {
             return Ok(Next::Idle);
         }
+
         // Without a quorum, no client could have closed its session since the last run.
         let state = service.read().await?;
         for orphan in orphans {
@@ -82,7 +81,7 @@ impl Task for Orphans {
                 .sessions
                 .latest(&orphan)
                 .is_some_and(|now| now.node == orphan.node);
-            if seen.contains(&orphan.serial)
+            if seen_before.contains(&orphan.serial)
                 && is_unchanged
                 && server.router.clients.get(orphan.stream).is_none()
             {
@@ -100,6 +99,18 @@ impl Task for Orphans {
     }
 }
 
+fn sessions_without_client(server: &Server) -> Vec<Arc<Session>> {
+    let state = server.service.local();
+    state
+        .sessions
+        .iter()
+        .filter(|session| session.node == server.service.own_node())
+        .filter(|session| server.router.clients.get(session.stream).is_none())
+        .cloned()
+        .collect()
+}
+
+/// Replicates acknowledgements as soon as a client's report is due, ahead of the periodic check.
 async fn report_acknowledgements(server: Arc<Server>) {
     loop {
         server.router.clients.report_due.notified().await;
@@ -119,13 +130,16 @@ async fn report_acknowledgements(server: Arc<Server>) {
 async fn check_sessions(server: Arc<Server>) -> RunResult {
     let clients = server.router.clients.all();
     disconnect_idle(&server.service, &clients);
+
     let now = Instant::now();
     for client in &clients {
         client.outbox.check_progress(now);
         client.account();
     }
+
     server.presence.cache.clear();
     server.rosters.clear();
+
     let activity: Vec<_> = clients
         .iter()
         .filter_map(|client| client.take_activity())
@@ -157,6 +171,10 @@ pub(crate) async fn report_activity(
 fn disconnect_idle(service: &Service, clients: &[Arc<Client>]) {
     let state = service.local();
     let limit = properties::CLIENT_IDLE.get(&state);
+    if limit <= 0 {
+        return;
+    }
+
     let is_detached = |client: &Client| {
         let session = client
             .session
@@ -164,9 +182,7 @@ fn disconnect_idle(service: &Service, clients: &[Arc<Client>]) {
             .and_then(|(jid, _)| state.sessions.get(jid));
         session.is_some_and(|session| client.has(session) && session.detached.is_some())
     };
-    if limit <= 0 {
-        return;
-    }
+
     for client in clients {
         let idle = client.idle_millis();
         if idle < limit / 2 || is_detached(client) {
@@ -206,6 +222,7 @@ pub(crate) async fn end_sessions_on_quorum_loss(server: Arc<Server>) {
             .router
             .clients
             .end_all(&error.with_text("this node has lost quorum; connect to another node"));
+
         server.service.lease().acquired().await;
     }
 }

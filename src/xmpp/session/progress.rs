@@ -67,6 +67,13 @@ impl InFlight {
         management.is_none_or(|management| management.has_room())
     }
 
+    /// See [`StreamManagement::should_request_ack`].
+    pub(crate) fn should_request_ack(&mut self) -> bool {
+        self.management
+            .as_deref_mut()
+            .is_some_and(StreamManagement::should_request_ack)
+    }
+
     /// See [`StreamManagement::is_window_full`].
     pub(crate) fn is_window_full(&self) -> bool {
         self.management
@@ -88,9 +95,11 @@ impl InFlight {
         can_send(self.management.as_deref(), one)
     }
 
-    /// The next unit to write. A detached session acknowledges nothing, so its stanzas wait for nothing.
+    /// The next unit to write. A detached session acknowledges nothing, so its stanzas do
+    /// not wait for acknowledgements.
     pub(crate) fn next(&mut self, is_detached: bool) -> Option<BacklogPart> {
-        let (has_room, management) = (self.has_room(), self.management.as_deref());
+        let has_room = self.has_room();
+        let management = self.management.as_deref();
         let has_room_for_archived = management.is_none_or(StreamManagement::has_room_for_archived);
         self.backlog.next(has_room, has_room_for_archived, |one| {
             is_detached || can_send(management, one)

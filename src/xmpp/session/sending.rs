@@ -6,7 +6,7 @@ use super::Session;
 use super::progress::InFlight;
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::delivery::archive;
-use crate::delivery::backlog::BacklogPart;
+use crate::delivery::backlog::{Backlog, BacklogPart};
 use crate::delivery::outbox::{Item, Outgoing};
 use crate::delivery::stanzas::delayed;
 use crate::muc::history::load_history;
@@ -14,6 +14,24 @@ use crate::muc::history::load_history;
 /// How many stanzas, and about how many bytes, are written between flushes.
 const STANZAS_PER_FLUSH: usize = 100;
 const BYTES_PER_FLUSH: usize = 64 << 10;
+
+/// What has been written since the last flush.
+#[derive(Default)]
+struct Unflushed {
+    stanzas: usize,
+    bytes: usize,
+}
+
+impl Unflushed {
+    fn add(&mut self, outgoing: &Outgoing) {
+        self.stanzas += 1;
+        self.bytes += outgoing.stanza.size();
+    }
+
+    fn must_flush(&self) -> bool {
+        self.stanzas >= STANZAS_PER_FLUSH || self.bytes >= BYTES_PER_FLUSH
+    }
+}
 
 impl Session {
     /// Writes the backlog, as far as the client keeps up. Without a connection, the stanzas are
@@ -23,31 +41,21 @@ impl Session {
         mut channel: Option<&mut Channel>,
         progress: &mut InFlight,
     ) -> Result<(), StreamEnd> {
-        let own = self.jid.to_string();
-        let (mut written, mut bytes, is_detached) = (0, 0, channel.is_none());
+        let own_jid = self.jid.to_string();
+        let is_detached = channel.is_none();
+        let mut unflushed = Unflushed::default();
+
         while let Some(part) = progress.next(is_detached) {
-            let (one, more) = match part {
-                BacklogPart::Stanza(one) => (Some(one), Vec::new()),
-                BacklogPart::History(mut messages) => {
-                    let loaded = load_history(self.service(), &mut messages).await?;
-                    progress.backlog.put_back(Item::History(messages));
-                    (None, loaded)
-                }
-                BacklogPart::Offline(mut messages) => {
-                    let loaded = self.load_offline_messages(&mut messages).await?;
-                    progress.backlog.put_back(Item::Offline(messages));
-                    (None, loaded)
-                }
-                BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
-            };
-            for one in one.into_iter().chain(more) {
+            for outgoing in self.load_part(part, &mut progress.backlog).await? {
                 if let Some(channel) = &mut channel {
-                    channel.put_stanza(&one.stanza, one.is_addressed.then_some(&own));
+                    let to = outgoing.is_addressed.then_some(&*own_jid);
+                    channel.put_stanza(&outgoing.stanza, to);
                 }
-                (written, bytes) = (written + 1, bytes + one.stanza.size());
-                progress.sent(one)?;
+                unflushed.add(&outgoing);
+                progress.sent(outgoing)?;
             }
-            if (written >= STANZAS_PER_FLUSH || bytes >= BYTES_PER_FLUSH)
+
+            if unflushed.must_flush()
                 && let Some(channel) = &mut channel
             {
                 // The flush may never finish, because the client may have resumed on another node.
@@ -57,13 +65,39 @@ impl Session {
                     flushed = channel.flush() => flushed?,
                 }
                 self.client.outbox.note_progress();
-                (written, bytes) = (0, 0);
+                unflushed = Unflushed::default();
             }
         }
+
         if let Some(management) = &mut progress.management {
             management.account();
         }
         Ok(())
+    }
+
+    /// The stanzas of a part. A page of archived messages may be too large to read at once, and
+    /// its rest then returns to the front of the backlog.
+    async fn load_part(
+        &self,
+        part: BacklogPart,
+        backlog: &mut Backlog,
+    ) -> Result<impl Iterator<Item = Outgoing> + use<>, StreamEnd> {
+        // A single stanza is kept apart, so that it needs no allocation.
+        let (single, page) = match part {
+            BacklogPart::Stanza(one) => (Some(one), Vec::new()),
+            BacklogPart::History(mut messages) => {
+                let loaded = load_history(self.service(), &mut messages).await?;
+                backlog.put_back(Item::History(messages));
+                (None, loaded)
+            }
+            BacklogPart::Offline(mut messages) => {
+                let loaded = self.load_offline_messages(&mut messages).await?;
+                backlog.put_back(Item::Offline(messages));
+                (None, loaded)
+            }
+            BacklogPart::Notification(one) => (self.notification(one).await?, Vec::new()),
+        };
+        Ok(single.into_iter().chain(page))
     }
 
     /// Loads the next offline messages from the archive, and removes them from `messages`.
@@ -71,13 +105,14 @@ impl Session {
         &self,
         messages: &mut Vec<u64>,
     ) -> Result<Vec<Outgoing>, StreamError> {
-        let read_archived = archive::read_next(self.service(), messages).await?;
+        let page = archive::read_next(self.service(), messages).await?;
+
         let state = self.service().local();
         let ids = self.service().archive.ids(&state);
         let outgoing = |(id, archived)| {
             let message = delayed(id, &archived, &ids);
             Outgoing::archived(message.into())
         };
-        Ok(read_archived.into_iter().map(outgoing).collect())
+        Ok(page.into_iter().map(outgoing).collect())
     }
 }

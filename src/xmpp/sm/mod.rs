@@ -55,8 +55,10 @@ pub(crate) struct StreamManagement {
     /// The unacknowledged stanzas, oldest first.
     unacked: VecDeque<Outgoing>,
     bytes: usize,
-    /// Their memory, and the value of `bytes` when it was measured.
-    memory: (Charge, usize),
+    /// Their memory, as it was last measured.
+    memory: Charge,
+    /// The value of `bytes` at that time.
+    measured_bytes: usize,
     /// How many stanzas the client has acknowledged.
     acked: u32,
     /// Whether an `<r/>` is outstanding.
@@ -78,7 +80,8 @@ impl StreamManagement {
             is_resumable: matches!(resume, Some("true" | "1")),
             unacked: VecDeque::new(),
             bytes: 0,
-            memory: (Part::Sessions.charge(), 0),
+            memory: Part::Sessions.charge(),
+            measured_bytes: 0,
             acked: 0,
             is_ack_requested: false,
             examined: 0,
@@ -113,7 +116,8 @@ impl StreamManagement {
             base: counts.base,
             is_resumable: true,
             bytes: unacked.iter().map(|one| one.stanza.size()).sum(),
-            memory: (Part::Sessions.charge(), 0),
+            memory: Part::Sessions.charge(),
+            measured_bytes: 0,
             examined: unacked.len(),
             unacked,
             acked: counts.acked,
@@ -143,6 +147,7 @@ impl StreamManagement {
         self.bytes += outgoing.stanza.size();
         self.unacked.push_back(outgoing);
         self.unexamined_since.get_or_insert_with(Instant::now);
+
         let largest = || self.unacked.iter().map(|one| one.stanza.size()).max();
         let fits = self.bytes <= UNACKED_BYTES_MAX
             || self.bytes - largest().unwrap_or_default() <= UNACKED_BYTES_MAX;
@@ -176,7 +181,7 @@ impl StreamManagement {
         self.room() > 0
     }
 
-    /// How many more stanzas make it half full.
+    /// How many more stanzas fit until the unacknowledged queue is half full.
     pub(crate) fn room(&self) -> usize {
         match self.bytes < UNACKED_BYTES_MAX / 2 {
             true => BULK_MAX.saturating_sub(self.unacked.len()),
@@ -191,15 +196,10 @@ impl StreamManagement {
 
     /// Reports the memory of the unacknowledged stanzas, if it may have changed much.
     pub(crate) fn account(&mut self) {
-        let (charge, measured) = &mut self.memory;
-        if self.bytes.abs_diff(*measured) >= ACCOUNTING_STEP_BYTES || self.bytes == 0 {
-            *measured = self.bytes;
-            charge.set(
-                self.unacked
-                    .iter()
-                    .map(|one| coalescing::cost(&one.stanza))
-                    .sum::<usize>(),
-            );
+        if self.bytes.abs_diff(self.measured_bytes) >= ACCOUNTING_STEP_BYTES || self.bytes == 0 {
+            self.measured_bytes = self.bytes;
+            let costs = self.unacked.iter().map(|one| coalescing::cost(&one.stanza));
+            self.memory.set(costs.sum::<usize>());
         }
     }
 
@@ -220,30 +220,45 @@ impl StreamManagement {
     /// # Errors
     /// The client acknowledges more stanzas than were sent.
     pub(crate) fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
+        // The protocol's counter wraps around (XEP-0198 §4).
         let newly_acked = received.wrapping_sub(self.acked) as usize;
         if newly_acked > self.unacked.len() {
-            let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
-            let detail = Element::new("handled-count-too-high", ns::SM)
-                .with_attr("h", received.to_string())
-                .with_attr("send-count", self.acked.wrapping_add(unacked).to_string());
-            let error = StreamError::new(StreamCondition::UndefinedCondition).with_detail(detail);
-            return Err(error.with_text("the client acknowledged more stanzas than were sent"));
+            return Err(self.count_too_high(received));
         }
+
         self.acked = received;
-        self.blocked_since = self.blocked_since.filter(|_| newly_acked == 0);
         self.is_ack_requested = false;
-        let acked = self.unacked.drain(..newly_acked);
-        let (mut archived, mut bytes) = (0, 0);
-        for one in acked {
-            archived += u64::from(one.is_archived);
-            bytes += one.stanza.size();
+        if newly_acked > 0 {
+            self.blocked_since = None;
         }
-        self.bytes -= bytes;
-        self.unacked.shrink_to(2 * self.unacked.len() + 4);
-        self.account();
+
+        let archived = self.release(newly_acked);
         self.examined = self.examined.saturating_sub(newly_acked);
         self.unexamined_since = (self.examined < self.unacked.len()).then(Instant::now);
         Ok(archived)
+    }
+
+    /// Drops the oldest `count` unacknowledged stanzas. Returns how many were archived messages.
+    fn release(&mut self, count: usize) -> u64 {
+        let mut archived = 0;
+        for outgoing in self.unacked.drain(..count) {
+            archived += u64::from(outgoing.is_archived);
+            self.bytes -= outgoing.stanza.size();
+        }
+
+        self.unacked.shrink_to(2 * self.unacked.len() + 4);
+        self.account();
+        archived
+    }
+
+    fn count_too_high(&self, received: u32) -> StreamError {
+        let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
+        let detail = Element::new("handled-count-too-high", ns::SM)
+            .with_attr("h", received.to_string())
+            .with_attr("send-count", self.acked.wrapping_add(unacked).to_string());
+        StreamError::new(StreamCondition::UndefinedCondition)
+            .with_detail(detail)
+            .with_text("the client acknowledged more stanzas than were sent")
     }
 
     pub(crate) fn unexamined_since(&self) -> Option<Instant> {

@@ -83,18 +83,22 @@ pub(super) struct PendingRoster {
 impl Outbox {
     /// Queues the stanza for a change if the client keeps up, and otherwise records that it has missed the change.
     pub(crate) fn push_update(&self, update: &Update, item: impl Into<Item>) {
-        let (entry, item) = (&update.entry, item.into());
+        let entry = &update.entry;
+        let item = item.into();
         let (window, is_event) = match entry.topic() {
             Some(Topic::Presence(_)) => (Some(PRESENCE_COALESCE_WINDOW), false),
             Some(Topic::Items(_)) => (Some(EVENT_COALESCE_WINDOW), true),
             _ => (None, false),
         };
+
         self.change(|queue| {
             queue.note_change(update.index, |changed| changed.insert(entry));
             if queue.keeps_up(is_event) && !queue.position.holds_back(entry) {
                 queue.position.see(entry, update.index);
                 return queue.add(item, window);
             }
+
+            // The state cannot reproduce details such as status codes, so such a stanza is kept.
             match item {
                 Item::Stanza(one)
                     if update.has_details
@@ -145,7 +149,8 @@ impl Outbox {
     /// Sends the presence of these contacts, as fast as the client reads.
     pub(crate) fn send_presence_of(&self, contacts: ContactIter) {
         self.change(|queue| {
-            (queue.position.contacts, queue.pacing.due) = (Some(contacts), Some(Instant::now()));
+            queue.position.contacts = Some(contacts);
+            queue.pacing.due = Some(Instant::now());
             queue.schedule();
             true
         });
@@ -165,14 +170,16 @@ impl Outbox {
 
     /// Loads a state from which the caller may send the client any topic.
     pub(crate) fn read_state(&self, load: impl FnOnce() -> Arc<State>) -> Arc<State> {
-        let (mut queue, state) = (self.lock(), load());
+        let mut queue = self.lock();
+        let state = load();
         queue.position.read(state.index);
         state
     }
 
     /// Like [`Self::read_state`], for a roster result. [`Self::note_response`] must follow.
     pub(crate) fn read_roster(&self, load: impl FnOnce() -> Arc<State>) -> Arc<State> {
-        let (mut queue, state) = (self.lock(), load());
+        let mut queue = self.lock();
+        let state = load();
         queue.position.read(state.index);
         queue.roster_result = Some(Box::new(PendingRoster {
             index: state.index,
@@ -209,7 +216,8 @@ impl Outbox {
         self.change(|queue| {
             if std::mem::replace(&mut queue.pacing.state, state) != state {
                 queue.pacing.is_waking = queue.is_behind();
-                (queue.pacing.due, queue.pacing.caught_up) = (None, None);
+                queue.pacing.due = None;
+                queue.pacing.caught_up = None;
             }
             queue.schedule()
         });
@@ -225,13 +233,10 @@ impl Outbox {
         queue.pacing.state = ClientState::Detached;
         backlog.append(&mut queue.take_items());
         queue.release_taken();
-        backlog.extend(
-            queue
-                .deferred
-                .take(usize::MAX)
-                .into_iter()
-                .map(Item::Stanza),
-        );
+        let deferred = queue.deferred.take(usize::MAX);
+        backlog.extend(deferred.into_iter().map(Item::Stanza));
+
+        // Offered again in the detached state, which defers the replaceable stanzas.
         for item in backlog {
             queue.offer(item, None);
         }
@@ -242,6 +247,7 @@ impl Outbox {
     pub(crate) async fn next_turn(&self, turns: &ListScheduler) {
         self.until(|queue| queue.due().is_some() || !queue.lists.is_empty())
             .await;
+
         // Boxed, because idle sessions must be small.
         Box::pin(async {
             while let Some(due) = self.pause() {
@@ -249,6 +255,7 @@ impl Outbox {
                     self.until(|queue| queue.due() != Some(due) || !queue.lists.is_empty());
                 let _ = timeout_at(due, changed).await; // either way, look again
             }
+
             let turn = *self
                 .lock()
                 .pacing
@@ -261,6 +268,7 @@ impl Outbox {
         .await;
     }
 
+    /// Until when the client waits before it catches up. `None` if it need not wait.
     fn pause(&self) -> Option<Instant> {
         let queue = self.lock();
         queue
@@ -271,11 +279,13 @@ impl Outbox {
     /// Takes the queued items, and some of what the client has not seen. The state is loaded under the lock, so it has
     /// every change that the position has.
     pub(crate) fn take(&self, amount: Amount, load: impl FnOnce() -> Arc<State>) -> Taken {
-        let (mut queue, mut taken) = (self.lock(), Taken::default());
+        let mut queue = self.lock();
+        let mut taken = Taken::default();
         match queue.pacing.is_queue_older {
             true => taken.before = queue.take_items(),
             false => taken.after = queue.take_items(),
         }
+
         let limit = match amount {
             Amount::Preceding(_) if queue.may_be_overtaken() => 0,
             Amount::Preceding(limit) => limit,
@@ -285,9 +295,11 @@ impl Outbox {
                 CHUNK_SIZE
             }
         };
+
         if queue.is_behind() && limit > 0 {
             let deferred = queue.deferred.take(limit);
-            let (limit, state) = (limit - deferred.len(), load());
+            let limit = limit - deferred.len();
+            let state = load();
             taken.before.extend(deferred.into_iter().map(Item::Stanza));
             let unseen = queue.position.take(limit, state.index);
             queue.note_catch_up();
@@ -318,6 +330,7 @@ impl OutboxQueue {
                 self.release(|all| all.take_presence_from(from));
             }
         }
+
         if self.pacing.state == ClientState::Active && !self.deferred.is_empty() {
             self.release(|all| all.take(usize::MAX));
         }
@@ -341,14 +354,17 @@ impl OutboxQueue {
 
     /// Whether the client gets a replaceable stanza at once. A long queue alone costs it no event.
     fn keeps_up(&self, is_event: bool) -> bool {
+        if !self.deferred.is_empty() {
+            return false;
+        }
+
         let is_slow = self.pacing.is_window_full || self.items.len() >= SLOW_QUEUE_ITEMS;
-        self.deferred.is_empty()
-            && match self.pacing.state {
-                ClientState::Active => !is_slow || is_event && !self.pacing.is_window_full,
-                // It is being woken anyway.
-                ClientState::Inactive { .. } => !is_slow && !self.items.is_empty(),
-                ClientState::Detached => false,
-            }
+        match self.pacing.state {
+            ClientState::Active => !is_slow || is_event && !self.pacing.is_window_full,
+            // It is being woken anyway.
+            ClientState::Inactive { .. } => !is_slow && !self.items.is_empty(),
+            ClientState::Detached => false,
+        }
     }
 
     fn is_behind(&self) -> bool {
@@ -372,16 +388,17 @@ impl OutboxQueue {
     /// Decides when the client catches up, after it has missed something. Returns whether that has changed.
     fn schedule(&mut self) -> bool {
         self.pacing.is_queue_older |= !self.items.is_empty();
+
         let old = self.pacing.due;
         self.pacing.due = match self.pacing.state {
             _ if !self.is_behind() => None,
             ClientState::Detached => None,
             ClientState::Active => old.or_else(|| {
-                Some(
-                    self.pacing
-                        .caught_up
-                        .map_or_else(Instant::now, |at| at + PRESENCE_COALESCE_WINDOW),
-                )
+                let next_window = self
+                    .pacing
+                    .caught_up
+                    .map(|at| at + PRESENCE_COALESCE_WINDOW);
+                Some(next_window.unwrap_or_else(Instant::now))
             }),
             ClientState::Inactive {
                 capacity,
@@ -389,11 +406,8 @@ impl OutboxQueue {
             } => {
                 let now = Instant::now();
                 let due = old.unwrap_or(now + max_delay);
-                Some(if due > now && self.has_missed_more_than(capacity) {
-                    now
-                } else {
-                    due
-                })
+                let is_over_capacity = due > now && self.has_missed_more_than(capacity);
+                Some(if is_over_capacity { now } else { due })
             }
         };
         self.pacing.due != old
