@@ -53,6 +53,7 @@ impl Line {
             None => text,
         };
         let text = text.trim();
+
         if text == "COMMIT" {
             return Ok(Some(Self::Commit));
         }
@@ -68,6 +69,11 @@ impl Line {
             let (table, predicates) = rest.split_once(" WHERE ").ok_or_else(damaged)?;
             return Ok(Some(Self::Delete(name(table), conditions(predicates)?)));
         }
+        Self::parse_create(text)
+    }
+
+    /// Parses a table definition. `None` for any other statement.
+    fn parse_create(text: &str) -> Result<Option<Self>> {
         // The log has the statement as the client wrote it, in any letter case.
         let created = CREATE_PREFIXES.iter().find_map(|(start, is_cached)| {
             let (found, rest) = text.split_at_checked(start.len())?;
@@ -78,6 +84,7 @@ impl Line {
         let Some((rest, is_cached)) = created else {
             return Ok(None);
         };
+
         let (table, body) = rest.split_once('(').ok_or_else(damaged)?;
         if is_cached {
             return Ok(Some(Self::Cached(name(table))));
@@ -98,8 +105,11 @@ fn name(text: &str) -> String {
     name.trim_matches('"').to_lowercase()
 }
 
-fn columns(body: &str) -> Vec<(String, bool)> {
-    let (mut parts, mut depth, mut start) = (Vec::new(), 0_i32, 0);
+/// Splits the body of `CREATE TABLE` into the definitions of its columns and constraints.
+fn definitions(body: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    let mut depth = 0_i32;
+    let mut start = 0;
     for (at, c) in body.char_indices() {
         match c {
             '(' => depth += 1,
@@ -115,6 +125,11 @@ fn columns(body: &str) -> Vec<(String, bool)> {
             _ => {}
         }
     }
+    parts
+}
+
+/// The name of each column, and whether it is a LOB.
+fn columns(body: &str) -> Vec<(String, bool)> {
     let column = |part: &str| {
         let mut words = part.split_whitespace();
         let first = words.next()?;
@@ -126,7 +141,7 @@ fn columns(body: &str) -> Vec<(String, bool)> {
         let is_lob = kind.contains("LOB");
         (!is_constraint).then(|| (first.trim_matches('"').to_lowercase(), is_lob))
     };
-    parts.into_iter().filter_map(column).collect()
+    definitions(body).into_iter().filter_map(column).collect()
 }
 
 /// Parses a value at the start of the text, and returns the rest.
@@ -140,12 +155,14 @@ fn value(text: &str) -> Result<(Value, &str)> {
         };
         return Ok((value, rest));
     };
+
+    // A quote inside a string is doubled.
     let mut from = 0;
     loop {
         let end = quoted[from..].find('\'').ok_or_else(damaged)? + from;
         if !quoted[end + 1..].starts_with('\'') {
-            let (inner, rest) = (&quoted[..end], &quoted[end + 1..]);
-            return Ok((Value::Text(unescape(&inner.replace("''", "'"))), rest));
+            let text = unescape(&quoted[..end].replace("''", "'"));
+            return Ok((Value::Text(text), &quoted[end + 1..]));
         }
         from = end + 2;
     }

@@ -13,12 +13,22 @@ use crate::problem::{DumpError, Result};
 /// The maximum size of a LOB, in bytes.
 const LOB_BYTES_MAX: u64 = 256 << 20;
 
+/// Consecutive blocks of a LOB. Extents sort by their place in it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Extent {
+    /// The offset within the LOB.
+    offset: u64,
+    /// The number of the first block in the file.
+    address: u64,
+    /// The number of blocks.
+    count: u64,
+}
+
 pub(crate) struct Lobs {
     path: PathBuf,
     /// The block size in bytes.
     block_size: u64,
-    /// The extents of each LOB: offset within the LOB, address in the file, and block count.
-    blocks: HashMap<String, Vec<(u64, u64, u64)>>,
+    extents: HashMap<String, Vec<Extent>>,
     /// The length of each LOB in UTF-16 code units.
     lengths: HashMap<String, u64>,
 }
@@ -28,7 +38,7 @@ impl Lobs {
         Self {
             path,
             block_size: 32 << 10,
-            blocks: HashMap::new(),
+            extents: HashMap::new(),
             lengths: HashMap::new(),
         }
     }
@@ -51,8 +61,12 @@ impl Lobs {
         } else if let [Some(address), Some(count), Some(offset), Some(lob)] =
             [number(0), number(1), number(2), number(3)]
         {
-            let blocks = self.blocks.entry(name(lob)).or_default();
-            blocks.push((offset, address, count));
+            let extents = self.extents.entry(name(lob)).or_default();
+            extents.push(Extent {
+                offset,
+                address,
+                count,
+            });
         }
     }
 
@@ -63,17 +77,18 @@ impl Lobs {
             ))
         };
         let length = *self.lengths.get(lob).ok_or_else(missing)?;
-        let mut blocks = self.blocks.get(lob).cloned().unwrap_or_default();
-        blocks.sort_unstable();
         let bytes = length.saturating_mul(2);
         if bytes > LOB_BYTES_MAX {
             return Err(DumpError::new(
                 "the embedded database has a text of more than 256 MiB",
             ));
         }
+
+        let mut extents = self.extents.get(lob).cloned().unwrap_or_default();
+        extents.sort_unstable();
         let mut text = Vec::new();
         let file = File::open(&self.path).map_err(|error| self.read_error(&error))?;
-        for (_, address, count) in blocks {
+        for Extent { address, count, .. } in extents {
             let left = bytes.saturating_sub(text.len() as u64);
             let size = count.saturating_mul(self.block_size).min(left);
             let from = text.len();
@@ -85,6 +100,7 @@ impl Lobs {
         if (text.len() as u64) < bytes {
             return Err(missing());
         }
+
         let units = text
             .chunks_exact(2)
             .map(|pair| u16::from_be_bytes([pair[0], pair[1]]));

@@ -77,6 +77,7 @@ pub(crate) fn read<S: Sink>(
     sink: &mut S,
 ) -> Result<()> {
     let (rows, changes) = files(script);
+
     // The first pass collects the table definitions and the locations of LOBs.
     let mut tables = Tables::new();
     let mut lobs = Lobs::new(script.with_extension("lobs"));
@@ -86,10 +87,13 @@ pub(crate) fn read<S: Sink>(
     if is_empty {
         return Err(DumpError::new(format!("{} is empty", script.display())));
     }
+
     let mut log = Log::default();
     if let Some(changes) = changes {
         log.read(open(&changes)?, &mut tables, &mut lobs)?;
     }
+
+    // The second pass emits the rows that the log has not deleted, and then those that it has added.
     let file = File::open(&rows)?;
     let input = BufReader::new(Input::new(wrap(file))?);
     each_line(input, |line| {
@@ -115,10 +119,10 @@ fn each_line(mut input: impl BufRead, mut each: impl FnMut(Line) -> Result<()>) 
     loop {
         let is_empty = text.is_empty();
         text.clear();
-        let read = input.read_line(&mut text);
-        if read.map_err(|error| DumpError::new(format!("the database cannot be read: {error}")))?
-            == 0
-        {
+        let read = input
+            .read_line(&mut text)
+            .map_err(|error| DumpError::new(format!("the database cannot be read: {error}")))?;
+        if read == 0 {
             return Ok(is_empty);
         }
         if let Some(line) = Line::parse(text.trim_end_matches('\n'))? {
@@ -167,6 +171,7 @@ fn emit_row<S: Sink>(
             "a row of {table} does not match the table's columns: start Openfire once more, stop it, and copy the folder again"
         )));
     }
+
     let value = |(value, is_lob): (Value, &bool)| match value {
         Value::Number(number) if *is_lob => lobs.text(&number).map(Some),
         value => Ok(value.into_text()),

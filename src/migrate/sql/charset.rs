@@ -83,6 +83,7 @@ impl Charset {
                 error.into_bytes()
             }
         };
+
         // Latin-1 is MySQL's default. `narrow` reports it unless the tables confirm it.
         let is_default = self.dialect == Dialect::MySql && self.name.is_empty();
         let encoding = if is_default {
@@ -92,7 +93,8 @@ impl Charset {
         };
         let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes);
         text.map(std::borrow::Cow::into_owned).ok_or_else(|| {
-            let (name, advice) = (encoding.name(), self.advice());
+            let name = encoding.name();
+            let advice = self.advice();
             DumpError::new(format!(
                 "the dump contains text that is not valid {name}: {advice}"
             ))
@@ -107,7 +109,9 @@ impl Charset {
         if self.has_legacy_text.get() || self.utf8_bytes.get() < UTF8_EVIDENCE {
             return Ok(());
         }
-        let (name, advice) = (self.encoding.name(), self.advice());
+
+        let name = self.encoding.name();
+        let advice = self.advice();
         Err(DumpError::new(format!(
             "the dump declares the encoding {name}, but its text is Unicode: {advice}"
         )))

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::scanner::Token;
 use super::{Dump, Sink, check_value_count};
 use crate::problem::{DumpError, Result};
-use crate::row::Row;
+use crate::row::{Columns, Row};
 
 /// The end-of-data marker.
 const END: &[u8] = b"\\.";
@@ -16,6 +16,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     pub(super) fn copy(&mut self) -> Result<()> {
         let name = self.name()?;
         let table = self.table(&name)?;
+
         let mut columns = self.columns.get(&table).cloned();
         let mut is_from_stdin = false;
         loop {
@@ -28,9 +29,16 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if !is_from_stdin {
             return Ok(());
         }
+
+        let columns = columns.filter(|_| self.sink.wants(&table));
+        self.copy_data(&table, columns.as_ref())
+    }
+
+    /// Reads the lines up to the end marker. Without `columns`, they are skipped.
+    fn copy_data(&mut self, table: &str, columns: Option<&Columns>) -> Result<()> {
         let mut line = Vec::new();
         self.scanner.line(&mut line)?; // the rest of the statement's line
-        let columns = columns.filter(|_| self.sink.wants(&table));
+
         loop {
             if self.scanner.line(&mut line)?.is_none() {
                 return Err(DumpError::truncated(&format!("within the table {table}")));
@@ -38,18 +46,19 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             if line == END {
                 return Ok(());
             }
-            let Some(columns) = &columns else {
+            let Some(columns) = columns else {
                 continue;
             };
+
             let values = line.split(|byte| *byte == b'\t');
             let values = values.map(|value| self.value(value));
             let values = values.collect::<Result<Vec<_>>>()?;
             if values.len() < columns.len() && self.scanner.peek()?.is_none() {
                 return Err(DumpError::truncated(&format!("within the table {table}")));
             }
-            check_value_count(&table, columns, values.len())?;
+            check_value_count(table, columns, values.len())?;
             let columns = Rc::clone(columns);
-            self.sink.row(&table, Row { columns, values })?;
+            self.sink.row(table, Row { columns, values })?;
         }
     }
 
@@ -62,6 +71,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if !escaped.contains('\\') {
             return Ok(Some(escaped));
         }
+
         let mut text = String::with_capacity(escaped.len());
         let mut characters = escaped.chars();
         while let Some(character) = characters.next() {

@@ -47,6 +47,8 @@ pub(crate) struct DumpInfo {
 
 /// The table that identifies an Openfire database.
 const MARKER_TABLE: &str = "ofuser";
+/// What can come between `CREATE` and `TABLE`.
+const TABLE_MODIFIERS: [&str; 4] = ["temporary", "unlogged", "global", "local"];
 /// Keywords that start a constraint or an index, rather than a column, in `CREATE TABLE`.
 const NON_COLUMN_KEYWORDS: [&str; 9] = [
     "constraint",
@@ -92,11 +94,14 @@ pub(crate) fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> R
         group_collation: None,
     };
     while dump.statement()? {}
+
+    // A truncated file has the dump tool's opening comment, but not its closing one.
     let comments = dump.scanner.markers;
     if comments.begun > comments.complete {
         return Err(DumpError::truncated("before its last line"));
     }
     dump.scanner.charset.verify()?;
+
     Ok(DumpInfo {
         lossy_charset: match is_mysql {
             true => dump.scanner.charset.narrow(&dump.charsets),
@@ -114,6 +119,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         let Some(first) = self.scanner.token()? else {
             return Ok(false);
         };
+
         match &first {
             Token::Sign(b';') => {}
             Token::Sign(b'\\') => self.psql_command()?,
@@ -217,6 +223,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 }
             }
         }
+
         let value = values.first().map(String::as_str).unwrap_or_default();
         if what.is("client_encoding") || what.is("names") {
             self.scanner.charset.declare(value)?;
@@ -252,6 +259,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if table != MARKER_TABLE {
             return Ok(table.to_owned());
         }
+
         let here = match (self.database.as_str(), schema) {
             (database, "" | "public") => database.to_owned(),
             ("", schema) => schema.to_owned(),
@@ -268,10 +276,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
 
     fn create(&mut self) -> Result<()> {
         let mut token = self.token()?;
-        while ["temporary", "unlogged", "global", "local"]
-            .iter()
-            .any(|word| token.is(word))
-        {
+        while TABLE_MODIFIERS.iter().any(|word| token.is(word)) {
             token = self.token()?;
         }
         if !token.is("table") {
@@ -281,6 +286,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 _ => self.skip(),
             };
         }
+
         let mut name = self.name()?;
         if name == "if" {
             self.token()?; // not
@@ -288,51 +294,61 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             name = self.name()?;
         }
         let table = self.table(&name)?;
-        let (mut columns, mut depth, mut is_first) = (Vec::<String>::new(), 0, false);
-        let (mut is_charset, mut is_collation) = (false, false);
+
+        let columns = self.table_definition(&table)?;
+        self.columns.insert(table, columns);
+        Ok(())
+    }
+
+    /// Reads the rest of `CREATE TABLE`, and returns the columns. It also records the character set of
+    /// the table, and the collation of group names.
+    fn table_definition(&mut self, table: &str) -> Result<Columns> {
+        let mut columns = Vec::<String>::new();
+        let mut depth = 0;
+        let mut expects_column = false;
+        let mut expects_charset = false;
+        let mut expects_collation = false;
         loop {
             match self.token()? {
-                Token::Sign(b';') => break,
+                Token::Sign(b';') => return Ok(Rc::from(columns)),
                 Token::Sign(b'=') => {}
-                Token::Word(name) if is_charset => {
-                    is_charset = false;
+                Token::Word(name) if expects_charset => {
+                    expects_charset = false;
                     if table.starts_with("of") {
                         self.charsets.insert(name.to_lowercase());
                     }
                 }
-                Token::Word(name) | Token::Name(name) | Token::Text(name) if is_collation => {
-                    is_collation = false;
+                Token::Word(name) | Token::Name(name) | Token::Text(name) if expects_collation => {
+                    expects_collation = false;
                     self.group_collation.get_or_insert(name.to_lowercase());
                 }
                 word if table == "ofgroup" && word.is("collate") => {
-                    is_collation =
+                    expects_collation =
                         depth == 0 || columns.last().is_some_and(|last| last == "groupname");
                 }
-                word if depth == 0 && word.is("charset") => is_charset = true,
+                word if depth == 0 && word.is("charset") => expects_charset = true,
                 Token::Sign(b'(') => {
                     depth += 1;
                     // Later parentheses hold storage options.
-                    is_first = depth == 1 && columns.is_empty();
+                    expects_column = depth == 1 && columns.is_empty();
                 }
                 Token::Sign(b')') => depth -= 1,
-                Token::Sign(b',') => is_first = depth == 1,
+                Token::Sign(b',') => expects_column = depth == 1,
                 // A quoted name is a column, even if it spells a keyword.
-                Token::Name(name) if is_first => {
+                Token::Name(name) if expects_column => {
                     columns.push(name.to_lowercase());
-                    is_first = false;
+                    expects_column = false;
                 }
-                Token::Word(word) if is_first => {
+                Token::Word(word) if expects_column => {
                     let word = word.to_lowercase();
                     if !NON_COLUMN_KEYWORDS.contains(&word.as_str()) {
                         columns.push(word);
                     }
-                    is_first = false;
+                    expects_column = false;
                 }
-                _ => is_first = false,
+                _ => expects_column = false,
             }
         }
-        self.columns.insert(table, Rc::from(columns));
-        Ok(())
     }
 
     /// Reads a column list, after its opening parenthesis.
@@ -353,6 +369,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         }
         let table = self.table(&name)?;
         let is_wanted = self.sink.wants(&table);
+
+        // A column list in the statement overrides the definition of the table.
         let mut columns = self.columns.get(&table).cloned();
         loop {
             match self.token()? {
@@ -366,6 +384,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if !is_wanted {
             return self.skip();
         }
+
         let columns = columns.ok_or_else(|| {
             let option = match self.scanner.has_escapes {
                 true => "without --no-create-info, or with --complete-insert",
@@ -378,6 +397,11 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if self.scanner.dialect == Dialect::Oracle {
             self.check_large_columns(&table, &columns)?;
         }
+        self.rows(&table, &columns)
+    }
+
+    /// Reads the rows after `VALUES`, and passes them to the sink.
+    fn rows(&mut self, table: &str, columns: &Columns) -> Result<()> {
         loop {
             match self.token()? {
                 Token::Sign(b'(') => {
@@ -385,9 +409,9 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                         true => self.expressions(0)?,
                         false => self.values()?,
                     };
-                    check_value_count(&table, &columns, values.len())?;
-                    let columns = Rc::clone(&columns);
-                    self.sink.row(&table, Row { columns, values })?;
+                    check_value_count(table, columns, values.len())?;
+                    let columns = Rc::clone(columns);
+                    self.sink.row(table, Row { columns, values })?;
                 }
                 Token::Sign(b';') => return Ok(()),
                 Token::Sign(b',') => {}
@@ -402,18 +426,21 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
 
     /// Reads the values of a row, after its opening parenthesis.
     fn values(&mut self) -> Result<Vec<Option<String>>> {
+        let mut values = Vec::new();
+        let mut value = None;
         // A word before a string gives its notation, and one after it gives its type.
-        let (mut values, mut value, mut word, mut depth) = (Vec::new(), None, None, 0);
+        let mut word = None;
+        let mut depth = 0;
         loop {
             match self.token_in_parentheses()? {
                 Token::Sign(b')') if depth == 0 => {
-                    let plain = self.plain(word)?;
-                    values.push(value.or(plain));
+                    let unquoted = self.unquoted(word)?;
+                    values.push(value.or(unquoted));
                     return Ok(values);
                 }
                 Token::Sign(b',') if depth == 0 => {
-                    let plain = self.plain(word.take())?;
-                    values.push(value.take().or(plain));
+                    let unquoted = self.unquoted(word.take())?;
+                    values.push(value.take().or(unquoted));
                 }
                 Token::Sign(b'(') => depth += 1,
                 Token::Sign(b')') => depth -= 1,
@@ -434,8 +461,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         }
     }
 
-    /// A value without quotes.
-    fn plain(&self, word: Option<String>) -> Result<Option<String>> {
+    /// Decodes a value without quotes, such as a number, `NULL` or `0x…`.
+    fn unquoted(&self, word: Option<String>) -> Result<Option<String>> {
         let word = word.filter(|word| !word.eq_ignore_ascii_case("null"));
         match word.as_deref().and_then(|word| word.strip_prefix("0x")) {
             Some(hex) => self.hex(hex).map(Some),

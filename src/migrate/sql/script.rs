@@ -62,7 +62,9 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if depth > MAX_DEPTH {
             return Err(DumpError::damaged("a value is nested too deeply"));
         }
-        let (mut values, mut value) = (Vec::new(), None::<String>);
+
+        let mut values = Vec::new();
+        let mut value = None::<String>;
         loop {
             let term = match self.token()? {
                 Token::Sign(b')') => {
@@ -90,6 +92,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                     ));
                 }
             };
+
+            // The terms of one value are concatenated, whichever operator is between them.
             match (&mut value, term) {
                 (Some(text), Some(term)) if text.len() + term.len() > TEXT_MAX => {
                     return Err(DumpError::new("the dump has a text of more than 256 MiB"));
