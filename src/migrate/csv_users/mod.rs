@@ -99,11 +99,15 @@ impl CsvUserList {
         if let Some(line) = quotes::find_unclosed(&text, separator) {
             return Err(CsvError::OpenQuote(line));
         }
-        let (mut users, mut header_line) = (Vec::new(), None);
-        let (mut numbers, mut findings) = (LineCounter::new(&text), Findings::default());
+
+        let mut users = Vec::new();
+        let mut header_line = None;
+        let mut lines = LineCounter::new(&text);
+        let mut findings = Findings::default();
         for record in records(&text, separator) {
             let record = record.map_err(|error| CsvError::Broken(error.to_string()))?;
-            let line = numbers.line_of(&record);
+            let line = lines.line_of(&record);
+
             // Reports repeat the header on each page.
             if record == header {
                 header_line.get_or_insert(line);
@@ -112,42 +116,35 @@ impl CsvUserList {
             if is_other_header(&record, &columns) {
                 return Err(CsvError::SecondHeader(line));
             }
-            let is_blank = |cell: &str| clean(cell).is_empty();
             // Lines above the header are a title.
             if header_line.is_none() || record.iter().all(is_blank) {
                 continue;
             }
-            if is_code_fence(&record) {
-                return Err(CsvError::CodeFence(line));
-            }
-            if quotes::spans_rows(&record, separator.into(), columns.count) {
-                return Err(CsvError::OpenQuote(line));
-            }
-            if !record.iter().skip(columns.count).all(is_blank) {
-                return Err(CsvError::TooLong(line));
-            }
+
+            check_row(&record, line, separator, &columns)?;
             if users.len() == MAX_USERS {
                 return Err(CsvError::TooMany);
             }
             users.push(row::parse_user(&columns, &record, line, &mut findings)?);
         }
+
         let encoding = decoded.encoding.name();
-        let guessed = decoded.is_guess.then(|| {
-            format!("the encoding {encoding} is a guess: if the sample rows look wrong, name the right one (--encoding, encoding= in the API, or Encoding in the console)")
-        });
-        let derived = !columns.has(Column::Username) || columns.has_principal_names();
-        let derived = derived
-            .then(|| "usernames are derived from the part of each address before the @".to_owned());
-        let warnings = guessed
-            .into_iter()
-            .chain(derived)
-            .chain(findings.warnings());
+        let mut warnings = Vec::new();
+        if decoded.is_guess {
+            warnings.push(format!("the encoding {encoding} is a guess: if the sample rows look wrong, name the right one (--encoding, encoding= in the API, or Encoding in the console)"));
+        }
+        if !columns.has(Column::Username) || columns.has_principal_names() {
+            let warning = "usernames are derived from the part of each address before the @";
+            warnings.push(warning.to_owned());
+        }
+        warnings.extend(findings.warnings());
+
         Ok(Self {
             users,
             encoding,
             separator: separator.into(),
             columns: columns.names().map(str::to_owned).collect(),
-            warnings: warnings.collect(),
+            warnings,
             mapping: columns.mapping(),
             header_line: header_line.unwrap_or_default(),
             ignored: columns.ignored,
@@ -158,12 +155,14 @@ impl CsvUserList {
     /// order mark overrides an `encoding` parameter that described the original file.
     pub fn write(users: &[CsvUser]) -> Vec<u8> {
         let header = "\u{feff}username,name,email,password,status,username derived from,groups\n";
-        let (mut out, mut line) = (header.to_owned(), 2);
+        let mut out = header.to_owned();
+        let mut line = 2;
         for user in users {
             while line < user.line {
                 out.push('\n');
                 line += 1;
             }
+
             let groups = user.groups.as_deref().map(row::join_groups);
             let cells = [
                 Some(user.username.as_str()),
@@ -184,6 +183,29 @@ impl CsvUserList {
         }
         out.into_bytes()
     }
+}
+
+fn is_blank(cell: &str) -> bool {
+    clean(cell).is_empty()
+}
+
+/// Rejects a record that is not one row of the table.
+fn check_row(
+    record: &StringRecord,
+    line: u64,
+    separator: u8,
+    columns: &Columns,
+) -> Result<(), CsvError> {
+    if is_code_fence(record) {
+        return Err(CsvError::CodeFence(line));
+    }
+    if quotes::spans_rows(record, separator.into(), columns.count) {
+        return Err(CsvError::OpenQuote(line));
+    }
+    if !record.iter().skip(columns.count).all(is_blank) {
+        return Err(CsvError::TooLong(line));
+    }
+    Ok(())
 }
 
 fn is_code_fence(record: &StringRecord) -> bool {
@@ -213,8 +235,11 @@ struct LineCounter<'t> {
 
 impl<'t> LineCounter<'t> {
     fn new(text: &'t str) -> Self {
-        let (at, line) = (0, 1);
-        Self { text, at, line }
+        Self {
+            text,
+            at: 0,
+            line: 1,
+        }
     }
 
     fn line_of(&mut self, record: &StringRecord) -> u64 {

@@ -4,7 +4,9 @@
 /// quote of a cell in a later line.
 pub(crate) fn find_unclosed(text: &str, separator: u8) -> Option<u64> {
     let mut bytes = text.bytes().peekable();
-    let (mut line, mut opened_in, mut at_cell_start) = (1, None, true);
+    let mut line = 1;
+    let mut opened_in = None;
+    let mut at_cell_start = true;
     while let Some(byte) = bytes.next() {
         match (byte, opened_in) {
             (b'"', None) if at_cell_start => opened_in = Some(line),

@@ -83,7 +83,8 @@ impl Rows {
     }
 
     fn warning(&self, text: &str) -> Option<String> {
-        let (rows, line) = (self.count, self.first_line);
+        let rows = self.count;
+        let line = self.first_line;
         (rows > 0).then(|| format!("{text} (rows: {rows}, first in line {line})"))
     }
 }
@@ -100,6 +101,19 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
+    /// Notes a username that a spreadsheet has probably altered, or that has a Windows domain.
+    fn check_username(&mut self, username: &str, line: u64) {
+        if is_scientific_notation(username) {
+            self.rounded_usernames.add(line);
+        }
+        if is_whole_decimal(username) {
+            self.decimal_usernames.add(line);
+        }
+        if has_windows_domain(username) {
+            self.domain_usernames.add(line);
+        }
+    }
+
     pub(crate) fn warnings(self) -> impl Iterator<Item = String> {
         let errors = [
             self.error_values.warning("spreadsheet errors such as #N/A are treated as empty cells"),
@@ -144,10 +158,8 @@ pub(crate) fn parse_user(
     {
         findings.error_values.add(line);
     }
-    let cell = |column| {
-        let cell = columns.get(row, column).map(clean);
-        cell.filter(|cell| has_value(cell)).map(str::to_owned)
-    };
+
+    let cell = |column| cell_value(columns, row, column);
     let email = cell(Column::Email);
     let (username, derived_from) = match (columns.has(Column::Username), cell(Column::Username)) {
         (false, _) => (email.as_deref().map(local_part), email.clone()),
@@ -158,45 +170,64 @@ pub(crate) fn parse_user(
     };
     let username = username.unwrap_or_default();
     let username = clean_username(&username);
-    if is_scientific_notation(username) {
-        findings.rounded_usernames.add(line);
-    }
-    if is_whole_decimal(username) {
-        findings.decimal_usernames.add(line);
-    }
-    if has_windows_domain(username) {
-        findings.domain_usernames.add(line);
-    }
-    let (first, name) = (cell(Column::FirstName), cell(Column::Name));
-    let last = cell(Column::LastName).or_else(|| name.clone());
-    let first_and_last = first.map(|first| match last {
-        Some(last) => clean(&format!("{first} {last}")).to_owned(),
-        None => first,
-    });
-    // Spaces may be part of a password.
-    let password = columns.get(row, Column::Password);
-    let mut password = password.filter(|password| has_value(clean(password)));
-    // Google Workspace exports every password as `****`.
-    if password.is_some_and(|password| clean(password).chars().all(|c| c == '*')) {
-        findings.masked_passwords.add(line);
-        password = None;
-    }
+    findings.check_username(username, line);
+
     let department = || cell(Column::Department).map(|name| vec![name]);
     Ok(CsvUser {
         line,
         username: username.to_owned(),
         derived_from,
-        name: cell(Column::FullName)
-            .or(first_and_last)
-            .or(name)
-            .or_else(|| cell(Column::LastName)),
+        name: display_name(columns, row),
         email,
-        password: password.map(Secret::new),
+        password: password(columns, row, line, findings),
         groups: cell(Column::Groups)
             .map(|cell| split_groups(&cell))
             .or_else(department),
         is_inactive,
     })
+}
+
+/// The cleaned text of a cell, unless it is empty or a spreadsheet error.
+fn cell_value(columns: &Columns, row: &StringRecord, column: Column) -> Option<String> {
+    let cell = columns.get(row, column).map(clean);
+    cell.filter(|cell| has_value(cell)).map(str::to_owned)
+}
+
+/// The full name, or else what the other name columns add up to.
+fn display_name(columns: &Columns, row: &StringRecord) -> Option<String> {
+    let cell = |column| cell_value(columns, row, column);
+    if let Some(full_name) = cell(Column::FullName) {
+        return Some(full_name);
+    }
+    let Some(first) = cell(Column::FirstName) else {
+        return cell(Column::Name).or_else(|| cell(Column::LastName));
+    };
+
+    // Next to a first name, a column that is only called "name" holds the last name.
+    match cell(Column::LastName).or_else(|| cell(Column::Name)) {
+        Some(last) => Some(clean(&format!("{first} {last}")).to_owned()),
+        None => Some(first),
+    }
+}
+
+fn password(
+    columns: &Columns,
+    row: &StringRecord,
+    line: u64,
+    findings: &mut Findings,
+) -> Option<Secret> {
+    // Spaces may be part of a password, so it is cleaned only for the checks.
+    let password = columns.get(row, Column::Password)?;
+    if !has_value(clean(password)) {
+        return None;
+    }
+
+    // Google Workspace exports every password as `****`.
+    if clean(password).chars().all(|c| c == '*') {
+        findings.masked_passwords.add(line);
+        return None;
+    }
+    Some(Secret::new(password))
 }
 
 /// Whether a cell marks the user as inactive; `None` if a boolean column holds something else.

@@ -55,8 +55,9 @@ pub(crate) fn decode<'b>(
     if WORKBOOK_MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
         return Err(CsvError::Workbook);
     }
+
     let is_utf8 = || !bytes.is_ascii() && std::str::from_utf8(bytes).is_ok();
-    let (encoding, mark) = match (Encoding::for_bom(bytes), declared) {
+    let (encoding, bom_len) = match (Encoding::for_bom(bytes), declared) {
         (Some(marked), _) => marked,
         (None, Some(declared)) if declared.is_single_byte() && is_utf8() => {
             return Err(CsvError::DeclaredLegacy(declared.name()));
@@ -64,7 +65,8 @@ pub(crate) fn decode<'b>(
         (None, Some(declared)) => (declared, 0),
         (None, None) => (detect(bytes)?, 0),
     };
-    let bytes = bytes.get(mark..).unwrap_or_default();
+
+    let bytes = bytes.get(bom_len..).unwrap_or_default();
     let (text, has_errors) = encoding.decode_without_bom_handling(bytes);
     if has_errors {
         let valid = text
@@ -76,6 +78,7 @@ pub(crate) fn decode<'b>(
             encoding.name(),
         ));
     }
+
     let is_guess = declared.is_none() && encoding == WINDOWS_1252;
     Ok(Decoded {
         text,
@@ -110,6 +113,8 @@ fn detect(bytes: &[u8]) -> Result<&'static Encoding, CsvError> {
     let Err(error) = std::str::from_utf8(bytes) else {
         return Ok(UTF_8);
     };
+
+    // The remaining guess is windows-1252. It is not made if the bytes point to anything else.
     let has_utf8 = bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
     let mut runs = bytes.windows(NON_LATIN_RUN);
     // 0xA0 is the no-break space.
