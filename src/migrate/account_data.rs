@@ -50,11 +50,14 @@ impl AccountData {
     pub(crate) fn emit(self, sink: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         let mut items = self.items.sorted()?.peekable();
         for (number, node) in (0..).zip(self.nodes) {
-            let (mut line, mut size) = (node.clone(), 0);
+            let mut line = node.clone();
+            let mut size = 0;
+            // An error counts as this node's item, so that it is returned at once.
             let is_own = |next: &std::io::Result<(u64, Item)>| match next {
                 Ok((of, _)) => *of == number,
                 Err(_) => true,
             };
+
             while let Some(next) = items.next_if(is_own) {
                 let (_, item) = next?;
                 size += item.payload.len();
@@ -69,6 +72,7 @@ impl AccountData {
             }
             sink(Line::Node(Box::new(line)))?;
         }
+
         emit(self.documents, sink)
     }
 }

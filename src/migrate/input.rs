@@ -16,26 +16,16 @@ pub(crate) struct Input {
     inner: Box<dyn BufRead>,
     /// Whether lines end with CRLF. `None` until the first line has ended.
     is_crlf: Option<bool>,
-    /// Whether the last byte read was a carriage return.
-    has_return: bool,
+    /// Whether the last byte read was a carriage return, which is held back until the next byte is known.
+    has_pending_cr: bool,
 }
 
 impl Input {
     /// # Errors
     /// The file cannot be read, or its compressed data is damaged.
     pub(crate) fn new(file: impl Read + 'static) -> io::Result<Self> {
-        let mut inner: Box<dyn BufRead> = Box::new(BufReader::with_capacity(BUFFER_BYTES, file));
-        let mut layers = 0;
-        while inner.fill_buf()?.starts_with(GZIP_MAGIC) {
-            layers += 1;
-            if layers > GZIP_LAYERS_MAX {
-                let message =
-                    format!("compressed more than {GZIP_LAYERS_MAX} times: unpack it first");
-                return Err(io::Error::new(io::ErrorKind::InvalidData, message));
-            }
-            let unpacked = MultiGzDecoder::new(inner);
-            inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, unpacked));
-        }
+        let mut inner = decompress(Box::new(BufReader::with_capacity(BUFFER_BYTES, file)))?;
+
         let start = inner.fill_buf()?;
         let (encoding, bom_len) = Encoding::for_bom(start).unwrap_or((UTF_8, 0));
         inner.consume(bom_len);
@@ -49,10 +39,11 @@ impl Input {
             };
             inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, decoded));
         }
+
         Ok(Self {
             inner,
             is_crlf: None,
-            has_return: false,
+            has_pending_cr: false,
         })
     }
 
@@ -65,41 +56,60 @@ impl Input {
     }
 }
 
+/// Unpacks all layers of gzip compression.
+fn decompress(mut inner: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
+    let mut layers = 0;
+    while inner.fill_buf()?.starts_with(GZIP_MAGIC) {
+        layers += 1;
+        if layers > GZIP_LAYERS_MAX {
+            let message = format!("compressed more than {GZIP_LAYERS_MAX} times: unpack it first");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        let unpacked = MultiGzDecoder::new(inner);
+        inner = Box::new(BufReader::with_capacity(BUFFER_BYTES, unpacked));
+    }
+    Ok(inner)
+}
+
 /// Converts CRLF to LF if the first line ends with CRLF.
 impl Read for Input {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
-        if buf.is_empty() || (self.is_crlf == Some(false) && !self.has_return) {
+        if buf.is_empty() || (self.is_crlf == Some(false) && !self.has_pending_cr) {
             return self.inner.read(buf);
         }
         loop {
             let available = self.inner.fill_buf()?;
             if available.is_empty() {
-                let last = std::mem::take(&mut self.has_return);
+                let last = std::mem::take(&mut self.has_pending_cr);
                 if last {
                     buf[0] = b'\r';
                 }
                 return Ok(last.into());
             }
-            let (mut read, mut written) = (0, 0);
+
+            let mut read = 0;
+            let mut written = 0;
             while let Some(&byte) = available.get(read).filter(|_| written < buf.len()) {
-                let had_return = std::mem::take(&mut self.has_return);
-                let is_end = byte == b'\n';
-                if had_return && !(is_end && *self.is_crlf.get_or_insert(true)) {
+                let had_pending_cr = std::mem::take(&mut self.has_pending_cr);
+                let is_newline = byte == b'\n';
+                if had_pending_cr && !(is_newline && *self.is_crlf.get_or_insert(true)) {
                     buf[written] = b'\r';
                     written += 1;
                     continue; // retry the same byte: the buffer may be full
                 }
+
                 read += 1;
                 if byte == b'\r' {
-                    self.has_return = true;
+                    self.has_pending_cr = true;
                     continue;
                 }
-                if is_end {
+                if is_newline {
                     self.is_crlf.get_or_insert(false);
                 }
                 buf[written] = byte;
                 written += 1;
             }
+
             self.inner.consume(read);
             if written > 0 {
                 return Ok(written);
@@ -131,6 +141,7 @@ impl Read for Utf16Decoder {
             self.position = 0;
             self.inner.consume(read);
         }
+
         let rest = &self.pending[self.position..];
         let count = rest.len().min(buf.len());
         buf[..count].copy_from_slice(&rest[..count]);

@@ -74,12 +74,14 @@ impl DumpFormat {
         let with_path = |reason: &dyn std::fmt::Display| {
             DumpError::new(format!("{}: {reason}", path.display()))
         };
+
         if path.is_dir() {
             return of_folder(path);
         }
         let file = File::open(path).map_err(|error| with_path(&error))?;
         let mut input = Input::new(file).map_err(|error| with_path(&error))?;
         let start = input.start().map_err(|error| with_path(&error))?;
+
         let problem = |reason: &str| DumpError::new(format!("{} {reason}", path.display()));
         if start.is_empty() {
             return Err(problem(
@@ -95,6 +97,7 @@ impl DumpFormat {
         if start.get(257..262) == Some(b"ustar") {
             return Err(problem("is a tar archive: unpack it first"));
         }
+
         let head = String::from_utf8_lossy(&start[..start.len().min(64 << 10)]);
         let text = head.to_lowercase();
         if text.trim_start().starts_with('<') {
@@ -108,6 +111,7 @@ impl DumpFormat {
                 "is a dump of ejabberd's own database: export it as XEP-0227 with ejabberdctl export_piefxis DIR",
             ));
         }
+
         let dialect = Dialect::detect(start);
         if dialect != Dialect::SqlServer && !SQL_MARKERS.iter().any(|words| text.contains(words)) {
             return Err(problem(
@@ -139,6 +143,7 @@ fn of_folder(folder: &Path) -> Result<DumpFormat> {
     if let Some(script) = hsqldb::script(folder) {
         return Ok(DumpFormat::Embedded(script));
     }
+
     let has = |name: &str| folder.join(name).exists();
     if has("toc.dat") {
         return Err(DumpError::new(format!(
@@ -149,12 +154,15 @@ fn of_folder(folder: &Path) -> Result<DumpFormat> {
     if !super::xep0227::files(folder)?.is_empty() {
         return Ok(DumpFormat::Accounts);
     }
+
+    // The folder is not a supported dump. The remaining checks only choose the advice.
     if has("ofUser.txt") || has("ofuser.txt") {
         return Err(DumpError::new(format!(
             "{} was written with mysqldump --tab: make one file instead, with mysqldump --result-file openfire.sql openfire",
             folder.display()
         )));
     }
+
     let entries: Vec<_> = fs::read_dir(folder)?.flatten().collect();
     let is_sql = |file: &Path| file.extension().is_some_and(|extension| extension == "sql");
     if entries.iter().any(|entry| is_sql(&entry.path())) {

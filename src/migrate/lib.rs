@@ -93,6 +93,7 @@ pub struct Dump {
     contents: DumpContents,
 }
 
+/// What the first pass has kept for the second.
 enum DumpContents {
     Openfire(Box<openfire::Openfire>, DumpFormat),
     Accounts(Box<xep0227::Accounts>),
@@ -104,46 +105,39 @@ impl Dump {
     /// # Errors
     /// The file is not a supported dump, or is damaged. The message says what to do.
     pub fn read(path: &Path, options: Options, wrap: ReaderWrapper) -> Result<Self> {
-        let kind = DumpFormat::of(path)?;
-        let contents = match kind {
+        let format = DumpFormat::of(path)?;
+        let contents = match format {
             DumpFormat::Accounts => {
                 let accounts = xep0227::Accounts::read(path, options, wrap)?;
                 DumpContents::Accounts(Box::new(accounts))
             }
-            kind => {
-                let openfire = openfire::Openfire::read(path, &kind, options, wrap)?;
-                DumpContents::Openfire(Box::new(openfire), kind)
+            format => {
+                let openfire = openfire::Openfire::read(path, &format, options, wrap)?;
+                DumpContents::Openfire(Box::new(openfire), format)
             }
         };
-        let (mut report, tally) = match &contents {
-            DumpContents::Openfire(openfire, _) => (openfire.report(), openfire.tally()),
-            DumpContents::Accounts(accounts) => (accounts.report(), accounts.tally()),
+
+        let (mut report, messages) = match &contents {
+            DumpContents::Openfire(openfire, _) => (openfire.report(), openfire.message_digest()),
+            DumpContents::Accounts(accounts) => (accounts.report(), accounts.message_digest()),
         };
-        let days = Xmpp::DEFAULT_ARCHIVE_DAYS;
-        let begin = Timestamp::now().earlier(DAY * days);
-        if let Some(oldest) = tally.oldest.filter(|oldest| *oldest < begin) {
-            let age = Timestamp::now()
-                .since_epoch()
-                .saturating_sub(oldest.since_epoch());
-            let age = age.as_secs().div_ceil(DAY.as_secs());
-            let reason = format!(
-                "are kept only if the property conversation.maxAge, or else archive_days in hearth.toml ({days} by default), covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
-            );
-            report.record_loss(format!("messages older than {days} days"), reason);
-        }
-        let former_id = tally.digest();
+        report_retention(&mut report, messages.oldest);
+
+        // A cluster knows messages only by their position, so another order needs another id.
+        let former_id = messages.digest();
         let id = match &contents {
             DumpContents::Openfire(openfire, _) if openfire.is_reordered() => {
                 merge::chronological_id(former_id)
             }
             _ => former_id,
         };
+
         Ok(Self {
             report,
             id,
             former_id,
-            messages: tally.count(),
-            oldest: tally.oldest,
+            messages: messages.count(),
+            oldest: messages.oldest,
             path: path.to_owned(),
             contents,
         })
@@ -164,10 +158,28 @@ impl Dump {
         sink: &mut dyn FnMut(Line) -> Result<()>,
     ) -> Result<()> {
         match self.contents {
-            DumpContents::Openfire(openfire, kind) => {
-                openfire.emit(&self.path, &kind, order, wrap, sink)
+            DumpContents::Openfire(openfire, format) => {
+                openfire.emit(&self.path, &format, order, wrap, sink)
             }
             DumpContents::Accounts(accounts) => accounts.emit(&self.path, wrap, sink),
         }
     }
+}
+
+/// Reports messages that are older than the default retention period of the archive.
+fn report_retention(report: &mut Report, oldest: Option<Timestamp>) {
+    let days = Xmpp::DEFAULT_ARCHIVE_DAYS;
+    let cutoff = Timestamp::now().earlier(DAY * days);
+    let Some(oldest) = oldest.filter(|oldest| *oldest < cutoff) else {
+        return;
+    };
+
+    let age = Timestamp::now()
+        .since_epoch()
+        .saturating_sub(oldest.since_epoch());
+    let age = age.as_secs().div_ceil(DAY.as_secs());
+    let reason = format!(
+        "are kept only if the property conversation.maxAge, or else archive_days in hearth.toml ({days} by default), covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
+    );
+    report.record_loss(format!("messages older than {days} days"), reason);
 }

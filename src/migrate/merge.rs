@@ -80,27 +80,30 @@ pub(crate) fn deduplicate(
     sink: &mut dyn FnMut(Line) -> Result<()>,
     observe: &mut dyn FnMut(&Message, bool),
 ) -> Result<()> {
-    let mut held: VecDeque<SpooledMessage> = VecDeque::new();
+    let mut window: VecDeque<SpooledMessage> = VecDeque::new();
     for next in messages.sorted()? {
         let next = next?;
         let now = next.message.at.0;
-        while held.len() >= COPY_WINDOW_MESSAGES
-            || held
+        while window.len() >= COPY_WINDOW_MESSAGES
+            || window
                 .front()
                 .is_some_and(|first| first.message.at.0 < now.saturating_sub(COPY_WINDOW_MS))
         {
-            if let Some(first) = held.pop_front() {
+            if let Some(first) = window.pop_front() {
                 sink(Line::Message(first.message))?;
             }
         }
-        let original = held.iter_mut().rev().find(|other| next.is_copy_of(other));
+
+        let original = window.iter_mut().rev().find(|other| next.is_copy_of(other));
         observe(&next.message, original.is_some());
         match original {
             Some(other) => other.message.waits |= next.message.waits,
-            None => held.push_back(next),
+            None => window.push_back(next),
         }
     }
-    held.into_iter()
+
+    window
+        .into_iter()
         .try_for_each(|one| sink(Line::Message(one.message)))
 }
 

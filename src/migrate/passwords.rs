@@ -11,7 +11,7 @@ use cbc::Decryptor;
 use cbc::cipher::{BlockModeDecrypt, KeyIvInit};
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use hearth_base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Verifier};
-use hearth_service::import::line::Account;
+use hearth_service::import::line::{Account, Line};
 use hearth_xml::Element;
 use sha1::Sha1;
 use sha2::{Digest, Sha256};
@@ -23,8 +23,10 @@ const BLOCK_SIZE: usize = 8;
 const KDF_ITERATIONS: u32 = 100_000;
 /// The encryption key for properties if `security.xml` specifies none.
 const DEFAULT_KEY: &str = "Blowfish-CBC";
+/// The number of accounts whose credentials are derived in one batch.
+const CREDENTIAL_BATCH_SIZE: usize = 512;
 /// The number of rows tried to find out which of two keys is in use.
-const KEY_PROBE_ROWS: usize = 20;
+pub(crate) const KEY_PROBE_ROWS: usize = 20;
 
 /// The encryption settings in Openfire's `conf/security.xml`.
 #[derive(Clone, Debug, Default)]
@@ -39,16 +41,12 @@ impl SecurityFile {
     /// The text is not a `security.xml`.
     pub fn parse(text: &str) -> Result<Self> {
         let invalid = || DumpError::new("this is not Openfire's conf/security.xml");
+
         // The parser rejects comments, so they are removed first.
-        let mut plain = String::new();
-        let mut rest = text.trim_start_matches('\u{feff}');
-        while let Some((before, comment)) = rest.split_once("<!--") {
-            plain.push_str(before);
-            rest = comment.split_once("-->").ok_or_else(invalid)?.1;
-        }
-        plain.push_str(rest);
+        let plain = strip_comments(text.trim_start_matches('\u{feff}')).ok_or_else(invalid)?;
         let root = Element::stored(plain.trim()).map_err(|_| invalid())?;
         let encrypt = root.child("encrypt", "").ok_or_else(invalid)?;
+
         let blowfish = encrypt.child("blowfish", "");
         let text = |parent: Option<&Element>, name| {
             let text = parent?.child(name, "")?.text().trim().to_owned();
@@ -61,6 +59,17 @@ impl SecurityFile {
             key: text(encrypt.child("key", ""), "current").map(Secret::new),
         })
     }
+}
+
+/// The XML without its comments. `None` if one is not closed.
+fn strip_comments(mut xml: &str) -> Option<String> {
+    let mut plain = String::new();
+    while let Some((before, comment)) = xml.split_once("<!--") {
+        plain.push_str(before);
+        xml = comment.split_once("-->")?.1;
+    }
+    plain.push_str(xml);
+    Some(plain)
 }
 
 /// Decrypts values that Openfire has encrypted with Blowfish.
@@ -119,8 +128,11 @@ impl SecretDecryptor {
 /// Whether the password matches the credential. Openfire hashes passwords without SASLprep.
 fn matches_password(credential: &Credential, password: &str) -> bool {
     let hash = credential.hash();
-    let (salt, rounds) = (credential.salt(), credential.iterations());
-    let salted = hash.salted(password.as_bytes(), salt, rounds);
+    let salted = hash.salted(
+        password.as_bytes(),
+        credential.salt(),
+        credential.iterations(),
+    );
     hash.digest(&hash.hmac(&salted, b"Client Key")) == credential.stored_key()
 }
 
@@ -128,6 +140,7 @@ fn matches_password(credential: &Credential, password: &str) -> bool {
 fn decrypt(text: &str, key: &[u8]) -> Option<String> {
     let bytes = HEXLOWER_PERMISSIVE.decode(text.trim().as_bytes()).ok()?;
     let (iv, encrypted) = bytes.split_at_checked(BLOCK_SIZE)?;
+
     let mut cipher = Decryptor::<Blowfish>::new_from_slices(key, iv).ok()?;
     let mut clear = encrypted.to_vec();
     let (blocks, rest) = clear.as_chunks_mut::<BLOCK_SIZE>();
@@ -137,6 +150,7 @@ fn decrypt(text: &str, key: &[u8]) -> Option<String> {
     for block in blocks {
         cipher.decrypt_block(block.into());
     }
+
     let padding = usize::from(*clear.last()?);
     let end = clear.len().checked_sub(padding)?;
     let is_padded = (1..=BLOCK_SIZE).contains(&padding)
@@ -159,11 +173,17 @@ pub(crate) fn credential(
     server: &str,
 ) -> Option<Credential> {
     let decode = |text: &str| BASE64.decode(text.trim().as_bytes()).ok();
-    let (mut salt, mut stored, mut server) = (decode(salt)?, decode(stored)?, decode(server)?);
+    let mut salt = decode(salt)?;
+    let mut stored = decode(stored)?;
+    let mut server = decode(server)?;
+
+    // A stored key is a SHA-1 or SHA-256 hash. With any other length, it is still encoded.
     if ![20, 32].contains(&stored.len()) {
-        let again = |bytes: &[u8]| BASE64.decode(bytes).ok();
-        (salt, stored, server) = (again(&salt)?, again(&stored)?, again(&server)?);
+        salt = BASE64.decode(&salt).ok()?;
+        stored = BASE64.decode(&stored).ok()?;
+        server = BASE64.decode(&server).ok()?;
     }
+
     let iterations = u32::try_from(iterations).ok()?;
     Credential::new(&salt, iterations, &stored, &server).ok()
 }
@@ -186,6 +206,7 @@ impl SourceAccount {
         if old.is_some_and(|old| !matches_password(old, password)) {
             return self.account; // the password has changed since it was encrypted
         }
+
         // Deterministic salts, so that a second import derives the same credentials.
         let salt = |purpose: &str| -> [u8; 16] {
             let mut hash = Sha256::new();
@@ -200,20 +221,37 @@ impl SourceAccount {
         };
         let salts = [salt("SCRAM-SHA-1"), salt("SCRAM-SHA-256")];
         let new = Verifier::derive(password, salts, iterations);
-        let is_plain = stringprep::saslprep(password).is_ok_and(|prepared| prepared == password);
-        let of = |hash| new.credential(hash).cloned();
-        let weak = old.filter(|_| is_plain).cloned();
-        let weak = weak.or_else(|| of(ScramHash::Sha1));
-        self.account.credentials = weak.into_iter().chain(of(ScramHash::Sha256)).collect();
+
+        let is_prepared = stringprep::saslprep(password).is_ok_and(|prepared| prepared == password);
+        let derived = |hash| new.credential(hash).cloned();
+        let kept = old.filter(|_| is_prepared).cloned();
+        let first = kept.or_else(|| derived(ScramHash::Sha1));
+        self.account.credentials = first
+            .into_iter()
+            .chain(derived(ScramHash::Sha256))
+            .collect();
         self.account
     }
 }
 
-/// Upgrades the credentials of many accounts, using all CPUs.
-pub(crate) fn upgrade_credentials(
-    source_accounts: Vec<SourceAccount>,
+/// Upgrades the credentials of the accounts batch by batch, and passes the accounts to `sink`.
+pub(crate) fn emit_accounts(
+    accounts: Vec<SourceAccount>,
     iterations: u32,
-) -> Vec<Account> {
+    sink: &mut dyn FnMut(Line) -> Result<()>,
+) -> Result<()> {
+    let mut remaining = accounts.into_iter().peekable();
+    while remaining.peek().is_some() {
+        let batch = remaining.by_ref().take(CREDENTIAL_BATCH_SIZE).collect();
+        for account in upgrade_credentials(batch, iterations) {
+            sink(Line::User(account))?;
+        }
+    }
+    Ok(())
+}
+
+/// Upgrades the credentials of many accounts, using all CPUs.
+fn upgrade_credentials(source_accounts: Vec<SourceAccount>, iterations: u32) -> Vec<Account> {
     let iterations = iterations.max(DEFAULT_ITERATIONS);
     if source_accounts
         .iter()
@@ -224,6 +262,7 @@ pub(crate) fn upgrade_credentials(
             .map(|source| source.account)
             .collect();
     }
+
     let threads = thread::available_parallelism().map_or(1, usize::from);
     let size = source_accounts.len().div_ceil(threads).max(1);
     let mut source_accounts = source_accounts.into_iter();
@@ -231,6 +270,7 @@ pub(crate) fn upgrade_credentials(
         let part: Vec<SourceAccount> = source_accounts.by_ref().take(size).collect();
         (!part.is_empty()).then_some(part)
     });
+
     thread::scope(|scope| {
         let work = |part: Vec<SourceAccount>| {
             scope.spawn(move || {

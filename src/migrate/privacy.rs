@@ -35,6 +35,8 @@ impl PrivacyLists {
     ) -> bool {
         let what = format!("{owner} ({})", stored.name);
         let list = read_items(stored.element, &what, report);
+
+        // The list is added to a copy, which is kept only if it stays within the limits.
         let mut lists = self.0.get(owner).cloned().unwrap_or_default();
         let name = xml::parse_name(Some(stored.name)).map_err(|error| error.to_string());
         let added = name.and_then(|name| {
@@ -45,6 +47,7 @@ impl PrivacyLists {
             let within_limits = lists.check_limits(&Lists::default());
             within_limits.map_err(|refusal| refusal.to_string())
         });
+
         match &added {
             Ok(()) if lists.is_empty() => {}
             Ok(()) => drop(self.0.insert(owner.clone(), lists)),

@@ -44,6 +44,7 @@ struct Batcher<'s> {
     size: usize,
     /// Messages that the cluster had before this import.
     known: u64,
+    /// Messages that have been pushed so far, including the known ones.
     seen: u64,
     done: ImportResult,
 }
@@ -59,20 +60,10 @@ impl Dump {
         wrap: ReaderWrapper,
         send: SendBatch,
     ) -> Result<ImportResult> {
-        let about = self.report.lines();
-        let beginning = Beginning {
-            source,
-            domain: self.report.domain.clone(),
-            messages: self.messages,
-            about,
-            former_id: (self.former_id != self.id).then(|| HEXLOWER.encode(&self.former_id)),
-        };
-        let lines = vec![Line::Begin(beginning)];
-        let done = send(Batch {
-            import: self.id,
-            lines,
-            before: 0,
-        })?;
+        let done = send(self.first_batch(source))?;
+
+        // The cluster knows messages only by their position, so an import that began in the former
+        // order has to continue in it.
         let (import, order) = match done.continues_former || self.id == self.former_id {
             true => (self.former_id, MessageOrder::Former),
             false => (self.id, MessageOrder::Chronological),
@@ -90,10 +81,27 @@ impl Dump {
             done,
         };
         self.emit_in(order, wrap, &mut |line| batcher.push(line))?;
+
         let about = batcher.done.lines();
         batcher.batch.lines.push(Line::End(Ending { about }));
         batcher.flush()?;
         Ok(batcher.done)
+    }
+
+    /// The batch that begins the import. Its reply tells how many messages need not be sent again.
+    fn first_batch(&self, source: String) -> Batch {
+        let beginning = Beginning {
+            source,
+            domain: self.report.domain.clone(),
+            messages: self.messages,
+            about: self.report.lines(),
+            former_id: (self.former_id != self.id).then(|| HEXLOWER.encode(&self.former_id)),
+        };
+        Batch {
+            import: self.id,
+            lines: vec![Line::Begin(beginning)],
+            before: 0,
+        }
     }
 }
 
@@ -105,15 +113,17 @@ impl Batcher<'_> {
                 return Ok(());
             }
         }
+
         // The last lines may change the credentials of the importing client. So everything else is
         // sent first, and they go in one batch.
-        let is_last = matches!(line, Line::Property(_));
-        let was_last = matches!(self.batch.lines.first(), Some(Line::Property(_)));
+        let starts_final_batch = matches!(line, Line::Property(_));
+        let is_in_final_batch = matches!(self.batch.lines.first(), Some(Line::Property(_)));
         let is_full =
             self.batch.lines.len() >= BATCH_LINES || self.size + line.size() > BATCH_BYTES;
-        if !was_last && (is_last || is_full) {
+        if !is_in_final_batch && (starts_final_batch || is_full) {
             self.flush()?;
         }
+
         self.size += line.size();
         self.batch.lines.push(line);
         Ok(())
@@ -123,6 +133,7 @@ impl Batcher<'_> {
         if self.batch.lines.is_empty() {
             return Ok(());
         }
+
         let is_message = |line: &&Line| matches!(line, Line::Message(_));
         let messages = self.batch.lines.iter().filter(is_message).count() as u64;
         let next = Batch {

@@ -11,7 +11,7 @@ use hearth_service::users::{KEY_MAX, NAME_MAX};
 use hearth_xml::Element;
 
 use super::{Openfire, normalize_username, settings};
-use crate::passwords::{SecretDecryptor, SourceAccount, credential};
+use crate::passwords::{KEY_PROBE_ROWS, SecretDecryptor, SourceAccount, credential};
 use crate::privacy::{self, PrivacyLists, StoredList};
 use crate::row::{Row, sanitized};
 
@@ -33,7 +33,7 @@ fn has_default_password(
 }
 
 /// The SCRAM credential in a row, if any.
-fn keys(row: &Row) -> Option<Credential> {
+fn scram_credential(row: &Row) -> Option<Credential> {
     let iterations = row
         .number("iterations")
         .filter(|iterations| *iterations > 0)
@@ -46,8 +46,100 @@ fn keys(row: &Row) -> Option<Credential> {
     )
 }
 
+/// The properties of each user, as pairs of name and value.
+type UserProperties = HashMap<Localpart, Vec<(String, String)>>;
+/// The locked accounts, each with the end of its lockout, if any.
+type Locks = BTreeMap<Localpart, Option<Timestamp>>;
+
+/// What the tables other than `ofUser` hold about accounts.
+struct AccountTables {
+    credentials: HashMap<Localpart, Vec<Credential>>,
+    properties: UserProperties,
+    locks: Locks,
+}
+
+/// Reads the passwords in the rows of `ofUser`.
+struct PasswordReader {
+    /// Whether Openfire authenticated users against its database. If not, no password is imported.
+    is_used: bool,
+    /// Whether the dump has a readable `passwordKey`.
+    has_key: bool,
+    decryptor: SecretDecryptor,
+}
+
+/// What the dump reveals of the password of an account.
+#[derive(Default)]
+struct StoredPassword {
+    plain: Option<String>,
+    credentials: Vec<Credential>,
+    is_encrypted: bool,
+}
+
+impl PasswordReader {
+    /// `scram` are the account's credentials in `ofUserScram`, which take precedence over the one in its row.
+    fn read(&self, row: &Row, scram: Option<&Vec<Credential>>) -> StoredPassword {
+        if !self.is_used {
+            return StoredPassword::default();
+        }
+
+        let mut credentials = scram.cloned().unwrap_or_default();
+        if credentials.is_empty() {
+            credentials.extend(scram_credential(row));
+        }
+        credentials.sort_by_key(Credential::hash);
+        credentials.dedup_by_key(|one| one.hash());
+
+        let non_empty = |column| row.text(column).filter(|text: &&str| !text.is_empty());
+        let encrypted = non_empty("encryptedpassword");
+        let decrypted = encrypted
+            .and_then(|text| self.decryptor.decrypt_text(text))
+            .filter(|text| !text.is_empty());
+        StoredPassword {
+            plain: non_empty("plainpassword").map(str::to_owned).or(decrypted),
+            credentials,
+            is_encrypted: encrypted.is_some(),
+        }
+    }
+
+    /// What to tell the operator about an encrypted password that cannot be decrypted.
+    fn advice(&self) -> &'static str {
+        if self.has_key {
+            "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
+        } else {
+            "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
+        }
+    }
+}
+
 impl Openfire {
     pub(super) fn convert_accounts(&mut self) {
+        let users = self.user_rows();
+        let mut tables = AccountTables {
+            credentials: self.scram_credentials(),
+            properties: self.user_properties(),
+            locks: self.locks(),
+        };
+        let passwords = self.password_reader(&users);
+
+        for (name, row) in users {
+            self.convert_account(name, &row, &mut tables, &passwords);
+        }
+
+        // The accounts have taken the credentials and properties that they use out of the tables.
+        let unused = tables.credentials.values().map(Vec::len).sum();
+        let reason = "credentials of accounts whose password is not imported";
+        self.report.lose_unnamed("ofuserscram", unused, reason);
+        self.report_expiring_locks(&tables.locks);
+        self.convert_extras(tables.properties, tables.locks.into_keys().collect());
+        self.report
+            .count("accounts", self.source_accounts.len() as u64);
+
+        self.convert_last_seen();
+        self.convert_privacy_lists();
+    }
+
+    /// The rows of `ofUser`, by normalized username.
+    fn user_rows(&mut self) -> BTreeMap<Localpart, Row> {
         let mut rows = BTreeMap::<Localpart, Row>::new();
         for row in self.take_if_used("ofuser", "user") {
             let raw_username = row.name("username").to_owned();
@@ -56,137 +148,146 @@ impl Openfire {
                     .lose("ofuser", 1, raw_username, "not a valid username");
                 continue;
             };
-            // Openfire itself looks up accounts only by the normalized name.
-            let other = match *name == *raw_username {
-                true => rows.insert(name, row),
-                false if rows.contains_key(&name) => Some(row),
-                false => rows.insert(name, row),
+
+            // Openfire itself looks up accounts only by the normalized name, so that spelling wins.
+            let is_normalized = *name == *raw_username;
+            let dropped = if is_normalized || !rows.contains_key(&name) {
+                rows.insert(name, row)
+            } else {
+                Some(row)
             };
-            if let Some(other) = other {
+            if let Some(dropped) = dropped {
                 let reason = "differs from another account only in letter case";
                 self.report
-                    .lose("ofuser", 1, other.name("username"), reason);
+                    .lose("ofuser", 1, dropped.name("username"), reason);
             }
         }
-        let mut scram_credentials = HashMap::<Localpart, Vec<Credential>>::new();
+        rows
+    }
+
+    /// The usable credentials in `ofUserScram`, by user.
+    fn scram_credentials(&mut self) -> HashMap<Localpart, Vec<Credential>> {
+        let mut credentials = HashMap::<Localpart, Vec<Credential>>::new();
         for row in self.take("ofuserscram") {
             let mechanism = row.name("mechanism");
-            let is_known = MECHANISMS
+            let is_supported = MECHANISMS
                 .iter()
-                .any(|known| mechanism.eq_ignore_ascii_case(known));
-            if let (true, Some(name), Some(keys)) = (
-                is_known,
-                normalize_username(row.name("username")),
-                keys(&row),
-            ) {
-                scram_credentials.entry(name).or_default().push(keys);
-            } else {
-                let reason =
-                    "SCRAM credentials that are damaged, or for a mechanism that Hearth lacks";
-                self.report.lose(
-                    "ofuserscram",
-                    1,
-                    format!("{mechanism} of {}", row.name("username")),
-                    reason,
-                );
+                .any(|supported| mechanism.eq_ignore_ascii_case(supported));
+            if is_supported
+                && let Some(name) = normalize_username(row.name("username"))
+                && let Some(credential) = scram_credential(&row)
+            {
+                credentials.entry(name).or_default().push(credential);
+                continue;
             }
+
+            let subject = format!("{mechanism} of {}", row.name("username"));
+            let reason = "SCRAM credentials that are damaged, or for a mechanism that Hearth lacks";
+            self.report.lose("ofuserscram", 1, subject, reason);
         }
-        let mut properties = HashMap::<Localpart, Vec<(String, String)>>::new();
+        credentials
+    }
+
+    fn user_properties(&mut self) -> UserProperties {
+        let mut properties = UserProperties::new();
         for mut row in self.take("ofuserprop") {
             let key = sanitized(row.name("name"), KEY_MAX);
             let value = row.take("propvalue").unwrap_or_default();
-            match normalize_username(row.name("username")).filter(|_| !key.is_empty()) {
+            let username = row.name("username");
+            match normalize_username(username).filter(|_| !key.is_empty()) {
                 Some(name) => properties.entry(name).or_default().push((key, value)),
-                None => self.report.lose(
-                    "ofuserprop",
-                    1,
-                    row.name("username"),
-                    "a property without a name or a valid username",
-                ),
+                None => {
+                    let reason = "a property without a name or a valid username";
+                    self.report.lose("ofuserprop", 1, username, reason);
+                }
             }
         }
-        let locks = self.locks();
-        let has_passwords = self.uses_database("auth");
+        properties
+    }
+
+    fn password_reader(&self, users: &BTreeMap<Localpart, Row>) -> PasswordReader {
         let key = self.password_key();
         let mut decryptor = SecretDecryptor::new(key.as_deref(), self.options.security.as_ref());
-        let known: Vec<_> = rows
+
+        // An account with both an encrypted password and a SCRAM credential shows which key is in use.
+        let samples: Vec<_> = users
             .values()
             .filter_map(|row| {
-                let text = row
+                let encrypted = row
                     .text("encryptedpassword")
                     .filter(|text| !text.is_empty())?;
-                Some((text, keys(row)?))
+                Some((encrypted, scram_credential(row)?))
             })
-            .take(20)
+            .take(KEY_PROBE_ROWS)
             .collect();
-        decryptor.detect_key(known.iter().map(|(text, keys)| (*text, keys)));
-        for (name, row) in rows {
-            let mut credentials = scram_credentials.get(&name).cloned().unwrap_or_default();
-            credentials.extend(keys(&row).filter(|_| credentials.is_empty()));
-            credentials.sort_by_key(Credential::hash);
-            credentials.dedup_by_key(|one| one.hash());
-            let filled = |column| row.text(column).filter(|text: &&str| !text.is_empty());
-            let filled = |column| filled(column).filter(|_| has_passwords);
-            credentials.retain(|_| has_passwords);
-            let encrypted = filled("encryptedpassword");
-            let decrypted = encrypted
-                .and_then(|text| decryptor.decrypt_text(text))
-                .filter(|text| !text.is_empty());
-            let password = filled("plainpassword").map(str::to_owned).or(decrypted);
-            if has_default_password(&name, password.as_deref(), &credentials) {
-                let reason = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
-                self.report.warn(name.to_string(), reason);
-                self.report.lose("ofuser", 1, name.to_string(), reason);
-                self.names.insert(name);
-                continue;
-            }
-            if password.is_none() && credentials.is_empty() && encrypted.is_some() {
-                let reason = match key {
-                    Some(_) => {
-                        "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
-                    }
-                    None => {
-                        "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
-                    }
-                };
-                self.report.require_decision(name.to_string(), reason);
-            }
-            let text = |column| row.text(column).map(|text| sanitized(text, NAME_MAX));
-            let account = Account {
-                username: name.to_string(),
-                credentials,
-                name: text("name"),
-                email: text("email"),
-                created: row.time("creationdate"),
-                modified: row.time("modificationdate"),
-                properties: properties.remove(&name).unwrap_or_default(),
-                locked: locks.contains_key(&name),
-            };
-            let loss = check::account(account.clone(), Timestamp(0))
-                .err()
-                .map(|reason| reason.to_string());
-            let rows = [("ofuser", 1), ("ofuserprop", account.properties.len())];
-            self.report.settle(&rows, &name, loss.as_deref());
-            if loss.is_some() {
-                continue;
-            }
-            self.report.imported("ofuserflag", account.locked.into());
-            if has_passwords && let Some(used) = scram_credentials.remove(&name) {
-                self.report.imported("ofuserscram", used.len());
-            }
-            self.count_password(&account, password.is_some());
-            self.names.insert(name);
-            let password = password.map(Secret::new);
-            self.source_accounts
-                .push(SourceAccount { account, password });
+        decryptor.detect_key(samples.iter().map(|(text, credential)| (*text, credential)));
+
+        PasswordReader {
+            is_used: self.uses_database("auth"),
+            has_key: key.is_some(),
+            decryptor,
         }
-        let unused = scram_credentials.values().map(Vec::len).sum();
-        self.report.lose_unnamed(
-            "ofuserscram",
-            unused,
-            "credentials of accounts whose password is not imported",
-        );
-        for (name, end) in &locks {
+    }
+
+    /// Converts a row of `ofUser`, and takes the credentials and properties that it uses out of `tables`.
+    fn convert_account(
+        &mut self,
+        name: Localpart,
+        row: &Row,
+        tables: &mut AccountTables,
+        passwords: &PasswordReader,
+    ) {
+        let password = passwords.read(row, tables.credentials.get(&name));
+        if has_default_password(&name, password.plain.as_deref(), &password.credentials) {
+            let reason = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
+            self.report.warn(name.to_string(), reason);
+            self.report.lose("ofuser", 1, name.to_string(), reason);
+            // The cluster has an account of this name, so its other data can be imported.
+            self.names.insert(name);
+            return;
+        }
+        if password.is_encrypted && password.plain.is_none() && password.credentials.is_empty() {
+            self.report
+                .require_decision(name.to_string(), passwords.advice());
+        }
+
+        let text = |column| row.text(column).map(|text| sanitized(text, NAME_MAX));
+        let account = Account {
+            username: name.to_string(),
+            credentials: password.credentials,
+            name: text("name"),
+            email: text("email"),
+            created: row.time("creationdate"),
+            modified: row.time("modificationdate"),
+            properties: tables.properties.remove(&name).unwrap_or_default(),
+            locked: tables.locks.contains_key(&name),
+        };
+
+        let loss = check::account(account.clone(), Timestamp(0))
+            .err()
+            .map(|reason| reason.to_string());
+        let rows = [("ofuser", 1), ("ofuserprop", account.properties.len())];
+        self.report.settle(&rows, &name, loss.as_deref());
+        if loss.is_some() {
+            return;
+        }
+
+        self.report.imported("ofuserflag", account.locked.into());
+        if passwords.is_used
+            && let Some(used) = tables.credentials.remove(&name)
+        {
+            self.report.imported("ofuserscram", used.len());
+        }
+        self.count_password(&account, password.plain.is_some());
+
+        self.names.insert(name);
+        let password = password.plain.map(Secret::new);
+        self.source_accounts
+            .push(SourceAccount { account, password });
+    }
+
+    fn report_expiring_locks(&mut self, locks: &Locks) {
+        for (name, end) in locks {
             if let Some(end) = end.filter(|_| self.is_known(name)) {
                 let reason = format!(
                     "is locked until {}; in Hearth a lockout does not expire",
@@ -195,25 +296,17 @@ impl Openfire {
                 self.report.record_loss(name.to_string(), reason);
             }
         }
-        self.convert_extras(properties, locks.into_keys().collect());
-        self.report
-            .count("accounts", self.source_accounts.len() as u64);
-        self.convert_last_seen();
-        self.convert_privacy_lists();
     }
 
     /// Locks and properties of accounts that the dump does not contain, such as LDAP users.
-    fn convert_extras(
-        &mut self,
-        mut properties: HashMap<Localpart, Vec<(String, String)>>,
-        mut locked: BTreeSet<Localpart>,
-    ) {
+    fn convert_extras(&mut self, mut properties: UserProperties, mut locked: BTreeSet<Localpart>) {
         let imported = self
             .source_accounts
             .iter()
             .map(|source| source.account.username.as_str());
         let imported: HashSet<&str> = imported.collect();
         locked.retain(|name| !imported.contains(name.as_str()));
+
         let names: BTreeSet<Localpart> = properties.keys().chain(&locked).cloned().collect();
         for name in names {
             let mut extras = AccountExtras {
@@ -230,6 +323,7 @@ impl Openfire {
                     .lose("ofuserflag", extras.locked.into(), name.as_str(), reason);
                 continue;
             }
+
             // The import may be running as this account.
             if extras.locked && name.as_str() == SCHEMA_ADMIN.0 {
                 extras.locked = false;
@@ -238,6 +332,7 @@ impl Openfire {
                 self.report.require_decision(name.to_string(), reason);
                 self.report.lose("ofuserflag", 1, name.as_str(), reason);
             }
+
             self.report.imported("ofuserprop", extras.properties.len());
             self.report.imported("ofuserflag", extras.locked.into());
             self.report
@@ -293,12 +388,12 @@ impl Openfire {
         }
     }
 
-    /// The locked accounts, each with the end of its lockout, if any.
-    fn locks(&mut self) -> BTreeMap<Localpart, Option<Timestamp>> {
+    fn locks(&mut self) -> Locks {
         let now = Timestamp::now();
         let mut locked = BTreeMap::new();
         for row in self.take("ofuserflag") {
-            let (user, end) = (row.name("username"), row.time("endtime"));
+            let user = row.name("username");
+            let end = row.time("endtime");
             let reason = if row.name("name") != "lockout" {
                 "has an account flag that Hearth does not know"
             } else if end.is_some_and(|end| end <= now) {
@@ -325,6 +420,7 @@ impl Openfire {
         let mut lists = PrivacyLists::default();
         let mut rows = Vec::from_iter(self.take(privacy::TABLE));
         rows.sort_by_key(|row| !row.is_set("isdefault"));
+
         for row in rows {
             let Some(owner) = self.owner(privacy::TABLE, 1, row.name("username"), "a privacy list")
             else {
@@ -337,6 +433,7 @@ impl Openfire {
                     .lose(privacy::TABLE, 1, format!("{owner} ({name})"), reason);
                 continue;
             };
+
             let stored = StoredList {
                 name,
                 element: &element,
@@ -346,6 +443,7 @@ impl Openfire {
                 self.report.imported(privacy::TABLE, 1);
             }
         }
+
         lists.count(&mut self.report);
         self.after_accounts.extend(lists.into_lines());
     }

@@ -32,15 +32,18 @@ impl Openfire {
         rows.sort_by_key(|row| row.number("bookmarkid"));
         let mut audiences = by_bookmark(self.take("ofbookmarkperm"));
         let mut options = by_bookmark(self.take("ofbookmarkprop"));
+
         let groups: HashSet<String> = self.after_accounts.iter().filter_map(Line::group).collect();
         let rooms = self.after_accounts.iter().filter_map(|line| match line {
             Line::Room(room) => Some(check::address(&room.name, own).ok()?.jid()),
             _ => None,
         });
         let rooms: HashSet<BareJid> = rooms.collect();
+
         let mut by_room = BTreeMap::<BareJid, Merged>::new();
         for row in rows {
-            let (id, name) = (row.number("bookmarkid"), row.name("bookmarkname"));
+            let id = row.number("bookmarkid");
+            let name = row.name("bookmarkname");
             let room = match self.bookmarked_room(&row, own, &rooms) {
                 Ok(room) => room,
                 Err(reason) => {
@@ -51,6 +54,7 @@ impl Openfire {
             if by_room.contains_key(&room) {
                 self.report.record_loss(room.as_str(), MERGED);
             }
+
             let (autojoin, kept) =
                 self.convert_options(name, &options.remove(&id).unwrap_or_default());
             let first = Bookmark {
@@ -60,6 +64,7 @@ impl Openfire {
             };
             let (bookmark, sources) = by_room.entry(room).or_insert((first, Vec::new()));
             sources.extend([("ofbookmark", 1), ("ofbookmarkprop", kept)]);
+
             if row.is_set("isglobal") {
                 bookmark.is_for_everyone = true;
             } else {
@@ -69,6 +74,7 @@ impl Openfire {
                 }
             }
         }
+
         for (table, unused) in [("ofbookmarkperm", audiences), ("ofbookmarkprop", options)] {
             let reason = "belong to bookmarks that are not imported, or are for everyone";
             self.report
@@ -100,7 +106,8 @@ impl Openfire {
 
     /// Returns whether autojoin is on, and how many options Hearth follows. It reports the others.
     fn convert_options(&mut self, bookmark: &str, rows: &[Row]) -> (bool, usize) {
-        let (mut autojoin, mut kept) = (false, 0);
+        let mut autojoin = false;
+        let mut kept = 0;
         for row in rows {
             match (row.name("name"), row.name("propvalue")) {
                 ("autojoin", value) => {

@@ -19,9 +19,15 @@ pub(crate) struct Documents {
     /// The number of documents of each user or room.
     vcards: BTreeMap<String, usize>,
     elements: BTreeMap<String, usize>,
-    /// The owners of documents that cannot be imported intact, each with the reason, and with
-    /// the table if the row is lost.
-    problems: Vec<(String, String, Option<String>)>,
+    problems: Vec<Problem>,
+}
+
+/// A document that cannot be imported intact.
+struct Problem {
+    owner: String,
+    reason: String,
+    /// The table of its row, if nothing of the document is imported.
+    lost_from: Option<String>,
 }
 
 impl Documents {
@@ -33,26 +39,27 @@ impl Documents {
             xml: row.name(column).to_owned(),
         };
         let owner = document.username.clone();
+
+        if is_vcard && document.xml.len() > VCARD_MAX {
+            self.problems.push(Problem {
+                owner: owner.clone(),
+                reason: "a vCard that is too large, so its photo is removed".into(),
+                lost_from: None,
+            });
+        }
+
         let checked = match is_vcard {
-            true => {
-                if document.xml.len() > VCARD_MAX {
-                    let reason = "a vCard that is too large, so its photo is removed";
-                    self.problems.push((owner.clone(), reason.into(), None));
-                }
-                check::vcard_element(&repair_vcard(document).xml).map(drop)
-            }
+            true => check::vcard_element(&repair_vcard(document).xml).map(drop),
             false => check::private(document).map(drop),
         };
-        let counts = if is_vcard {
-            &mut self.vcards
-        } else {
-            &mut self.elements
-        };
         match checked {
-            Ok(()) => *counts.entry(owner).or_default() += 1,
-            Err(reason) => self
-                .problems
-                .push((owner, reason.to_string(), Some(table.to_owned()))),
+            Ok(()) if is_vcard => *self.vcards.entry(owner).or_default() += 1,
+            Ok(()) => *self.elements.entry(owner).or_default() += 1,
+            Err(reason) => self.problems.push(Problem {
+                owner,
+                reason: reason.to_string(),
+                lost_from: Some(table.to_owned()),
+            }),
         }
     }
 }
@@ -77,6 +84,7 @@ fn repair_vcard(document: Document) -> Document {
     if !is_large && text.contains(ns::VCARD) {
         return document;
     }
+
     let wrapped = match text.contains(ns::VCARD) {
         true => format!("<x>{text}</x>"),
         false => format!("<x xmlns='{}'>{text}</x>", ns::VCARD),
@@ -87,6 +95,7 @@ fn repair_vcard(document: Document) -> Document {
     let Some(mut vcard) = wrapper.children().next().cloned() else {
         return document;
     };
+
     if is_large {
         vcard.retain_children(|child| !child.is("PHOTO", ns::VCARD));
     }
@@ -99,8 +108,9 @@ fn repair_vcard(document: Document) -> Document {
 impl Openfire {
     fn report_document_problems(&mut self, part: Part) {
         let problems = self.documents.problems.iter();
-        for (owner, reason, table) in problems.filter(|(owner, ..)| part_of(owner) == part) {
-            match table {
+        for problem in problems.filter(|problem| part_of(&problem.owner) == part) {
+            let Problem { owner, reason, .. } = problem;
+            match &problem.lost_from {
                 Some(table) => self.report.lose(table, 1, owner, reason),
                 None => self.report.record_loss(owner, reason),
             }
@@ -109,12 +119,15 @@ impl Openfire {
 
     pub(super) fn convert_documents(&mut self) {
         self.report_document_problems(Part::Users);
+
+        // The vCards of rooms are left for `report_room_vcards`.
         let documents = &mut self.documents;
         let vcards = std::mem::take(&mut documents.vcards).into_iter();
         let (of_rooms, mut vcards): (BTreeMap<_, _>, _) =
             vcards.partition(|(owner, _)| is_room(owner));
         documents.vcards = of_rooms;
         let elements = std::mem::take(&mut documents.elements);
+
         if self.has_directory_vcards && !vcards.is_empty() {
             let rows: usize = std::mem::take(&mut vcards).values().sum();
             self.report.lose(
@@ -124,16 +137,15 @@ impl Openfire {
                 "ignored, because vCards come from the directory",
             );
         }
+
         let mut known = |table, counts: BTreeMap<String, usize>, what| -> u64 {
             let counts = counts.into_iter();
             let counts =
                 counts.filter(|(name, rows)| self.owner(table, *rows, name, what).is_some());
             counts.map(|(_, count)| count as u64).sum()
         };
-        let (vcards, elements) = (
-            known("ofvcard", vcards, "a vCard"),
-            known("ofprivate", elements, "private data"),
-        );
+        let vcards = known("ofvcard", vcards, "a vCard");
+        let elements = known("ofprivate", elements, "private data");
         self.report.count("vCards", vcards);
         self.report.count("elements of private storage", elements);
     }
@@ -154,10 +166,8 @@ impl Openfire {
     }
 
     fn room_vcard(&self, document: Document) -> Option<Line> {
-        let (server, jid) = (
-            self.domain.as_ref()?,
-            BareJid::parse(&document.username).ok()?,
-        );
+        let server = self.domain.as_ref()?;
+        let jid = BareJid::parse(&document.username).ok()?;
         let room = RoomName {
             service: label(jid.domain(), server).to_owned(),
             room: hearth_state::rooms::Address::of(&jid)?.room.to_string(),
@@ -181,6 +191,7 @@ impl Openfire {
         if is_vcard && is_room(&document.username) {
             return self.room_vcard(document);
         }
+
         normalize_username(&document.username).filter(|name| self.is_known(name))?;
         if is_vcard && self.has_directory_vcards {
             return None;

@@ -26,7 +26,8 @@ const PUSH: &str = "are not imported: a device registers again at its next login
 
 impl Openfire {
     pub(super) fn convert_federation(&mut self) {
-        let (rows, key) = (self.take("ofremoteserverconf"), FEDERATION_IS_OPEN.key);
+        let rows = self.take("ofremoteserverconf");
+        let key = FEDERATION_IS_OPEN.key;
         let permission = self.property(key);
         let is_used = permission == Some("blacklist") || rows.iter().any(is_allowed);
         if permission.is_none() {
@@ -37,30 +38,36 @@ impl Openfire {
                 .record_loss("the server-to-server port", LISTENER);
             self.report.record_loss("dialback", CERTIFICATES);
         }
+
         for row in rows {
-            let name = row.name("xmppdomain").trim();
-            let policy = if is_allowed(&row) {
-                Policy::Allow
-            } else {
-                Policy::Deny
-            };
-            let remote = RemoteDomain {
-                domain: name.to_owned(),
-                policy: policy_name(policy).to_owned(),
-                dialback: false,
-            };
-            if check::remote_domain(&remote).is_err() {
-                let reason = "a remote server whose name is not a domain, so it gets no rule";
-                self.report.lose("ofremoteserverconf", 1, name, reason);
-                continue;
-            }
-            let port = row.number("remoteport").filter(|_| policy == Policy::Allow);
-            if port.is_some_and(|port| !DEFAULT_PORTS.contains(&port)) {
-                self.report.record_loss(name, PORT);
-            }
-            self.report.imported("ofremoteserverconf", 1);
-            self.after_accounts.push(Line::RemoteDomain(remote));
+            self.convert_remote_server(&row);
         }
+    }
+
+    fn convert_remote_server(&mut self, row: &Row) {
+        let name = row.name("xmppdomain").trim();
+        let policy = if is_allowed(row) {
+            Policy::Allow
+        } else {
+            Policy::Deny
+        };
+        let remote = RemoteDomain {
+            domain: name.to_owned(),
+            policy: policy_name(policy).to_owned(),
+            dialback: false,
+        };
+        if check::remote_domain(&remote).is_err() {
+            let reason = "a remote server whose name is not a domain, so it gets no rule";
+            self.report.lose("ofremoteserverconf", 1, name, reason);
+            return;
+        }
+
+        let port = row.number("remoteport").filter(|_| policy == Policy::Allow);
+        if port.is_some_and(|port| !DEFAULT_PORTS.contains(&port)) {
+            self.report.record_loss(name, PORT);
+        }
+        self.report.imported("ofremoteserverconf", 1);
+        self.after_accounts.push(Line::RemoteDomain(remote));
     }
 
     /// The table of Openfire's Push Notification plugin.

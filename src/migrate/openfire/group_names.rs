@@ -96,17 +96,28 @@ impl Openfire {
         if !self.uses_database("group") {
             return;
         }
+
         let rows = self.rows("ofgroup").iter();
         let names: BTreeSet<String> = rows.map(|row| row.name("groupname").to_owned()).collect();
         for (one, other) in case_variants(names.iter().map(String::as_str)) {
             self.report
                 .record_loss(format!("{one} and {other}"), VARIANTS);
         }
+
         let mut by_key = HashMap::<String, Vec<String>>::new();
         for name in names {
             by_key.entry(collation.key(&name)).or_default().push(name);
         }
         self.group_names = GroupNames { collation, by_key };
+
+        for (name, own) in self.respell_references(domain) {
+            self.report
+                .record_loss(format!("{name} for {own}"), RESOLVED);
+        }
+    }
+
+    /// Rewrites all references to groups. Returns each changed spelling with the group's own.
+    fn respell_references(&mut self, domain: &Domain) -> BTreeMap<String, String> {
         let mut changes = BTreeMap::new();
         for (table, rows) in &mut self.tables {
             for row in rows {
@@ -117,9 +128,6 @@ impl Openfire {
                 }
             }
         }
-        for (name, own) in changes {
-            self.report
-                .record_loss(format!("{name} for {own}"), RESOLVED);
-        }
+        changes
     }
 }

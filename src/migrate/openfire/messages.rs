@@ -67,12 +67,13 @@ impl Messages {
         self.addresses.contains(address.as_str())
     }
 
+    /// Notes a row in the first pass, and adds it to the digest that identifies the import.
     pub(crate) fn record(
         &mut self,
         table: &str,
         row: &Row,
         parts: &Parts,
-        tally: &mut MessageDigest,
+        digest: &mut MessageDigest,
     ) -> io::Result<()> {
         self.plugin_rows += usize::from(table == "ofmessagearchive");
         let part = match table {
@@ -82,50 +83,49 @@ impl Messages {
         if !parts.has(part) {
             return Ok(());
         }
-        let (time, text) = match table {
-            "ofoffline" => ("creationdate", "stanza"),
-            "ofmucconversationlog" => ("logtime", "body"),
-            _ => ("sentdate", "body"),
+
+        let (time_column, to_column, text_column) = match table {
+            "ofoffline" => ("creationdate", "username", "stanza"),
+            "ofmucconversationlog" => ("logtime", "roomid", "body"),
+            _ => ("sentdate", "tojid", "body"),
         };
         let is_room_log = table == "ofmucconversationlog";
         if is_room_log && (row.name("body").is_empty() || row.name("nickname").is_empty()) {
             return Ok(());
         }
-        let Some(sent) = row.time(time) else {
+        let Some(sent) = row.time(time_column) else {
             return Ok(());
         };
+
         let at = sent.0;
         if is_room_log {
-            self.room_log_start = Some(self.room_log_start.map_or(at, |first| first.min(at)));
-
-            let (room, sender, nickname) =
-                (row.name("roomid"), row.name("sender"), row.name("nickname"));
-            self.unmatched.add_log_row(&RoomRow::new(
-                room,
-                at,
-                sender,
-                nickname,
-                row.name("body"),
-            ))?;
+            self.record_log_row(row, at)?;
         }
-        let to = match table {
-            "ofoffline" => "username",
-            "ofmucconversationlog" => "roomid",
-            _ => "tojid",
-        };
-        let at_text = at.to_string();
-        tally.add(Some(sent), [table, &at_text, row.name(to), row.name(text)]);
+        let to = row.name(to_column);
+        digest.add(
+            Some(sent),
+            [table, &at.to_string(), to, row.name(text_column)],
+        );
+
         match table {
             "ofoffline" if check::is_message(row.name("stanza")) => {
-                *self
-                    .offline_counts
-                    .entry(row.name(to).to_owned())
-                    .or_default() += 1
+                *self.offline_counts.entry(to.to_owned()).or_default() += 1
             }
             "ofmessagearchive" => self.record_plugin_row(row, at)?,
             _ => {}
         }
         Ok(())
+    }
+
+    fn record_log_row(&mut self, row: &Row, at: i64) -> io::Result<()> {
+        self.room_log_start = Some(self.room_log_start.map_or(at, |first| first.min(at)));
+        self.unmatched.add_log_row(&RoomRow::new(
+            row.name("roomid"),
+            at,
+            row.name("sender"),
+            row.name("nickname"),
+            row.name("body"),
+        ))
     }
 
     fn record_plugin_row(&mut self, row: &Row, at: i64) -> io::Result<()> {
@@ -161,11 +161,13 @@ impl Messages {
 
     /// Why a row is lost if it cannot be converted.
     pub(super) fn loss_reason(&self, table: &str, row: &Row) -> &'static str {
-        let (is_room_log, to) = (table == "ofmucconversationlog", row.name("tojid"));
+        let is_room_log = table == "ofmucconversationlog";
+        let to = row.name("tojid");
         let is_orphan = match is_room_log {
             true => !self.rooms.contains_key(row.name("roomid")),
             false => self.services.contains(domain_of(to)) && !self.addresses.contains(to),
         };
+
         let times = ["creationdate", "logtime", "sentdate"];
         if is_room_log && row.name("body").is_empty() {
             "have no text, such as changes of a room's subject"
@@ -248,6 +250,7 @@ impl Openfire {
             "ofmucconversationlog" => self.room_log_message(row).into_iter().collect(),
             _ => self.plugin_messages(&row),
         };
+
         let is_valid =
             |spooled: &SpooledMessage| check::message(spooled.message.clone(), domain).is_ok();
         let repair = |mut spooled: SpooledMessage| {
@@ -262,6 +265,7 @@ impl Openfire {
             spooled.message.stanza = stanza_from_body(kind, &body);
             Some(spooled).filter(|spooled| !body.is_empty() && is_valid(spooled))
         };
+
         let messages = messages.into_iter().filter_map(repair);
         messages
             .map(|spooled| ((spooled.message.at.0, number), spooled))
@@ -270,7 +274,9 @@ impl Openfire {
 
     fn offline_message(&self, mut row: Row, domain: &Domain) -> Option<SpooledMessage> {
         normalize_username(row.name("username")).filter(|name| self.is_known(name))?;
-        let (at, stanza) = (row.time("creationdate")?, row.take("stanza")?);
+        let at = row.time("creationdate")?;
+        let stanza = row.take("stanza")?;
+
         let message = Element::stored(stanza.trim()).ok()?;
         let from = message.attr("from").filter(|from| is_valid_jid(from));
         let from = from.map_or_else(|| domain.to_string(), str::to_owned);
@@ -291,11 +297,10 @@ impl Openfire {
 
     fn room_log_message(&self, mut row: Row) -> Option<SpooledMessage> {
         let body = row.text("body").filter(|body| !body.is_empty())?.to_owned();
-        let (at, room) = (
-            row.time("logtime")?,
-            self.messages.rooms.get(row.name("roomid"))?,
-        );
+        let at = row.time("logtime")?;
+        let room = self.messages.rooms.get(row.name("roomid"))?;
         let nick = row.text("nickname").filter(|nick| !nick.is_empty())?;
+
         let from = format!("{room}/{nick}");
         let sender = Some(row.name("sender")).filter(|sender| is_valid_jid(sender));
         let message = Message {
@@ -315,17 +320,16 @@ impl Openfire {
         let Some(at) = row.time("sentdate") else {
             return Vec::new();
         };
-        let (from, to) = (row.name("fromjid"), row.name("tojid"));
-        let (sender, resource) = (
-            full_jid(from, row.text("fromjidresource")),
-            row.text("tojidresource"),
-        );
         let body = row.name("body");
-        let is_room = self.messages.services.contains(domain_of(to));
         let stanza = row.text("stanza").filter(|text| !text.is_empty());
         if body.is_empty() && stanza.is_none() {
             return Vec::new();
         }
+
+        let sender = full_jid(row.name("fromjid"), row.text("fromjidresource"));
+        let to = row.name("tojid");
+        let resource = row.text("tojidresource");
+        let is_room = self.messages.services.contains(domain_of(to));
         let kind = if is_room { "groupchat" } else { "chat" };
         let text = stanza.map_or_else(|| stanza_from_body(kind, body), str::to_owned);
         let message = |from: &str, to: &str, said_by| {
@@ -339,9 +343,12 @@ impl Openfire {
             };
             SpooledMessage::new(message, &[body], false)
         };
+
         if !is_room {
             return vec![message(&sender, &full_jid(to, resource), None)];
         }
+
+        // For a message in a room, the plugin stores the sender's nickname as the resource of the room.
         let parsed = stanza.and_then(|text| Element::stored(text.trim()).ok());
         if let Some(other) = row.text("ispmforjid").filter(|jid| !jid.is_empty()) {
             return private_message_copies(parsed.as_ref(), &sender, other, full_jid(to, resource))
@@ -349,6 +356,7 @@ impl Openfire {
                 .map(|(from, to)| message(&from, &to, None))
                 .collect();
         }
+
         if !self.messages.addresses.contains(to) {
             return Vec::new();
         }

@@ -90,14 +90,12 @@ const REQUIRED_TABLES: [(Part, &str); 6] = [
 ];
 /// The oldest schema version with SCRAM credentials.
 const MIN_SCHEMA_VERSION: i64 = 22;
-/// The number of accounts whose credentials are derived in one batch.
-const CREDENTIAL_BATCH_SIZE: usize = 512;
 
 #[derive(Default)]
 pub(crate) struct Openfire {
     options: Options,
     report: Report,
-    tally: MessageDigest,
+    message_digest: MessageDigest,
     tables: HashMap<String, Vec<Row>>,
     contacts: rosters::Contacts,
     documents: documents::Documents,
@@ -138,12 +136,11 @@ impl Sink for Openfire {
             "jiveuser" => self.is_wildfire = true,
             "ofroster" => self.contacts.record(row),
             "ofrostergroups" => self.contacts.record_group(&row),
-
             "ofvcard" | "ofprivate" => self.documents.record(table, &row),
             table if nodes::TABLES.contains(&table) => self.nodes.add_row(table, &row),
             "ofoffline" | "ofmucconversationlog" | "ofmessagearchive" => {
                 self.messages
-                    .record(table, &row, &self.options.parts, &mut self.tally)?;
+                    .record(table, &row, &self.options.parts, &mut self.message_digest)?;
             }
             table if SMALL_TABLES.contains(&table) => match self.tables.get_mut(table) {
                 Some(rows) => rows.push(row),
@@ -155,9 +152,10 @@ impl Sink for Openfire {
     }
 }
 
-fn read(
+/// Passes the rows that `sink` wants to it. Each pass over the dump is one call.
+fn read_rows(
     path: &Path,
-    kind: &DumpFormat,
+    format: &DumpFormat,
     wrap: ReaderWrapper,
     sink: &mut impl Sink,
 ) -> Result<DumpInfo> {
@@ -172,7 +170,7 @@ fn read(
         }
         reason => DumpError::new(format!("{}: {reason}", path.display())),
     };
-    match kind {
+    match format {
         DumpFormat::Embedded(script) => {
             hsqldb::read(script, wrap, sink).map_err(with_path)?;
             Ok(DumpInfo::default())
@@ -189,7 +187,7 @@ fn read(
 impl Openfire {
     pub(crate) fn read(
         path: &Path,
-        kind: &DumpFormat,
+        format: &DumpFormat,
         options: Options,
         wrap: ReaderWrapper,
     ) -> Result<Self> {
@@ -197,12 +195,15 @@ impl Openfire {
             options,
             ..Self::default()
         };
-        let info = read(path, kind, wrap, &mut openfire)?;
+
+        let info = read_rows(path, format, wrap, &mut openfire)?;
         openfire.check_version(path, &info)?;
         openfire.check_completeness(&info);
         openfire.convert(&info)?;
+
+        // The rows of the large tables are not in memory, so accounting for them takes another pass.
         let mut rehearsal = rehearsal::Rehearsal::new(&mut openfire);
-        read(path, kind, wrap, &mut rehearsal)?;
+        read_rows(path, format, wrap, &mut rehearsal)?;
         rehearsal.finish()?;
         openfire.report.check_balance();
         Ok(openfire)
@@ -212,8 +213,8 @@ impl Openfire {
         self.report.clone()
     }
 
-    pub(crate) fn tally(&self) -> MessageDigest {
-        self.tally.clone()
+    pub(crate) fn message_digest(&self) -> MessageDigest {
+        self.message_digest.clone()
     }
 
     /// Whether the two [`MessageOrder`]s differ for this dump.
@@ -260,6 +261,7 @@ impl Openfire {
         let mut versions = self.rows("ofversion").iter();
         let own = versions.find(|row| row.name("name") == "openfire");
         let schema = own.and_then(|row| row.number("version"));
+
         if self.is_wildfire || schema.is_some_and(|schema| schema < MIN_SCHEMA_VERSION) {
             return Err(DumpError::new(format!(
                 "{} is from an Openfire version before 4.0: start Openfire 4 or 5 on this database once, stop it, and make the dump again",
@@ -278,6 +280,7 @@ impl Openfire {
             };
             return Err(DumpError::new(format!("{} {reason}", path.display())));
         }
+
         let release = match schema {
             Some(26) => "Openfire 4.2 ",
             Some(38) => "Openfire 5.1 ",
@@ -301,6 +304,7 @@ impl Openfire {
                     .require_decision(format!("the table {table}"), reason);
             }
         }
+
         self.report.set_recording(true);
         if let Some(charset) = &info.lossy_charset {
             let reason = format!(
@@ -312,7 +316,13 @@ impl Openfire {
             let reason = "are garbled by a wrong encoding, such as ├╝ or Ã¼ for ü: create the dump again, not with > but with --file (pg_dump) or --result-file (mysqldump). If that does not help, add --default-character-set=latin1 to mysqldump";
             self.report.require_decision("texts", reason);
         }
+
         self.report_push_registrations();
+        self.report_unused_tables();
+    }
+
+    /// Accounts for the rows of the tables from which nothing is imported.
+    fn report_unused_tables(&mut self) {
         if let Some(entries) = self.unsupported_tables.remove("ofsecurityauditlog") {
             let reason = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
             self.report.lose(
@@ -322,6 +332,7 @@ impl Openfire {
                 reason,
             );
         }
+
         for (table, rows) in std::mem::take(&mut self.unsupported_tables) {
             let reason = match table.as_str() {
                 "ofconversation" | "ofconparticipant" => {
@@ -331,6 +342,7 @@ impl Openfire {
             };
             self.report.lose_unnamed(&table, rows, reason);
         }
+
         let versions = self.rows("ofversion").len();
         self.report.lose_unnamed("ofversion", versions, INTERNAL);
     }
@@ -343,6 +355,7 @@ impl Openfire {
             return domain
                 .map_err(|_| DumpError::new("the property xmpp.domain is not a valid domain"));
         }
+
         let mut domains = BTreeMap::<&str, usize>::new();
         let owners = self.rows("ofmucaffiliation").iter();
         let users = owners.filter_map(|row| row.text("jid")?.split('/').next()?.split_once('@'));
@@ -371,23 +384,37 @@ impl Openfire {
         self.has_external_users = !self.providers("user").is_empty();
         self.has_directory_vcards = self.uses_directory("vcard");
         self.resolve_group_names(info.group_collation, &domain);
+
+        // Parts that are not selected are converted too, because the others refer to them: all data
+        // of a user needs an account, affiliations need their groups, and messages their rooms.
         self.begin_part(Part::Users);
         self.convert_accounts();
         self.convert_documents();
         self.convert_nodes(&domain);
+
         self.begin_part(Part::Contacts);
         self.convert_rosters(&domain);
+
         self.begin_part(Part::Groups);
         self.convert_groups(&domain);
+
         self.begin_part(Part::Rooms);
         self.convert_rooms(&domain);
         self.report_room_vcards();
         self.convert_bookmarks(&domain);
+
         self.report.set_recording(true);
         self.messages.find_copies()?;
         self.report_offline_limit();
         self.convert_settings(&domain);
+
         self.report.set_recording(true);
+        self.keep_selected_parts();
+        Ok(())
+    }
+
+    /// Drops the lines of the parts that are not selected, and counts the others.
+    fn keep_selected_parts(&mut self) {
         let parts = &self.options.parts;
         for lines in [
             &mut self.before_accounts,
@@ -399,39 +426,34 @@ impl Openfire {
                 self.report.count_line(line);
             }
         }
+
         if !parts.has(Part::Users) {
             self.source_accounts.clear();
             self.report.passwords = Passwords::default();
         }
-        Ok(())
     }
 
+    /// Runs the second pass, and passes all lines to `sink`, each after those that it depends on.
     pub(crate) fn emit(
         mut self,
         path: &Path,
-        kind: &DumpFormat,
+        format: &DumpFormat,
         order: MessageOrder,
         wrap: ReaderWrapper,
         sink: &mut dyn FnMut(Line) -> Result<()>,
     ) -> Result<()> {
         self.before_accounts.drain(..).try_for_each(&mut *sink)?;
+
         let iterations = self.property("sasl.scram-sha-1.iteration-count");
         let iterations = iterations.and_then(|count| count.parse().ok()).unwrap_or(0);
-        let source_accounts = std::mem::take(&mut self.source_accounts);
+
         // The import may be running as `admin`, whose password this changes, so that account comes
         // last.
         let is_admin = |source: &SourceAccount| source.account.username == "admin";
-        let (admin, mut source_accounts): (Vec<_>, Vec<_>) =
-            source_accounts.into_iter().partition(is_admin);
-        while !source_accounts.is_empty() {
-            let rest = source_accounts.split_off(source_accounts.len().min(CREDENTIAL_BATCH_SIZE));
-            let accounts = passwords::upgrade_credentials(
-                std::mem::replace(&mut source_accounts, rest),
-                iterations,
-            );
-            let mut accounts = accounts.into_iter().map(Line::User);
-            accounts.try_for_each(&mut *sink)?;
-        }
+        let source_accounts = std::mem::take(&mut self.source_accounts);
+        let (admin, others) = source_accounts.into_iter().partition(is_admin);
+        passwords::emit_accounts(others, iterations, sink)?;
+
         let account_data = AccountData::new(self.nodes.take());
         let mut second = SecondPass {
             openfire: &self,
@@ -442,7 +464,7 @@ impl Openfire {
             order,
             plugin_rows: 0,
         };
-        read(path, kind, wrap, &mut second)?;
+        read_rows(path, format, wrap, &mut second)?;
         let SecondPass {
             account_data,
             room_vcards,
@@ -450,6 +472,7 @@ impl Openfire {
             appended,
             ..
         } = second;
+
         let parts = &self.options.parts;
         account_data.emit(&mut |line| match parts.has_line(&line) {
             true => sink(line),
@@ -457,11 +480,12 @@ impl Openfire {
         })?;
         self.after_accounts.drain(..).try_for_each(&mut *sink)?;
         account_data::emit(room_vcards, sink)?;
+
         merge::emit(spooled, sink)?;
         merge::emit(appended, sink)?;
+
         self.final_lines.drain(..).try_for_each(&mut *sink)?;
-        let admin = passwords::upgrade_credentials(admin, iterations);
-        admin.into_iter().map(Line::User).try_for_each(sink)
+        passwords::emit_accounts(admin, iterations, sink)
     }
 }
 
@@ -504,26 +528,30 @@ impl Sink for SecondPass<'_> {
                 Some(Published::Element(element)) => self.account_data.document(&element),
                 None => Ok(()),
             },
-            table => {
-                let placement = if table == "ofmessagearchive" {
-                    self.plugin_rows += 1;
-                    openfire
-                        .messages
-                        .placement(self.plugin_rows, &row, self.order)
-                } else {
-                    Placement::ByTime
-                };
-                let spool = match placement {
-                    Placement::ByTime => &mut self.spooled,
-                    Placement::Appended => &mut self.appended,
-                    Placement::Duplicate => return Ok(()),
-                };
-                for (key, spooled) in openfire.convert_message_row(table, row) {
-                    spool.push(key, &spooled)?;
-                }
-                Ok(())
-            }
+            table => self.spool_messages(table, row),
         }
+    }
+}
+
+impl SecondPass<'_> {
+    fn spool_messages(&mut self, table: &str, row: Row) -> Result<()> {
+        let placement = if table == "ofmessagearchive" {
+            self.plugin_rows += 1;
+            let messages = &self.openfire.messages;
+            messages.placement(self.plugin_rows, &row, self.order)
+        } else {
+            Placement::ByTime
+        };
+        let spool = match placement {
+            Placement::ByTime => &mut self.spooled,
+            Placement::Appended => &mut self.appended,
+            Placement::Duplicate => return Ok(()),
+        };
+
+        for (key, message) in self.openfire.convert_message_row(table, row) {
+            spool.push(key, &message)?;
+        }
+        Ok(())
     }
 }
 

@@ -90,6 +90,51 @@ impl SourceNode {
         report.lose("ofpubsubitem", self.items + self.elements, label, reason);
     }
 
+    /// Validates a row of `ofPubsubItem`, and counts it as an item, a private storage element or an error.
+    fn count_item(&mut self, row: &Row) {
+        if !check::is_node_name(row.name("id")) {
+            self.item_errors.push("an item without an id".into());
+            return;
+        }
+
+        let payload = row.name("payload");
+        if !looks_like_private_storage(row) {
+            match check::payload(payload) {
+                Ok(_) => self.items += 1,
+                Err(reason) => self.item_errors.push(reason.to_string()),
+            }
+            return;
+        }
+
+        let document = Document {
+            username: CURRENT.into(), // the username is irrelevant for this check
+            xml: payload.to_owned(),
+        };
+        match check::private(document) {
+            Ok(_) => self.elements += 1,
+            Err(reason) if check::payload(payload).is_ok() => {
+                self.element_errors.push(reason.to_string())
+            }
+            Err(reason) => self.item_errors.push(reason.to_string()),
+        }
+    }
+
+    /// Reports the items, affiliations and subscriptions that cannot be imported.
+    fn report_invalid_rows(&mut self, report: &mut Report, name: &str, label: &str) {
+        match self.holds_private_storage(name) {
+            true => self.item_errors.append(&mut self.element_errors),
+            false => self.items += self.element_errors.len(),
+        }
+        for reason in self.item_errors.drain(..) {
+            report.lose("ofpubsubitem", 1, label, reason);
+        }
+
+        for table in self.void_rows.drain(..) {
+            let reason = "an affiliation or subscription that is invalid or grants nothing";
+            report.lose(&table, 1, label, reason);
+        }
+    }
+
     /// Whether the node is only used for private storage, even if it is empty.
     fn is_storage(&self) -> bool {
         self.is_private && self.items == 0
@@ -100,6 +145,16 @@ impl SourceNode {
     fn holds_private_storage(&self, node: &str) -> bool {
         self.is_private || is_bookmark_list(node)
     }
+}
+
+/// What the conversion of the nodes has counted so far.
+#[derive(Default)]
+struct Totals {
+    /// The index of the next node. Nodes of parts that are not selected get one too.
+    next_index: u64,
+    nodes: u64,
+    items: usize,
+    elements: usize,
 }
 
 /// A private storage element has no full JID as its publisher.
@@ -115,69 +170,53 @@ fn is_bookmark_list(node: &str) -> bool {
 
 impl Nodes {
     pub(crate) fn add_row(&mut self, table: &str, row: &Row) {
-        let key = (row.name("serviceid"), row.name("nodeid"));
+        let service = row.name("serviceid");
+        let name = row.name("nodeid");
         // The root node of an account or of the service. Contacts are subscribed to it.
-        if key.1.is_empty() || key.0 == key.1 {
+        if name.is_empty() || name == service {
             *self.root_rows.entry(table.to_owned()).or_default() += 1;
             return;
         }
-        let found = self.all.entry((key.0.to_owned(), key.1.to_owned()));
-        let found = found.or_default();
+
+        let source = self.all.entry((service.to_owned(), name.to_owned()));
+        let source = source.or_default();
         let jid = Some(row.name("jid")).filter(|jid| BareJid::parse(jid).is_ok());
         let jid = jid.map(str::to_owned);
         match table {
             "ofpubsubnode" if row.is_set("leaf") => {
-                found.exists = true;
-                found.is_private = row.name("accessmodel") == "whitelist" && key.0.contains('@');
-                found.node.created = row.time("creationdate");
-                found.node.settings = settings(row, key.0 == SERVICE);
+                source.exists = true;
+                source.is_private = row.name("accessmodel") == "whitelist" && service.contains('@');
+                source.node.created = row.time("creationdate");
+                source.node.settings = settings(row, service == SERVICE);
             }
-            "ofpubsubnode" => found.is_collection = true,
+            "ofpubsubnode" => source.is_collection = true,
             "ofpubsubaffiliation" => {
                 let affiliation = from_name(&AFFILIATIONS, row.name("affiliation")).flatten();
                 match jid.zip(affiliation) {
-                    Some(entry) => found.node.affiliations.push(entry),
-                    None => found.void_rows.push(table.to_owned()),
+                    Some(entry) => source.node.affiliations.push(entry),
+                    None => source.void_rows.push(table.to_owned()),
                 }
             }
             "ofpubsubsubscription" => {
                 let subscription = from_name(&SUBSCRIPTIONS, row.name("state")).flatten();
                 match jid.zip(subscription) {
-                    Some(entry) => found.node.subscriptions.push(entry),
-                    None => found.void_rows.push(table.to_owned()),
+                    Some(entry) => source.node.subscriptions.push(entry),
+                    None => source.void_rows.push(table.to_owned()),
                 }
             }
-            "ofpubsubnodegroups" => found.groups.push(row.name("rostergroup").into()),
-            "ofpubsubitem" if !check::is_node_name(row.name("id")) => {
-                found.item_errors.push("an item without an id".into());
-            }
-            "ofpubsubitem" => match looks_like_private_storage(row) {
-                true => {
-                    let document = Document {
-                        username: CURRENT.into(), // the username is irrelevant for this check
-                        xml: row.name("payload").to_owned(),
-                    };
-                    match check::private(document) {
-                        Ok(_) => found.elements += 1,
-                        Err(reason) if check::payload(row.name("payload")).is_ok() => {
-                            found.element_errors.push(reason.to_string())
-                        }
-                        Err(reason) => found.item_errors.push(reason.to_string()),
-                    }
-                }
-                false => match check::payload(row.name("payload")) {
-                    Ok(_) => found.items += 1,
-                    Err(reason) => found.item_errors.push(reason.to_string()),
-                },
-            },
+            "ofpubsubnodegroups" => source.groups.push(row.name("rostergroup").into()),
+            "ofpubsubitem" => source.count_item(row),
             _ => {}
         }
     }
 
     /// Takes the nodes to import, in index order.
     pub(crate) fn take(&mut self) -> Vec<Node> {
-        let all = self.all.values_mut().filter(|found| found.index.is_some());
-        all.map(|found| std::mem::take(&mut found.node)).collect()
+        let all = self
+            .all
+            .values_mut()
+            .filter(|source| source.index.is_some());
+        all.map(|source| std::mem::take(&mut source.node)).collect()
     }
 }
 
@@ -201,6 +240,7 @@ fn settings(row: &Row, is_service_node: bool) -> Vec<Setting> {
         "subscribers" => Some(Setting::Publish(PublishModel::Subscribers)),
         _ => None,
     });
+
     let max_items = row.number("maxitems").unwrap_or_default();
     if is_service_node || max_items > 1 {
         let max_items = u32::try_from(max_items)
@@ -208,6 +248,7 @@ fn settings(row: &Row, is_service_node: bool) -> Vec<Setting> {
             .filter(|max_items| *max_items > 0);
         settings.push(Setting::MaxItems(max_items.unwrap_or(UNLIMITED)));
     }
+
     let access = match row.name("accessmodel") {
         "open" => Some(AccessModel::Open),
         "authorize" => Some(AccessModel::Authorize),
@@ -217,6 +258,7 @@ fn settings(row: &Row, is_service_node: bool) -> Vec<Setting> {
         _ => None,
     };
     settings.extend(access.map(Setting::Access));
+
     if is_service_node {
         let sends = row.is_set("senditemsubscribe");
         settings.extend([
@@ -235,89 +277,98 @@ fn settings(row: &Row, is_service_node: bool) -> Vec<Setting> {
 impl Openfire {
     pub(super) fn convert_nodes(&mut self, domain: &Domain) {
         let mut nodes = std::mem::take(&mut self.nodes);
-        let (mut number, mut elements, mut items, mut count) = (0, 0, 0, 0);
-        for ((host, name), found) in &mut nodes.all {
-            let is_wanted = self.begin_part(part_of(host));
-            let label = format!("{name} of {host}");
-            match found.holds_private_storage(name) {
-                true => found.item_errors.append(&mut found.element_errors),
-                false => found.items += found.element_errors.len(),
-            }
-            for reason in found.item_errors.drain(..) {
-                self.report.lose("ofpubsubitem", 1, &label, reason);
-            }
-            for table in found.void_rows.drain(..) {
-                let reason = "an affiliation or subscription that is invalid or grants nothing";
-                self.report.lose(&table, 1, &label, reason);
-            }
-            let rows = found.rows();
-            if !found.exists {
-                let reason = match found.is_collection {
-                    true => "a collection node; only its leaf nodes are imported",
-                    false => "data of a node that no longer exists",
-                };
-                found.report_loss(&mut self.report, &label, reason);
-                continue;
-            }
-            found.node.name.clone_from(name);
-            if host != SERVICE {
-                let owner = BareJid::parse(host).ok();
-                let owner = owner.and_then(|owner| owner.local_user(domain));
-                let Some(owner) = owner.filter(|owner| self.is_known(owner)) else {
-                    found.report_loss(
-                        &mut self.report,
-                        &label,
-                        "published by a user without an account",
-                    );
-                    found.exists = false;
-                    continue;
-                };
-                found.node.username = Some(owner.to_string());
-            } else {
-                self.ensure_node_owner(&label, &mut found.node, domain);
-            }
-            if !found.holds_private_storage(name) {
-                found.items += std::mem::take(&mut found.elements);
-            }
-            let is_empty = found.is_private && found.items + found.elements == 0;
-            let reason = "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped";
-            self.report
-                .settle(&rows, &label, is_empty.then_some(reason));
-            elements += if is_wanted { found.elements } else { 0 };
-            if found.is_storage() || (found.items == 0 && found.elements > 0) {
-                continue;
-            }
-            if !found.groups.is_empty() {
-                let groups = std::mem::take(&mut found.groups);
-                found.node.settings.push(Setting::Groups(groups));
-            }
-            if is_wanted {
-                items += found.items;
-                count += 1;
-            }
-            found.index = Some(number);
-            number += 1;
+        let mut totals = Totals::default();
+        for (key, source) in &mut nodes.all {
+            self.convert_node(key, source, &mut totals, domain);
         }
+
         self.report.set_recording(true);
         for (table, rows) in &nodes.root_rows {
             self.report.lose_unnamed(table, *rows, INTERNAL);
         }
         self.nodes = nodes;
+
         self.report
-            .count("elements of private storage", elements as u64);
-        self.report.count("nodes of publish-subscribe", count);
-        self.report.count("published items", items as u64);
+            .count("elements of private storage", totals.elements as u64);
+        self.report
+            .count("nodes of publish-subscribe", totals.nodes);
+        self.report.count("published items", totals.items as u64);
+    }
+
+    /// Accounts for the rows of a node, and gives it an index if it is imported as a node.
+    fn convert_node(
+        &mut self,
+        (host, name): &Key,
+        source: &mut SourceNode,
+        totals: &mut Totals,
+        domain: &Domain,
+    ) {
+        let is_wanted = self.begin_part(part_of(host));
+        let label = format!("{name} of {host}");
+        source.report_invalid_rows(&mut self.report, name, &label);
+        if !source.exists {
+            let reason = match source.is_collection {
+                true => "a collection node; only its leaf nodes are imported",
+                false => "data of a node that no longer exists",
+            };
+            source.report_loss(&mut self.report, &label, reason);
+            return;
+        }
+
+        // Counted first, because an owner that the import adds is not a row of the dump.
+        let rows = source.rows();
+        source.node.name.clone_from(name);
+        if host == SERVICE {
+            self.ensure_node_owner(&label, &mut source.node, domain);
+        } else {
+            let owner = BareJid::parse(host).ok();
+            let owner = owner.and_then(|owner| owner.local_user(domain));
+            let Some(owner) = owner.filter(|owner| self.is_known(owner)) else {
+                let reason = "published by a user without an account";
+                source.report_loss(&mut self.report, &label, reason);
+                source.exists = false;
+                return;
+            };
+            source.node.username = Some(owner.to_string());
+        }
+
+        if !source.holds_private_storage(name) {
+            source.items += std::mem::take(&mut source.elements);
+        }
+        let is_empty = source.is_private && source.items + source.elements == 0;
+        let reason = "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped";
+        self.report
+            .settle(&rows, &label, is_empty.then_some(reason));
+        if is_wanted {
+            totals.elements += source.elements;
+        }
+
+        // Private storage elements are imported as documents, without their node.
+        if source.is_storage() || (source.items == 0 && source.elements > 0) {
+            return;
+        }
+
+        if !source.groups.is_empty() {
+            let groups = std::mem::take(&mut source.groups);
+            source.node.settings.push(Setting::Groups(groups));
+        }
+        if is_wanted {
+            totals.items += source.items;
+            totals.nodes += 1;
+        }
+        source.index = Some(totals.next_index);
+        totals.next_index += 1;
     }
 
     /// A service node is deleted with its last owner, so `admin` becomes the owner of a node that
     /// has none.
     fn ensure_node_owner(&mut self, label: &str, node: &mut Node, domain: &Domain) {
-        let has_one = node.affiliations.iter().any(|(jid, what)| {
+        let has_owner = node.affiliations.iter().any(|(jid, what)| {
             let user = BareJid::parse(jid).ok();
             let user = user.and_then(|jid| jid.local_user(domain));
             *what == Affiliation::Owner && user.is_some_and(|user| self.is_known(&user))
         });
-        if !has_one {
+        if !has_owner {
             let admin = format!("admin@{domain}");
             self.report
                 .record_loss(label, format!("had no owner, so {admin} becomes its owner"));
@@ -332,11 +383,12 @@ impl Openfire {
             row.name("serviceid").to_owned(),
             row.name("nodeid").to_owned(),
         );
-        let found = self.nodes.all.get(&key).filter(|found| found.exists)?;
+        let source = self.nodes.all.get(&key).filter(|source| source.exists)?;
         if !check::is_node_name(row.name("id")) {
             return None;
         }
-        let is_element = looks_like_private_storage(&row) && found.holds_private_storage(&key.1);
+
+        let is_element = looks_like_private_storage(&row) && source.holds_private_storage(&key.1);
         let payload = row.take("payload").unwrap_or_default();
         check::payload(&payload).ok()?;
         if is_element {
@@ -351,13 +403,14 @@ impl Openfire {
             check::private(document.clone()).ok()?;
             return Some(Published::Element(Line::Private(document)));
         }
+
         let item = Item {
             id: row.take("id").unwrap_or_default(),
             payload,
             at: row.time("creationdate"),
             publisher: row.take("jid").filter(|jid| BareJid::parse(jid).is_ok()),
         };
-        Some(Published::Item(found.index?, item))
+        Some(Published::Item(source.index?, item))
     }
 }
 

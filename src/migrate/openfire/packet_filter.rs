@@ -55,7 +55,10 @@ impl Openfire {
         let mut rows = self.take("ofpfrules");
         rows.sort_by_key(|row| (row.number("ruleorder"), row.number("id")));
         let groups: HashSet<String> = self.after_accounts.iter().filter_map(Line::group).collect();
-        let (mut rules, mut denied_later) = (Vec::new(), BTreeSet::new());
+
+        // Whether a rule allows too much depends on what later rules deny, so the last comes first.
+        let mut rules = Vec::new();
+        let mut denied_later = BTreeSet::new();
         for (index, row) in rows.iter().enumerate().rev() {
             let subject = format!("Packet Filter rule {}", index + 1);
             let is_active = !row.is_set("disabled");
@@ -71,6 +74,7 @@ impl Openfire {
                     vec![(reason, denies && reason != NO_ACCOUNT)]
                 }
             };
+
             for (reason, needs_decision) in notes {
                 match needs_decision && is_active {
                     true => self.report.require_decision(&subject, reason),
@@ -80,6 +84,7 @@ impl Openfire {
             denied_later.extend(denies.then(|| row.name("type")));
         }
         rules.reverse();
+
         if rules.len() > MAX_RULES {
             let reason = format!(
                 "none is imported, so all contact is allowed: Hearth takes up to {MAX_RULES}, so use groups to shorten the list"
@@ -137,6 +142,7 @@ impl Openfire {
         let jid = BareJid::parse(text).ok().filter(|jid| jid.as_str() == text);
         let jid = jid.ok_or(NO_ADDRESS)?;
         let domain = parse_domain(jid.domain()).map_err(|_| NO_ADDRESS)?;
+
         let is_exempt = |label: &&str| domain.as_str() == format!("{label}.{own}");
         if text == own.as_str()
             || EXEMPT_SERVICES.iter().any(is_exempt)
@@ -144,6 +150,7 @@ impl Openfire {
         {
             return Err(SERVICE);
         }
+
         match text.split_once('@') {
             None => Err(NO_ADDRESS),
             Some(("*", _)) => Ok(Party::Domain(domain)),
@@ -166,7 +173,8 @@ fn adapt(
     own: &Domain,
     denied_later: &BTreeSet<&str>,
 ) -> Vec<(&'static str, bool)> {
-    let (packet_type, denies) = (row.name("type"), rule.action == Action::Deny);
+    let packet_type = row.name("type");
+    let denies = rule.action == Action::Deny;
     let has_any_group = [row.name("fromjid"), row.name("tojid")].contains(&ANY_GROUP);
     let allows_more = rule.is_enabled
         && !denies

@@ -70,6 +70,7 @@ impl<'o> Rehearsal<'o> {
             openfire.report.excluded(table);
             return Ok(());
         }
+
         if table == PLUGIN {
             self.plugin_rows += 1;
             let placement =
@@ -88,9 +89,12 @@ impl<'o> Rehearsal<'o> {
         {
             return Ok(());
         }
+
         let reason = openfire.messages.loss_reason(table, &row);
         let mut messages = openfire.convert_message_row(table, row);
         openfire.report.count(kind, messages.len() as u64);
+
+        // A chat may turn out to be a copy of another, so `finish` decides its outcome.
         match messages.as_mut_slice() {
             [] => {
                 let tables = self.losses.entry(reason).or_default();
@@ -108,15 +112,18 @@ impl<'o> Rehearsal<'o> {
     pub(super) fn finish(self) -> Result<()> {
         let report = &mut self.openfire.report;
         report.set_recording(true);
+
         // The JSON report has these keys even without messages.
         report.count("messages that wait", 0);
         report.count("messages of the past", 0);
+
         for (reason, tables) in self.losses {
             let subject = format!("{} messages", tables.values().sum::<usize>());
             for (table, rows) in tables {
                 report.lose(&table, rows, &subject, reason);
             }
         }
+
         merge::deduplicate(self.chats, &mut |_| Ok(()), &mut |message, is_copy| {
             let table = if message.waits { OFFLINE } else { PLUGIN };
             match is_copy {

@@ -100,6 +100,8 @@ impl RoomCopies {
         let mut window = VecDeque::<(usize, RoomRow)>::new();
         for logged in self.log.sorted()? {
             let logged = logged?;
+
+            // Move the window to the plugin's rows that have this body and are close enough in time.
             let first = (logged.body, logged.at.saturating_sub(COPY_WINDOW_MS));
             let last = (logged.body, logged.at.saturating_add(COPY_WINDOW_MS));
             loop {
@@ -112,6 +114,7 @@ impl RoomCopies {
                 window.push_back(row);
                 next = plugin.next().transpose()?;
             }
+
             let nearest = (window.iter().map(|(_, row)| row).enumerate())
                 .filter(|(_, row)| {
                     row.has_author_of(&logged) && is_same_room(&logged.room, &row.room)
@@ -122,6 +125,7 @@ impl RoomCopies {
                 visit(copy, true);
             }
         }
+
         for row in window.into_iter().chain(next).map(Ok).chain(plugin) {
             visit(row?, false);
         }

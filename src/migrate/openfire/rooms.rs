@@ -13,6 +13,7 @@ use hearth_state::rooms::{AllowPm, Password, Role, Settings};
 use hearth_xml::{Element, ns};
 
 use super::Openfire;
+use super::services::Services;
 use crate::row::{Row, sanitized};
 
 /// The columns of the room registration form, which are not imported.
@@ -26,76 +27,82 @@ impl Openfire {
         let services = self.convert_services(domain);
         let mut affiliations = self.affiliations();
         let groups: HashSet<String> = self.after_accounts.iter().filter_map(Line::group).collect();
-        let mut known = HashSet::new();
-        for row in self.take("ofmucroom") {
-            let id = row.name("roomid").to_owned();
-            let name = RoomName {
-                service: services.name(row.name("serviceid")).to_owned(),
-                room: row.name("name").to_owned(),
-            };
 
-            let label = format!("{}@{}", name.room, name.service);
-            let reason = match check::address(&name, domain) {
-                Ok(address) if known.insert(address.jid()) => None,
+        let mut seen = HashSet::new();
+        for row in self.take("ofmucroom") {
+            let name = room_name(&row, &services);
+            let loss = match check::address(&name, domain) {
+                Ok(address) if seen.insert(address.jid()) => None,
                 Ok(_) => Some("differs from another room only in letter case".to_owned()),
                 Err(reason) => Some(reason.to_string()),
             };
-            if let Some(reason) = reason {
-                self.report.lose("ofmucroom", 1, label, reason);
+            if let Some(reason) = loss {
+                self.report.lose("ofmucroom", 1, label(&name), reason);
                 continue;
             }
-            let mut sourced = affiliations.remove(&id).unwrap_or_default();
-            self.drop_bad_affiliations(&label, &groups, &mut sourced);
-            let (mut rows, mut affiliated): (Vec<_>, Vec<_>) = sourced
-                .into_iter()
-                .map(|(table, one)| ((table, 1), one))
-                .unzip();
-            rows.push(("ofmucroom", 1));
-            self.ensure_room_owner(&label, &mut affiliated, domain);
-            let mut room = Room {
-                settings: settings(&row),
-                subject: subject(row.name("subject")),
-                created: row.time("creationdate"),
-                modified: row.time("modificationdate"),
-                affiliations: affiliated,
-                name,
-            };
-            if truncate_texts(&mut room) {
-                let reason = format!(
-                    "has a text field of more than {ROOM_TEXT_MAX} characters, which is truncated"
-                );
-                self.report.record_loss(&label, reason);
-            }
-            match check::room(room.clone(), domain) {
-                Ok(definition) => {
-                    self.report.count("rooms", 1);
-                    self.report.settle(&rows, &label, None);
-                    self.messages.add_room(id, definition.address.jid());
-                    self.after_accounts.push(Line::Room(Box::new(room)));
-                }
-                Err(reason) => self.report.settle(&rows, &label, Some(&reason.to_string())),
-            }
+
+            let mut sourced = affiliations.remove(row.name("roomid")).unwrap_or_default();
+            self.drop_bad_affiliations(&label(&name), &groups, &mut sourced);
+            self.convert_room(&row, name, sourced, domain);
         }
+
+        // Each room has taken its affiliations, so the rest have no imported room.
         for (table, _) in affiliations.values().flatten() {
-            let what = format!("roles in {} rooms", affiliations.len());
-            self.report.lose(
-                table,
-                1,
-                what,
-                "these rooms no longer exist, or are not imported",
-            );
+            let subject = format!("roles in {} rooms", affiliations.len());
+            let reason = "these rooms no longer exist, or are not imported";
+            self.report.lose(table, 1, subject, reason);
         }
+
+        self.convert_retired_rooms(&services, domain);
+    }
+
+    /// Adds a room to the import, unless the cluster would reject it.
+    fn convert_room(&mut self, row: &Row, name: RoomName, sourced: Sourced, domain: &Domain) {
+        let label = label(&name);
+        let (mut rows, mut affiliations): (Vec<_>, Vec<_>) = sourced
+            .into_iter()
+            .map(|(table, one)| ((table, 1), one))
+            .unzip();
+        rows.push(("ofmucroom", 1));
+        self.ensure_room_owner(&label, &mut affiliations, domain);
+
+        let mut room = Room {
+            settings: settings(row),
+            subject: subject(row.name("subject")),
+            created: row.time("creationdate"),
+            modified: row.time("modificationdate"),
+            affiliations,
+            name,
+        };
+        if truncate_texts(&mut room) {
+            let reason = format!(
+                "has a text field of more than {ROOM_TEXT_MAX} characters, which is truncated"
+            );
+            self.report.record_loss(&label, reason);
+        }
+
+        match check::room(room.clone(), domain) {
+            Ok(definition) => {
+                self.report.count("rooms", 1);
+                self.report.settle(&rows, &label, None);
+                let id = row.name("roomid").to_owned();
+                self.messages.add_room(id, definition.address.jid());
+                self.after_accounts.push(Line::Room(Box::new(room)));
+            }
+            Err(reason) => self.report.settle(&rows, &label, Some(&reason.to_string())),
+        }
+    }
+
+    fn convert_retired_rooms(&mut self, services: &Services, domain: &Domain) {
         for row in self.take("ofmucroomretiree") {
-            let name = RoomName {
-                service: services.name(row.name("serviceid")).to_owned(),
-                room: row.name("name").to_owned(),
-            };
-            let label = format!("{}@{}", name.room, name.service);
+            let name = room_name(&row, services);
+            let label = label(&name);
             if !row.name("alternatejid").is_empty() {
                 let reason =
                     "a retired room: Hearth does not redirect visitors to its alternate room";
                 self.report.record_loss(&label, reason);
             }
+
             match check::address(&name, domain) {
                 Ok(_) => {
                     self.report.imported("ofmucroomretiree", 1);
@@ -113,6 +120,7 @@ impl Openfire {
         if ranks.any(|rank| rank == Affiliation::Owner) {
             return;
         }
+
         let jid = format!("admin@{domain}");
         self.report
             .record_loss(room, format!("had no owner, so {jid} becomes its owner"));
@@ -155,61 +163,69 @@ impl Openfire {
     fn affiliations(&mut self) -> HashMap<String, Sourced> {
         let mut all = HashMap::<String, Sourced>::new();
         for mut row in self.take("ofmucaffiliation") {
-            let affiliation = match row.number("affiliation") {
-                Some(10) => Affiliation::Owner,
-                Some(20) => Affiliation::Admin,
-                Some(30) => Affiliation::Member,
-                Some(40) => Affiliation::Outcast,
-                _ => {
-                    self.report.lose(
-                        "ofmucaffiliation",
-                        1,
-                        row.name("jid"),
-                        "an affiliation that is unknown or grants nothing",
-                    );
-                    continue;
-                }
+            let Some(affiliation) = affiliation(&row) else {
+                let reason = "an affiliation that is unknown or grants nothing";
+                self.report
+                    .lose("ofmucaffiliation", 1, row.name("jid"), reason);
+                continue;
             };
-            let (jid, nickname) = (row.take("jid").unwrap_or_default(), None);
+            let affiliated = Affiliated {
+                jid: row.take("jid").unwrap_or_default(),
+                affiliation,
+                nickname: None,
+            };
             let room = all.entry(row.name("roomid").to_owned()).or_default();
-            room.push((
-                "ofmucaffiliation",
-                Affiliated {
-                    jid,
-                    affiliation,
-                    nickname,
-                },
-            ));
+            room.push(("ofmucaffiliation", affiliated));
         }
+
         for mut row in self.take("ofmucmember") {
-            if REGISTRATION_COLUMNS
-                .iter()
-                .any(|column| !row.name(column).is_empty())
-            {
+            let is_filled = |column: &&str| !row.name(column).is_empty();
+            if REGISTRATION_COLUMNS.iter().any(is_filled) {
                 let reason = "the room registration form of a member is not imported";
                 self.report.record_loss(row.name("jid"), reason);
             }
-            let (jid, nickname) = (row.take("jid").unwrap_or_default(), row.take("nickname"));
-            let affiliation = Affiliation::Member;
-            let room = all.entry(row.name("roomid").to_owned()).or_default();
-            room.push((
-                "ofmucmember",
-                Affiliated {
-                    jid,
-                    affiliation,
-                    nickname,
-                },
-            ));
-        }
-        for room in all.values_mut() {
-            let rank = |(_, one): &(&str, Affiliated)| {
-                Affiliation::ALL
-                    .iter()
-                    .position(|known| *known == one.affiliation)
+            let member = Affiliated {
+                jid: row.take("jid").unwrap_or_default(),
+                affiliation: Affiliation::Member,
+                nickname: row.take("nickname"),
             };
+            let room = all.entry(row.name("roomid").to_owned()).or_default();
+            room.push(("ofmucmember", member));
+        }
+
+        // The order decides which affiliation a JID keeps if it has several.
+        let rank = |(_, one): &(&str, Affiliated)| {
+            Affiliation::ALL
+                .iter()
+                .position(|known| *known == one.affiliation)
+        };
+        for room in all.values_mut() {
             room.sort_by_key(rank);
         }
         all
+    }
+}
+
+fn room_name(row: &Row, services: &Services) -> RoomName {
+    RoomName {
+        service: services.name(row.name("serviceid")).to_owned(),
+        room: row.name("name").to_owned(),
+    }
+}
+
+/// How the report names a room.
+fn label(name: &RoomName) -> String {
+    format!("{}@{}", name.room, name.service)
+}
+
+/// Decodes the affiliation in a row of `ofMucAffiliation`.
+fn affiliation(row: &Row) -> Option<Affiliation> {
+    match row.number("affiliation")? {
+        10 => Some(Affiliation::Owner),
+        20 => Some(Affiliation::Admin),
+        30 => Some(Affiliation::Member),
+        40 => Some(Affiliation::Outcast),
+        _ => None,
     }
 }
 
@@ -240,6 +256,7 @@ fn settings(row: &Row) -> Settings {
         (1, Role::Visitor),
     ];
     let roles = roles.into_iter().filter(|(bit, _)| broadcast & bit != 0);
+
     let password = row.text("roompassword").filter(|text| !text.is_empty());
     Settings {
         natural_name: text("naturalname"),
@@ -275,6 +292,7 @@ fn subject(text: &str) -> Option<Subject> {
     if text.is_empty() {
         return None;
     }
+
     let message = Element::stored(text.trim()).ok();
     let Some(message) = message.filter(|one| one.name() == "message") else {
         let text = text.to_owned();
@@ -284,6 +302,7 @@ fn subject(text: &str) -> Option<Subject> {
             by: None,
         });
     };
+
     let subject = message.children().find(|child| child.name() == "subject")?;
     let stamp = message
         .child("delay", ns::DELAY)

@@ -67,6 +67,8 @@ impl Openfire {
             }
         }
         let services = Services(services);
+
+        // The settings of a service become system properties, so they belong to that part.
         self.begin_part(Part::Settings);
         self.convert_service_settings(&services, first.as_deref());
         self.begin_part(Part::Rooms);
@@ -75,7 +77,8 @@ impl Openfire {
 
     fn convert_service_settings(&mut self, services: &Services, first: Option<&str>) {
         for mut row in self.take("ofmucserviceprop") {
-            let (name, id) = (row.name("name").to_owned(), row.name("serviceid"));
+            let name = row.name("name").to_owned();
+            let id = row.name("serviceid");
             if GLOBAL_SETTINGS.contains(&name.as_str()) && first == Some(id) {
                 self.final_lines.push(Line::Property(Property {
                     key: format!("xmpp.muc.{name}"),
@@ -86,6 +89,7 @@ impl Openfire {
                 self.report.imported("ofmucserviceprop", 1);
                 continue;
             }
+
             let what = format!("{name} of {}", services.name(id));
             if GLOBAL_SETTINGS.contains(&name.as_str()) {
                 let reason = "all chat services in Hearth follow the rules of Openfire's first service for who creates and administers rooms";
@@ -93,6 +97,7 @@ impl Openfire {
                 self.report.require_decision(what, reason);
                 continue;
             }
+
             let reason = "a setting of one chat service is not imported: in Hearth all services share their settings";
             if RESTRICTIONS.contains(&(name.as_str(), row.name("propvalue"))) {
                 self.report.require_decision(&what, reason);

@@ -101,72 +101,94 @@ fn is_internal(name: &str) -> bool {
 impl Openfire {
     pub(super) fn convert_settings(&mut self, domain: &Domain) {
         self.report_missing_features(domain);
+
         self.begin_part(Part::Settings);
-        self.find_admins(domain);
+        self.convert_admins(domain);
         self.report_unsupported();
         self.apply_registration_defaults();
         self.report_guests();
         self.report_restrictions();
-        let opener = SecretDecryptor::for_properties(self.options.security.as_ref());
-        self.convert_components(domain, &opener);
+
+        let decryptor = SecretDecryptor::for_properties(self.options.security.as_ref());
+        self.convert_components(domain, &decryptor);
         self.convert_federation();
         self.convert_packet_filter(domain);
-        let (mut has_secret, mut count) = (false, 0);
+        let directory = self.convert_properties(&decryptor);
+
+        // The LDAP settings stand in for the accounts, so they belong to that part.
+        self.begin_part(Part::Users);
+        if self.is_in_directory() {
+            let admin_group = self.admin_group().map(str::to_owned);
+            self.convert_directory(directory, admin_group);
+        }
+
+        self.report.set_recording(true);
+        self.report_api_secret();
+    }
+
+    /// Converts the rows of `ofProperty`. The LDAP settings are returned instead, since they are sent first.
+    fn convert_properties(&mut self, decryptor: &SecretDecryptor) -> Directory {
         let mut directory = Directory::default();
-        let is_in_directory = self.is_in_directory();
-        let admin_group = self.admin_group().map(str::to_owned);
+        let mut applied = 0;
+
         // Copied rather than taken, because later steps of the import read some of them.
-        for mut row in self.rows("ofproperty").to_vec() {
-            let key = row.take("name").unwrap_or_default();
-            let is_access = API_ACCESS_PROPERTIES.contains(&key.as_str());
-            has_secret |= key == API_ACCESS_PROPERTIES[0];
-            if let Some(reason) = self.skip_reason(&key) {
-                let loss = (!CONVERTED.contains(&key.as_str())).then_some(reason);
-                self.report.settle(&[("ofproperty", 1)], &key, loss);
-                continue;
-            }
-            if canonical_key(&key) == LDAP_ALLOW_PLAINTEXT.key {
-                let reason = "had no effect in Openfire, and is not imported: set it yourself if you accept LDAP without TLS";
-                self.report.lose("ofproperty", 1, key, reason);
-                continue;
-            }
-            let Some(value) = value(row, &opener) else {
-                self.report.lose(
-                    "ofproperty",
-                    1,
-                    key,
-                    "is an encrypted property that cannot be read",
-                );
+        for row in self.rows("ofproperty").to_vec() {
+            let Some(property) = self.read_property(row, decryptor) else {
                 continue;
             };
-            if key.chars().count() > MAX_KEY_CHARS || value.chars().count() > MAX_VALUE_CHARS {
-                self.report
-                    .lose("ofproperty", 1, key, "is a property that is too long");
-                continue;
-            }
-            if archiving::report_property(&mut self.report, &key, &value) {
-                self.report_invalid(&key, &value);
-                count += 1;
+            if archiving::report_property(&mut self.report, &property.key, &property.value) {
+                self.report_invalid(&property.key, &property.value);
                 self.report.imported("ofproperty", 1);
+                applied += 1;
             }
-            let replaces = is_access;
-            let property = Property {
-                key,
-                value,
-                replaces,
-            };
             match property.key.starts_with(DIRECTORY) {
                 true => directory.settings.push(property),
                 false => self.final_lines.push(Line::Property(property)),
             }
         }
-        self.report.count("properties", count);
-        self.begin_part(Part::Users);
-        if is_in_directory {
-            self.convert_directory(directory, admin_group);
+
+        self.report.count("properties", applied);
+        directory
+    }
+
+    /// The property in a row. `None` if it is not sent to the cluster, in which case the row is accounted for.
+    fn read_property(&mut self, mut row: Row, decryptor: &SecretDecryptor) -> Option<Property> {
+        let key = row.take("name").unwrap_or_default();
+        if let Some(reason) = self.skip_reason(&key) {
+            let loss = (!CONVERTED.contains(&key.as_str())).then_some(reason);
+            self.report.settle(&[("ofproperty", 1)], &key, loss);
+            return None;
         }
-        self.report.set_recording(true);
-        if has_secret && !self.options.api_access {
+        if canonical_key(&key) == LDAP_ALLOW_PLAINTEXT.key {
+            let reason = "had no effect in Openfire, and is not imported: set it yourself if you accept LDAP without TLS";
+            self.report.lose("ofproperty", 1, key, reason);
+            return None;
+        }
+
+        let Some(value) = value(row, decryptor) else {
+            let reason = "is an encrypted property that cannot be read";
+            self.report.lose("ofproperty", 1, key, reason);
+            return None;
+        };
+        if key.chars().count() > MAX_KEY_CHARS || value.chars().count() > MAX_VALUE_CHARS {
+            let reason = "is a property that is too long";
+            self.report.lose("ofproperty", 1, key, reason);
+            return None;
+        }
+
+        // The point of --api-access is to keep the old secret, so these overwrite the cluster's values.
+        let replaces = API_ACCESS_PROPERTIES.contains(&key.as_str());
+        Some(Property {
+            key,
+            value,
+            replaces,
+        })
+    }
+
+    fn report_api_secret(&mut self) {
+        let [secret, ..] = API_ACCESS_PROPERTIES;
+        let mut rows = self.rows("ofproperty").iter();
+        if rows.any(|row| row.name("name") == secret) && !self.options.api_access {
             let reason = "API clients need the new secret; with --api-access, or its checkbox in the console, they can keep the old one";
             self.report.record_loss("the REST API", reason);
         }
@@ -206,6 +228,7 @@ impl Openfire {
                 replaces: false,
             });
         }
+
         let mut set = directory.settings.iter();
         if !set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key) {
             let reason = "is not in the dump, or cannot be read: pass Openfire's conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
@@ -220,65 +243,75 @@ impl Openfire {
                 reason,
             );
         }
+
         self.before_accounts.insert(0, Line::Directory(directory));
+
         // Only the directory knows the members of that group.
-        if let Some(value) = admin_group {
-            self.report.count("properties", 1);
-            let (key, replaces) = (ADMIN_GROUP.to_owned(), false);
-            self.final_lines.push(Line::Property(Property {
-                key,
-                value,
-                replaces,
-            }));
+        if let Some(group) = admin_group {
+            self.push_derived_property(ADMIN_GROUP, group);
         }
     }
 
-    fn find_admins(&mut self, domain: &Domain) {
-        let lists = [ADMINS, OLD_ADMINS].map(|name| self.property(name).unwrap_or_default());
-        let lists = lists.iter().filter(|_| self.uses_database("admin"));
-        let listed = lists.flat_map(|list| list.split(','));
-        let mut admins: Vec<String> = listed.map(str::trim).map(str::to_owned).collect();
-        if let Some(name) = self.admin_group() {
-            let group = self.after_accounts.iter().find_map(|line| match line {
-                Line::Group(group) if group.name == name => Some(group),
-                _ => None,
-            });
-            let members = group
-                .into_iter()
-                .flat_map(|group| group.admins.iter().chain(&group.members));
-            admins.extend(members.cloned());
-        }
-        let jids = admins
+    /// Adds a property that does not come from a row of its own.
+    fn push_derived_property(&mut self, key: &str, value: String) {
+        self.report.count("properties", 1);
+        self.final_lines.push(Line::Property(Property {
+            key: key.to_owned(),
+            value,
+            replaces: false,
+        }));
+    }
+
+    /// Converts Openfire's administrators to the cluster's list of administrators.
+    fn convert_admins(&mut self, domain: &Domain) {
+        let listed = self.listed_admins();
+        let jids = listed
             .iter()
             .filter_map(|admin| user_reference(admin, domain).ok());
+
         // A future account must not inherit the permissions of a deleted user of the same name.
         let has_account = |jid: &BareJid| {
             let name = jid.local_user(domain);
             name.is_some_and(|name| self.is_known(&name))
         };
-        let (here, others): (Vec<_>, Vec<_>) = jids.partition(has_account);
-        for other in others {
+        let (admins, without_account): (Vec<_>, Vec<_>) = jids.partition(has_account);
+        for jid in without_account {
             let reason = "was an administrator, but has no account in this cluster";
-            self.report.record_loss(other.to_string(), reason);
+            self.report.record_loss(jid.to_string(), reason);
         }
-        let mut jids: Vec<String> = here.iter().map(ToString::to_string).collect();
+        if admins.is_empty() {
+            return;
+        }
+
+        let mut jids: Vec<String> = admins.iter().map(ToString::to_string).collect();
         jids.sort();
         jids.dedup();
-        if !jids.is_empty() {
-            if !jids.contains(&format!("admin@{domain}")) {
-                let reason =
-                    "is not an administrator in Openfire, and so will not be one in this cluster";
-                self.report.record_loss("admin", reason);
-            }
-            self.report.count("administrators", jids.len() as u64);
-            self.report.count("properties", 1);
-            let (key, value) = (ADMINS.to_owned(), jids.join(","));
-            self.final_lines.push(Line::Property(Property {
-                key,
-                value,
-                replaces: false,
-            }));
+        if !jids.contains(&format!("admin@{domain}")) {
+            let reason =
+                "is not an administrator in Openfire, and so will not be one in this cluster";
+            self.report.record_loss("admin", reason);
         }
+        self.report.count("administrators", jids.len() as u64);
+        self.push_derived_property(ADMINS, jids.join(","));
+    }
+
+    /// The usernames and JIDs in Openfire's lists of administrators, and in its group of administrators.
+    fn listed_admins(&self) -> Vec<String> {
+        let lists = [ADMINS, OLD_ADMINS].map(|name| self.property(name).unwrap_or_default());
+        let lists = lists.iter().filter(|_| self.uses_database("admin"));
+        let listed = lists.flat_map(|list| list.split(','));
+        let mut admins: Vec<String> = listed.map(str::trim).map(str::to_owned).collect();
+
+        if let Some(name) = self.admin_group() {
+            let group = self.after_accounts.iter().find_map(|line| match line {
+                Line::Group(group) if group.name == name => Some(group),
+                _ => None,
+            });
+            if let Some(group) = group {
+                admins.extend(group.admins.iter().chain(&group.members).cloned());
+            }
+        }
+        admins
     }
 
     /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
@@ -295,10 +328,10 @@ impl Openfire {
 }
 
 /// The value in clear text.
-pub(super) fn value(mut row: Row, opener: &SecretDecryptor) -> Option<String> {
+pub(super) fn value(mut row: Row, decryptor: &SecretDecryptor) -> Option<String> {
     let value = row.take("propvalue").unwrap_or_default();
     match row.is_set("encrypted") {
-        true => opener.decrypt_text(&value),
+        true => decryptor.decrypt_text(&value),
         false => Some(value),
     }
 }

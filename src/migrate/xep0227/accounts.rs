@@ -16,7 +16,7 @@ use hearth_xml::{Element, ns};
 
 use super::extensions::ServerExtensions;
 use super::nodes::{self, Nodes};
-use super::second_pass::{SecondPass, SecondPassOutput};
+use super::second_pass::{SecondPass, SecondPassOutput, VcardFormat};
 use super::{ExportVisitor, archived, offline, parse_time, read};
 use crate::account_data::{self, AccountData, Documents};
 use crate::merge::{self, MessageDigest};
@@ -28,14 +28,12 @@ use crate::row::sanitized;
 use crate::{Options, Part, ReaderWrapper};
 
 const SCRAM: &str = "urn:xmpp:pie:0#scram";
-/// How many accounts have their SCRAM credentials derived in one batch.
-const HASH_BATCH_SIZE: usize = 512;
 
 #[derive(Default)]
 pub(crate) struct Accounts {
     options: Options,
     report: Report,
-    tally: MessageDigest,
+    message_digest: MessageDigest,
     domain: Option<Domain>,
     users: BTreeMap<Localpart, SourceAccount>,
     /// Rosters by owner.
@@ -43,12 +41,12 @@ pub(crate) struct Accounts {
     privacy_lists: PrivacyLists,
     seen: Vec<Line>,
     nodes: Nodes,
-    /// The users who have a vCard, and whether it exists only as vCard4.
-    vcards: BTreeMap<Localpart, bool>,
+    /// The users who have a vCard.
+    vcards: BTreeMap<Localpart, VcardFormat>,
     extensions: ServerExtensions,
     /// The number of accounts whose password equals their username, as Openfire's export plugin
     /// writes them.
-    suspicious: usize,
+    passwords_like_name: usize,
     /// Whether ungrouped contacts have an empty group, which identifies Openfire's export plugin.
     is_from_openfire_plugin: bool,
     /// See [`offline::export_time`].
@@ -63,16 +61,18 @@ impl Accounts {
             ..Self::default()
         };
         read(path, wrap, &mut accounts)?;
+
         let domain = accounts.domain.clone();
         let domain =
             domain.ok_or_else(|| DumpError::new(format!("{} has no accounts", path.display())))?;
-        if accounts.suspicious > 0 && accounts.is_from_openfire_plugin {
+        if accounts.passwords_like_name > 0 && accounts.is_from_openfire_plugin {
             return Err(DumpError::new(format!(
                 "{}: {} accounts have their own name as password. Openfire's userImportExport plugin writes that when it cannot read the password: make a dump of the database instead",
                 path.display(),
-                accounts.suspicious
+                accounts.passwords_like_name
             )));
         }
+
         accounts.finish(&domain);
         Ok(accounts)
     }
@@ -81,37 +81,26 @@ impl Accounts {
         self.report.clone()
     }
 
-    pub(crate) fn tally(&self) -> MessageDigest {
-        self.tally.clone()
+    pub(crate) fn message_digest(&self) -> MessageDigest {
+        self.message_digest.clone()
     }
 
+    /// Completes the report after the first pass.
     fn finish(&mut self, domain: &Domain) {
         self.report.server = "Accounts in XEP-0227".into();
         self.report.domain = domain.to_string();
+
         self.report
             .set_recording(self.options.parts.has(Part::Contacts));
         self.check_rosters();
+
         let has_users = self.options.parts.has(Part::Users);
         self.report.set_recording(has_users);
         if self.users.is_empty() {
             self.report
                 .require_decision("accounts", "these files contain none");
         }
-        for (name, user_mut) in &self.users {
-            let credentials = &user_mut.account.credentials;
-            let has_sha256 = credentials
-                .iter()
-                .any(|one| one.hash() == ScramHash::Sha256);
-            let passwords = &mut self.report.passwords;
-            match (&user_mut.password, credentials.is_empty()) {
-                (Some(_), _) => passwords.readable += 1,
-                (None, true) => passwords.none.push(name.to_string()),
-                (None, false) => {
-                    passwords.hashed_only += 1;
-                    passwords.weak += u64::from(!has_sha256);
-                }
-            }
-        }
+        self.count_passwords();
         self.report.count("accounts", self.users.len() as u64);
         self.report.count("vCards", self.vcards.len() as u64);
         self.privacy_lists.count(&mut self.report);
@@ -119,6 +108,24 @@ impl Accounts {
             .count("nodes of publish-subscribe", self.nodes.count());
         if !has_users {
             self.report.passwords = Passwords::default();
+        }
+    }
+
+    fn count_passwords(&mut self) {
+        let passwords = &mut self.report.passwords;
+        for (name, user) in &self.users {
+            let credentials = &user.account.credentials;
+            let has_sha256 = credentials
+                .iter()
+                .any(|one| one.hash() == ScramHash::Sha256);
+            match (&user.password, credentials.is_empty()) {
+                (Some(_), _) => passwords.readable += 1,
+                (None, true) => passwords.none.push(name.to_string()),
+                (None, false) => {
+                    passwords.hashed_only += 1;
+                    passwords.weak += u64::from(!has_sha256);
+                }
+            }
         }
     }
 
@@ -142,68 +149,64 @@ impl Accounts {
             });
     }
 
+    /// Runs the second pass, and passes all lines to `sink`, each after those that it depends on.
     pub(crate) fn emit(
         self,
         path: &Path,
         wrap: ReaderWrapper,
-        take: &mut dyn FnMut(Line) -> Result<()>,
+        sink: &mut dyn FnMut(Line) -> Result<()>,
     ) -> Result<()> {
         let parts = self.options.parts.clone();
-        let mut take = |line: Line| match parts.has_line(&line) {
-            true => take(line),
+        let mut sink = |line: Line| match parts.has_line(&line) {
+            true => sink(line),
             false => Ok(()),
         };
-        self.extensions
-            .services
-            .into_iter()
-            .try_for_each(&mut take)?;
-        let is_admin = |user_mut: &SourceAccount| user_mut.account.username == "admin";
-        let (admin, users): (Vec<_>, Vec<_>) = self.users.into_values().partition(is_admin);
-        let mut users = users.into_iter().peekable();
-        while users.peek().is_some() {
-            let some = users.by_ref().take(HASH_BATCH_SIZE).collect();
-            for account in passwords::upgrade_credentials(some, 0) {
-                take(Line::User(account))?;
-            }
-        }
-        self.privacy_lists.into_lines().try_for_each(&mut take)?;
-        self.seen.into_iter().try_for_each(&mut take)?;
+        let ServerExtensions {
+            services,
+            groups_and_rooms,
+            properties,
+        } = self.extensions;
+        services.into_iter().try_for_each(&mut sink)?;
+
+        // The import may be running as `admin`, whose password this changes, so that account comes
+        // last.
+        let is_admin = |user: &SourceAccount| user.account.username == "admin";
+        let (admin, others) = self.users.into_values().partition(is_admin);
+        passwords::emit_accounts(others, 0, &mut sink)?;
+        self.privacy_lists.into_lines().try_for_each(&mut sink)?;
+        self.seen.into_iter().try_for_each(&mut sink)?;
+
         let (node_indexes, nodes) = self.nodes.into_indexed();
-        let mut belongings = AccountData::new(nodes);
-        let (mut of_rooms, mut kept) = (Documents::new(), merge::MessageSpool::new());
+        let mut account_data = AccountData::new(nodes);
+        let mut room_vcards = Documents::new();
+        let mut messages = merge::MessageSpool::new();
         if let Some(domain) = &self.domain {
-            let to = SecondPassOutput {
-                belongings: &mut belongings,
-                of_rooms: &mut of_rooms,
-                kept: &mut kept,
+            let output = SecondPassOutput {
+                account_data: &mut account_data,
+                room_vcards: &mut room_vcards,
+                messages: &mut messages,
             };
             let mut second = SecondPass::new(
                 domain,
                 &parts,
-                (&node_indexes, &self.vcards),
+                &node_indexes,
+                &self.vcards,
                 self.exported,
-                to,
+                output,
             );
             read(path, wrap, &mut second)?;
         }
-        belongings.emit(&mut take)?;
+
+        account_data.emit(&mut sink)?;
         for roster in self.rosters.into_values() {
-            take(Line::Roster(roster))?;
+            sink(Line::Roster(roster))?;
         }
-        self.extensions
-            .groups_and_rooms
-            .into_iter()
-            .try_for_each(&mut take)?;
-        account_data::emit(of_rooms, &mut take)?;
-        merge::emit(kept, &mut take)?;
-        self.extensions
-            .properties
-            .into_iter()
-            .try_for_each(&mut take)?;
-        passwords::upgrade_credentials(admin, 0)
-            .into_iter()
-            .map(Line::User)
-            .try_for_each(take)
+        groups_and_rooms.into_iter().try_for_each(&mut sink)?;
+        account_data::emit(room_vcards, &mut sink)?;
+        merge::emit(messages, &mut sink)?;
+
+        properties.into_iter().try_for_each(&mut sink)?;
+        passwords::emit_accounts(admin, 0, &mut sink)
     }
 
     fn user_mut(&mut self, owner: &str) -> Option<&mut SourceAccount> {
@@ -211,24 +214,10 @@ impl Accounts {
     }
 
     fn add_credential(&mut self, owner: &str, element: &Element) {
-        let text = |name| {
-            element
-                .child(name, SCRAM)
-                .map(|child| child.text().into_owned())
-        };
-        let rounds = text("iter-count").and_then(|text| text.trim().parse().ok());
-        let add_credential = || {
-            credential(
-                &text("salt")?,
-                rounds?,
-                &text("stored-key")?,
-                &text("server-key")?,
-            )
-        };
-        if let (Some(add_credential), Some(user_mut)) = (add_credential(), self.user_mut(owner)) {
-            let credentials = &mut user_mut.account.credentials;
-            credentials.retain(|other| other.hash() != add_credential.hash());
-            credentials.push(add_credential);
+        if let (Some(new), Some(user)) = (scram_credential(element), self.user_mut(owner)) {
+            let credentials = &mut user.account.credentials;
+            credentials.retain(|other| other.hash() != new.hash());
+            credentials.push(new);
             credentials.sort_by_key(Credential::hash);
         }
     }
@@ -249,17 +238,20 @@ impl Accounts {
         account.created = stamp("created");
         account.modified = stamp("modified");
         account.locked = element.attr("locked").is_some();
+
         let properties = element.children().filter(|one| one.name() == "property");
         let properties = properties.filter_map(|one| {
             let key = one.attr("key")?;
             Some((key.to_owned(), one.text().into_owned()))
         });
         account.properties = properties.collect();
+
         let username = account.username.clone();
         let seen = stamp("last-seen").map(|at| Line::Seen(Seen { username, at }));
         self.seen.extend(seen);
     }
 
+    /// Adds a roster, or a `<presence>` with a pending subscription request.
     fn roster(&mut self, owner: &str, element: &Element) {
         let Ok(name) = Localpart::parse(owner) else {
             return;
@@ -268,20 +260,22 @@ impl Accounts {
             username: owner.to_owned(),
             ..Roster::default()
         });
+
         if element.name() == "presence" {
-            if let ("subscribe", Some(from)) = (
-                element.attr("type").unwrap_or_default(),
-                element.attr("from"),
-            ) {
+            if element.attr("type") == Some("subscribe")
+                && let Some(from) = element.attr("from")
+            {
                 roster.requests.push((from.to_owned(), element.to_string()));
             }
             return;
         }
+
         for item in element.children().filter(|child| child.name() == "item") {
             let groups = item.children().filter(|child| child.name() == "group");
             let groups = groups.map(|group| sanitized(&group.text(), NICKNAME_MAX));
             let groups: Vec<String> = groups.collect();
             self.is_from_openfire_plugin |= groups.iter().any(String::is_empty);
+
             let subscription = match item.attr("subscription") {
                 Some("to") => Subscription::To,
                 Some("from") => Subscription::From,
@@ -295,6 +289,7 @@ impl Accounts {
                 self.report.record_loss(format!("{jid} of {owner}"), reason);
                 continue;
             }
+
             roster.contacts.retain(|contact| contact.jid != jid);
             roster.contacts.push(Contact {
                 jid,
@@ -322,8 +317,56 @@ impl Accounts {
             self.report.record_loss(owner, reason);
             return;
         }
-        self.tally.add(at, [owner, &element.to_string()]);
+        self.message_digest.add(at, [owner, &element.to_string()]);
         self.report.count(kind, 1);
+    }
+
+    fn offline_message(&mut self, owner: &str, element: &Element) {
+        let sent = offline::sent(element);
+        let is_message = element.is("message", ns::CLIENT);
+        if is_message && sent.is_none() {
+            let reason = "the time of offline messages without <delay>: they are imported with the modification time of the export";
+            self.report.record_loss(owner, reason);
+        }
+
+        let at = is_message.then_some(sent.unwrap_or(self.exported));
+        self.message(owner, element, at, "messages that wait");
+    }
+
+    /// Notes an item of a PEP node. Its payload is left for the second pass.
+    fn item(&mut self, owner: &str, node: &str, element: &Element) {
+        if let Err(reason) = check::payload(&nodes::item(element).payload) {
+            self.report
+                .record_loss(format!("{node} of {owner}"), reason.to_string());
+        }
+
+        self.nodes.get_or_create(owner, node);
+        if node == vcard4::NODE
+            && let Ok(name) = Localpart::parse(owner)
+        {
+            self.vcards.entry(name).or_insert(VcardFormat::OnlyVcard4);
+        }
+    }
+
+    /// Handles a child of `<user>`.
+    fn user_data(&mut self, owner: &str, element: &Element) {
+        match (element.name(), element.namespace()) {
+            ("scram-credentials", SCRAM) => self.add_credential(owner, element),
+            ("person", PERSONAL_DATA_NS) => self.add_account_details(owner, element),
+            ("query", ns::ROSTER) | ("presence", _) => self.roster(owner, element),
+            ("query", ns::PRIVACY) => self.privacy(owner, element),
+            ("vCard", ns::VCARD) => {
+                if let Ok(name) = Localpart::parse(owner) {
+                    self.vcards.insert(name, VcardFormat::Legacy);
+                }
+            }
+            ("query", ns::PRIVATE) => {
+                let count = element.children().count() as u64;
+                self.report.count("elements of private storage", count);
+            }
+            ("pubsub", ns::PUBSUB_OWNER) => self.nodes.configure(owner, element),
+            _ => {}
+        }
     }
 
     fn privacy(&mut self, owner: &str, element: &Element) {
@@ -332,6 +375,18 @@ impl Accounts {
                 .add_query(&owner, element, &mut self.report);
         }
     }
+}
+
+/// Parses a `<scram-credentials>` element.
+fn scram_credential(element: &Element) -> Option<Credential> {
+    let text = |name| element.child(name, SCRAM).map(|child| child.text());
+    let iterations = text("iter-count")?.trim().parse().ok()?;
+    credential(
+        &text("salt")?,
+        iterations,
+        &text("stored-key")?,
+        &text("server-key")?,
+    )
 }
 
 /// Parses what ejabberd before 21.12 writes after `scram:` in the `password` attribute:
@@ -377,21 +432,25 @@ impl ExportVisitor for Accounts {
                 return Ok(());
             }
         };
+
+        // Older versions of ejabberd put a SCRAM credential in place of the password.
         let password = user
             .attr("password")
             .filter(|password| !password.is_empty());
         let scram = password.and_then(|password| password.strip_prefix("scram:"));
         let password = password.filter(|_| scram.is_none());
-        self.suspicious += usize::from(password == Some(&*account.username));
-        let user_mut = self.users.entry(name).or_insert(SourceAccount {
+        self.passwords_like_name += usize::from(password == Some(&*account.username));
+
+        // An export may repeat a user, and then need not repeat the password.
+        let source = self.users.entry(name).or_insert(SourceAccount {
             account,
             password: None,
         });
-        user_mut.password = password
-            .map(Secret::new)
-            .or_else(|| user_mut.password.take());
-        if let Some(add_credential) = scram.and_then(ejabberd_credential) {
-            user_mut.account.credentials = vec![add_credential];
+        if let Some(password) = password {
+            source.password = Some(Secret::new(password));
+        }
+        if let Some(credential) = scram.and_then(ejabberd_credential) {
+            source.account.credentials = vec![credential];
         }
         Ok(())
     }
@@ -401,55 +460,32 @@ impl ExportVisitor for Accounts {
         let is_of_user = matches!(parent.name(), "user" | "items" | "pubsub");
         let is_wanted = !is_of_user || self.options.parts.has(Part::Users);
         self.report.set_recording(is_wanted);
+
         match (parent.name(), part.name(), part.namespace()) {
             ("archive", ..) if self.options.parts.has(Part::History) => {
                 let at = archived(&part).map(|(_, at)| at);
                 self.message(owner, &part, at, "messages of the past, some of them twice");
             }
             ("offline-messages", ..) if self.options.parts.has(Part::Messages) => {
-                let (sent, is_message) = (offline::sent(&part), part.is("message", ns::CLIENT));
-                if is_message && sent.is_none() {
-                    let reason = "the time of offline messages without <delay>: they are imported with the modification time of the export";
-                    self.report.record_loss(owner, reason);
-                }
-                let at = is_message.then_some(sent.unwrap_or(self.exported));
-                self.message(owner, &part, at, "messages that wait");
+                self.offline_message(owner, &part);
             }
             // The nodes of a user without an account are not imported.
             ("items", ..) | (_, "pubsub", _) if self.user_mut(owner).is_none() => {}
             ("items", "item", ns::PUBSUB) => {
-                let node = parent.attr("node").unwrap_or_default();
-                if let Err(reason) = check::payload(&nodes::item(&part).payload) {
-                    self.report
-                        .record_loss(format!("{node} of {owner}"), reason.to_string());
-                }
-                self.nodes.get_or_create(owner, node);
-                if let (vcard4::NODE, Ok(name)) = (node, Localpart::parse(owner)) {
-                    self.vcards.entry(name).or_insert(true);
-                }
+                self.item(owner, parent.attr("node").unwrap_or_default(), &part);
             }
             ("server", "json", JSON_NS) => {
                 if let Some(domain) = &self.domain {
-                    let into = (&mut self.report, &mut self.tally);
-                    self.extensions.add(&part, domain, &self.options, into);
+                    self.extensions.add(
+                        &part,
+                        domain,
+                        &self.options,
+                        &mut self.report,
+                        &mut self.message_digest,
+                    );
                 }
             }
-            ("user", name, namespace) => match (name, namespace) {
-                ("scram-credentials", SCRAM) => self.add_credential(owner, &part),
-                ("person", PERSONAL_DATA_NS) => self.add_account_details(owner, &part),
-                ("query", ns::ROSTER) | ("presence", _) => self.roster(owner, &part),
-                ("query", ns::PRIVACY) => self.privacy(owner, &part),
-                ("vCard", ns::VCARD) => {
-                    let name = Localpart::parse(owner).ok();
-                    self.vcards.extend(name.map(|name| (name, false)));
-                }
-                ("query", ns::PRIVATE) => {
-                    let count = part.children().count() as u64;
-                    self.report.count("elements of private storage", count);
-                }
-                ("pubsub", ns::PUBSUB_OWNER) => self.nodes.configure(owner, &part),
-                _ => {}
-            },
+            ("user", ..) => self.user_data(owner, &part),
             _ => {}
         }
         Ok(())

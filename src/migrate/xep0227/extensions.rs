@@ -1,6 +1,7 @@
 //! Hearth's extension of XEP-0227: data that belongs to no user, each record as an import line.
 
 use hearth_base::jid::Domain;
+use hearth_service::Invalid;
 use hearth_service::import::check;
 use hearth_service::import::line::Line;
 use hearth_xml::Element;
@@ -24,13 +25,26 @@ pub(crate) fn line(element: &Element) -> Option<Line> {
     serde_json::from_str(&element.text()).ok()
 }
 
+/// Validates the kinds of record whose problems the report lists.
+fn validate(line: &Line, domain: &Domain) -> Result<(), Invalid> {
+    match line {
+        Line::Service(service) => check::service(service.clone(), domain).map(drop),
+        Line::Group(group) => check::group(group.clone(), domain).map(drop),
+        Line::Room(room) => check::room((**room).clone(), domain).map(drop),
+        Line::RoomVcard(vcard) => check::room_vcard(vcard, domain).map(drop),
+        Line::Message(message) => check::message(message.clone(), domain).map(drop),
+        _ => Ok(()),
+    }
+}
+
 impl ServerExtensions {
     pub(crate) fn add(
         &mut self,
         element: &Element,
         domain: &Domain,
         options: &Options,
-        (report, tally): (&mut Report, &mut MessageDigest),
+        report: &mut Report,
+        message_digest: &mut MessageDigest,
     ) {
         let Some(mut line) = line(element) else {
             let reason = "records of a newer release, which this one cannot read";
@@ -40,18 +54,12 @@ impl ServerExtensions {
         if !options.parts.has_line(&line) {
             return;
         }
-        let checked = match &line {
-            Line::Service(service) => check::service(service.clone(), domain).map(drop),
-            Line::Group(group) => check::group(group.clone(), domain).map(drop),
-            Line::Room(room) => check::room((**room).clone(), domain).map(drop),
-            Line::RoomVcard(vcard) => check::room_vcard(vcard, domain).map(drop),
-            Line::Message(message) => check::message(message.clone(), domain).map(drop),
-            _ => Ok(()),
-        };
-        if let Err(reason) = checked {
+        if let Err(reason) = validate(&line, domain) {
             report.record_loss(line.kind(), reason.to_string());
             return;
         }
+
+        // The vCards of rooms, nodes and messages are only counted here. The second pass reads them again.
         match &mut line {
             Line::Service(_) => self.services.push(line),
             Line::Group(_) => {
@@ -83,7 +91,7 @@ impl ServerExtensions {
                 report.count("items of the pubsub service", node.items.len() as u64);
             }
             Line::Message(message) => {
-                tally.add(Some(message.at), [&*message.from, &*message.stanza]);
+                message_digest.add(Some(message.at), [&*message.from, &*message.stanza]);
                 report.count("messages in rooms", 1);
             }
             _ => {}

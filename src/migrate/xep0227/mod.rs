@@ -76,11 +76,13 @@ fn read(path: &Path, wrap: ReaderWrapper, visitor: &mut impl ExportVisitor) -> R
         false => vec![path.to_owned()],
     };
     pending.reverse();
-    let mut known = HashSet::new();
+
+    let mut visited = HashSet::new();
     while let Some(file) = pending.pop() {
-        if !known.insert(file.clone()) {
+        if !visited.insert(file.clone()) {
             continue;
         }
+
         let named =
             |error: &dyn std::fmt::Display| DumpError::new(format!("{}: {error}", file.display()));
         let opened = File::open(&file).map_err(|error| named(&error))?;
@@ -92,6 +94,7 @@ fn read(path: &Path, wrap: ReaderWrapper, visitor: &mut impl ExportVisitor) -> R
             DumpError::File(error) => named(&format!("is not a valid XEP-0227 file: {error}")),
             other => other,
         })?;
+
         for name in included {
             let is_below = Path::new(&name)
                 .components()
@@ -103,7 +106,7 @@ fn read(path: &Path, wrap: ReaderWrapper, visitor: &mut impl ExportVisitor) -> R
             }
             pending.push(file.with_file_name(name));
         }
-        if known.len() + pending.len() > MAX_FILES {
+        if visited.len() + pending.len() > MAX_FILES {
             return Err(named(&"includes too many files"));
         }
     }
@@ -113,8 +116,9 @@ fn read(path: &Path, wrap: ReaderWrapper, visitor: &mut impl ExportVisitor) -> R
 /// Reads a file, and returns the names of the files that it includes.
 fn read_file(input: impl Read, visitor: &mut impl ExportVisitor) -> Result<Vec<String>> {
     let mut chunks = XmlChunkReader::new(input, is_large);
-    let (mut ancestors, mut owner, mut included) =
-        (Vec::<Element>::new(), String::new(), Vec::new());
+    let mut ancestors = Vec::<Element>::new();
+    let mut owner = String::new();
+    let mut included = Vec::new();
     while let Some(chunk) = chunks.read()? {
         match chunk {
             XmlChunk::Begin(element) => {

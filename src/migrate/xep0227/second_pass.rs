@@ -17,36 +17,46 @@ use crate::merge::{self, SpooledMessage};
 use crate::problem::Result;
 use crate::{Part, Parts};
 
+/// The form in which an export has the vCard of a user.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum VcardFormat {
+    /// As `vcard-temp` (XEP-0054), and perhaps as vCard4 too.
+    Legacy,
+    /// The second pass derives the legacy vCard from it.
+    OnlyVcard4,
+}
+
 pub(crate) struct SecondPass<'t> {
     domain: &'t Domain,
     parts: &'t Parts,
     node_indexes: &'t NodeIndexes,
-    /// The users who have a vCard, and whether it exists only as vCard4.
-    vcards: &'t BTreeMap<Localpart, bool>,
+    /// The users who have a vCard.
+    vcards: &'t BTreeMap<Localpart, VcardFormat>,
     /// Elements already seen, because some exports repeat them.
     seen: BTreeSet<String>,
     /// The time for offline messages that have none.
     exported: Timestamp,
     /// The number of undated messages so far, which keeps them in order.
     undated: i64,
-    to: SecondPassOutput<'t>,
+    output: SecondPassOutput<'t>,
 }
 
 /// Where data is buffered until its turn in the import.
 pub(crate) struct SecondPassOutput<'t> {
-    pub belongings: &'t mut AccountData,
+    pub account_data: &'t mut AccountData,
     /// Data that must be imported after its room.
-    pub of_rooms: &'t mut Documents,
-    pub kept: &'t mut merge::MessageSpool,
+    pub room_vcards: &'t mut Documents,
+    pub messages: &'t mut merge::MessageSpool,
 }
 
 impl<'t> SecondPass<'t> {
     pub(crate) fn new(
         domain: &'t Domain,
         parts: &'t Parts,
-        (node_indexes, vcards): (&'t NodeIndexes, &'t BTreeMap<Localpart, bool>),
+        node_indexes: &'t NodeIndexes,
+        vcards: &'t BTreeMap<Localpart, VcardFormat>,
         exported: Timestamp,
-        to: SecondPassOutput<'t>,
+        output: SecondPassOutput<'t>,
     ) -> Self {
         Self {
             domain,
@@ -56,7 +66,7 @@ impl<'t> SecondPass<'t> {
             seen: BTreeSet::new(),
             exported,
             undated: 0,
-            to,
+            output,
         }
     }
 
@@ -76,22 +86,24 @@ impl<'t> SecondPass<'t> {
 
     fn offline(&mut self, owner: &str, stanza: &Element) -> Result<()> {
         let account = format!("{owner}@{}", self.domain);
-        let (to, sent) = (stanza.attr("to").unwrap_or(&account), offline::sent(stanza));
+        let to = stanza.attr("to").unwrap_or(&account);
+        let sent = offline::sent(stanza);
         let message = self.message(stanza, to, sent.unwrap_or(self.exported), true);
         self.undated += i64::from(sent.is_none());
         // Without a time, equal messages are not known to be copies of each other.
-        self.keep(message, stanza, sent.is_some())
+        self.spool(message, stanza, sent.is_some())
     }
 
-    fn keep(&mut self, message: Message, stanza: &Element, is_copied: bool) -> Result<()> {
+    fn spool(&mut self, message: Message, stanza: &Element, is_copied: bool) -> Result<()> {
         if check::message(message.clone(), self.domain).is_err() {
             return Ok(());
         }
+
         let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
         let id = stanza.attr("id").unwrap_or_default();
         let at = message.at.0;
-        let kept = SpooledMessage::new(message, &[&body.unwrap_or_default(), id], is_copied);
-        Ok(self.to.kept.push((at, self.undated), &kept)?)
+        let spooled = SpooledMessage::new(message, &[&body.unwrap_or_default(), id], is_copied);
+        Ok(self.output.messages.push((at, self.undated), &spooled)?)
     }
 
     fn document(
@@ -104,7 +116,7 @@ impl<'t> SecondPass<'t> {
         if !self.seen.insert(key) {
             return Ok(());
         }
-        self.to.belongings.document(&line(Document {
+        self.output.account_data.document(&line(Document {
             username: owner.to_owned(),
             xml: element.to_string(),
         }))
@@ -115,18 +127,20 @@ impl<'t> SecondPass<'t> {
             let mut lists = element.children();
             return lists.try_for_each(|list| self.document(owner, list, Line::Private));
         }
+
         let item = nodes::item(element);
         let Ok(name) = Localpart::parse(owner) else {
             return Ok(());
         };
-        if node == vcard4::NODE && self.vcards.get(&name) == Some(&true) {
+        if node == vcard4::NODE && self.vcards.get(&name) == Some(&VcardFormat::OnlyVcard4) {
             let vcard = element.children().next().and_then(vcard4::to_legacy);
             vcard.map_or(Ok(()), |vcard| self.document(owner, &vcard, Line::Vcard))?;
         }
+
         let index = self.node_indexes.get(&(name, node.to_owned()));
         let is_valid = check::is_node_name(&item.id) && check::payload(&item.payload).is_ok();
         match index.filter(|_| is_valid) {
-            Some(index) => self.to.belongings.item(*index, &item),
+            Some(index) => self.output.account_data.item(*index, &item),
             None => Ok(()),
         }
     }
@@ -139,12 +153,12 @@ impl<'t> SecondPass<'t> {
                 let inside = format!("<x xmlns='{}'>{}</x>", ns::CLIENT, message.stanza);
                 let stanza = Element::stored(&inside).ok();
                 match stanza.as_ref().and_then(|around| around.children().next()) {
-                    Some(stanza) => self.keep(message, stanza, false),
+                    Some(stanza) => self.spool(message, stanza, false),
                     None => Ok(()),
                 }
             }
-            Some(line @ Line::Node(_)) => self.to.belongings.document(&line),
-            Some(line @ Line::RoomVcard(_)) => Ok(self.to.of_rooms.push((), &line)?),
+            Some(line @ Line::Node(_)) => self.output.account_data.document(&line),
+            Some(line @ Line::RoomVcard(_)) => Ok(self.output.room_vcards.push((), &line)?),
             _ => Ok(()),
         }
     }
@@ -167,7 +181,7 @@ impl ExportVisitor for SecondPass<'_> {
             }
             ("archive", ..) if self.parts.has(Part::History) => match archived(&part) {
                 Some((stanza, at)) => stanza.attr("to").map_or(Ok(()), |to| {
-                    self.keep(self.message(stanza, to, at, false), stanza, true)
+                    self.spool(self.message(stanza, to, at, false), stanza, true)
                 }),
                 None => Ok(()),
             },
