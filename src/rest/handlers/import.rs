@@ -55,7 +55,8 @@ async fn submit(
         assumes_new: options.assume_new.0,
         message_offset: options.before.0,
     };
-    let (importer, on_progress) = (&call.service.import, || call.deadline.extend());
+    let on_progress = || call.deadline.extend();
+    let importer = &call.service.import;
     let imported = importer.run(&call.caller, &mut import, lines, &on_progress);
     Ok(Json(imported.await?))
 }

@@ -18,7 +18,6 @@ use hearth_state::vcards::Command as Vcard;
 use super::holders::{REASSIGNED, skipped};
 use super::line::{self, Account, Document, Roster};
 use super::{ImportOutcome, ImportResult, ImportRun, Outcomes, ServiceError, check};
-use crate::Invalid;
 use crate::profiles::{BOOKMARK_LIST, vcard4};
 use crate::pubsub::is_pubsub_available;
 use crate::users::check_not_reserved;
@@ -26,16 +25,58 @@ use crate::users::check_not_reserved;
 /// The username and display name of the account created when a cluster first starts.
 const DEFAULT_ADMIN: (&str, &str) = ("admin", "Administrator");
 
+/// What the import intends to do with a batch of accounts.
+#[derive(Default)]
+struct AccountPlan {
+    outcomes: Outcomes,
+    new: Vec<(Localpart, User)>,
+    replacing: Vec<(Localpart, User)>,
+    locks: Vec<Command>,
+}
+
 impl ImportRun<'_> {
     pub(super) async fn users(
         &mut self,
         accounts: impl Iterator<Item = Account>,
     ) -> Result<Outcomes, ServiceError> {
+        let AccountPlan {
+            mut outcomes,
+            new,
+            replacing,
+            locks,
+        } = self.plan_accounts(accounts);
+
+        let mut refused = BTreeSet::new();
+        for (accounts, replaces) in [(new, false), (replacing, true)] {
+            if accounts.is_empty() {
+                continue;
+            }
+            let names: Vec<String> = accounts.iter().map(|(name, _)| name.to_string()).collect();
+            let import = Users::Import(AccountImport { accounts, replaces });
+            let refusals = self.execute_batch(Command::Users(import)).await?;
+            let results = names.into_iter().zip(refusals);
+            refused.extend(results.filter_map(|(name, refusal)| refusal.map(|_| name)));
+        }
+
+        // These accounts were created concurrently, or belong to the LDAP directory.
+        for (name, outcome) in &mut outcomes {
+            if refused.contains(name) {
+                *outcome = ImportOutcome::Different;
+            }
+        }
+
+        for lock in locks {
+            self.try_command(lock).await?;
+        }
+        Ok(outcomes)
+    }
+
+    fn plan_accounts(&self, accounts: impl Iterator<Item = Account>) -> AccountPlan {
         let now = Timestamp::now();
-        let (mut outcomes, mut new, mut replacing) = (Vec::new(), Vec::new(), Vec::new());
-        let mut to_lock = Vec::new();
+        let mut plan = AccountPlan::default();
         for account in accounts {
-            let (raw_name, has_time) = (account.username.clone(), account.created.is_some());
+            let raw_name = account.username.clone();
+            let has_time = account.created.is_some();
             let is_locked = account.locked;
             let checked = check::account(account, now).and_then(|(name, user)| {
                 check_not_reserved(&self.state, &name).map(|()| (name, user))
@@ -43,50 +84,34 @@ impl ImportRun<'_> {
             let (name, user) = match checked {
                 Ok(checked) => checked,
                 Err(reason) => {
-                    outcomes.push((raw_name, ImportOutcome::Refused(reason.to_string())));
+                    plan.outcomes
+                        .push((raw_name, ImportOutcome::refused(reason)));
                     continue;
                 }
             };
-            let old = self.state.users.get(&name);
-            let outcome = match old {
+
+            let outcome = match self.state.users.get(&name) {
                 Some(old) if is_same(old, &user, has_time) => ImportOutcome::Same,
                 Some(old) if is_default_admin(&name, old) => ImportOutcome::Replaced,
                 old => self.planned_outcome(old.map(|_| false)),
             };
+
             // An interrupted import may have created the account without its lock, so a missing
             // lock is added.
             let is_unlocked = !self.state.lockouts.contains(&name);
             if is_locked && is_unlocked && outcome != ImportOutcome::Different {
-                to_lock.push(Command::Lockouts(Lockout::Lock(name.clone())));
+                plan.locks
+                    .push(Command::Lockouts(Lockout::Lock(name.clone())));
             }
+
             match outcome {
-                ImportOutcome::New => new.push((name.clone(), user)),
-                ImportOutcome::Replaced => replacing.push((name.clone(), user)),
+                ImportOutcome::New => plan.new.push((name.clone(), user)),
+                ImportOutcome::Replaced => plan.replacing.push((name.clone(), user)),
                 _ => {}
             }
-            outcomes.push((name.to_string(), outcome));
+            plan.outcomes.push((name.to_string(), outcome));
         }
-        let mut exist = BTreeSet::new();
-        for (accounts, replaces) in [(new, false), (replacing, true)] {
-            if accounts.is_empty() {
-                continue;
-            }
-            let names: Vec<String> = accounts.iter().map(|(name, _)| name.to_string()).collect();
-            let put = Users::Import(AccountImport { accounts, replaces });
-            let refusals = self.execute_batch(Command::Users(put)).await?;
-            let kept = names.into_iter().zip(refusals);
-            exist.extend(kept.filter_map(|(name, reason)| reason.map(|_| name)));
-        }
-        // These accounts were created concurrently, or belong to the LDAP directory.
-        for (name, outcome) in &mut outcomes {
-            if exist.contains(name) {
-                *outcome = ImportOutcome::Different;
-            }
-        }
-        for lock in to_lock {
-            self.try_command(lock).await?;
-        }
-        Ok(outcomes)
+        plan
     }
 
     pub(super) async fn vcards(
@@ -106,7 +131,7 @@ impl ImportRun<'_> {
                 items.insert(user, item);
             }
         }
-        let documents = documents.into_iter();
+
         let plan = |document: Document| {
             let (username, vcard) = check::vcard(document)?;
             let item = items.get(&username);
@@ -118,22 +143,23 @@ impl ImportRun<'_> {
                 let set = Command::Vcards(Vcard::Set { username, vcard });
                 return Ok((name, outcome, set));
             }
+
             let has_avatar = self.state.pubsub.avatar(&username).is_some();
-            let whole = Some(vcard.clone());
-            let mut split = self
-                .importer
-                .profiles
-                .split_vcard(&self.state, username, whole);
-            let has_photo = split.vcard.rest.as_deref() != Some(&vcard);
+            let profiles = &self.importer.profiles;
+            let mut split = profiles.split_vcard(&self.state, username, Some(vcard.clone()));
+
             // A published avatar is newer than the vCard photo.
+            let has_photo = split.vcard.rest.as_deref() != Some(&vcard);
             if has_avatar && !(has_photo && self.import.replaces) {
                 Arc::make_mut(&mut split.vcard.revision).changes.clear();
             }
             vcard4::prune_item(&self.state, item, &mut split);
+
             let outcome = self.planned_outcome(is_same_split(old, &split.vcard));
             Ok((name, outcome, Command::Vcards(Vcard::SetWithItems(split))))
         };
-        self.plan(documents, |one| one.username.clone(), plan).await
+        self.plan_and_execute(documents.into_iter(), |one| one.username.clone(), plan)
+            .await
     }
 
     pub(super) async fn private(
@@ -144,18 +170,15 @@ impl ImportRun<'_> {
             let (username, key, element) = check::private(document)?;
             let old = self.state.private.get(&username, &key);
             let name = format!("{username}: {key}");
+
             if key == BOOKMARK_LIST && is_pubsub_available(&self.state) {
-                let split =
-                    self.importer
-                        .profiles
-                        .split_bookmarks(&self.state, &username, &element);
+                let profiles = &self.importer.profiles;
+                let split = profiles.split_bookmarks(&self.state, &username, &element);
                 let outcome = self.planned_outcome(is_same_split(old, &split.element));
-                return Ok((
-                    name,
-                    outcome,
-                    Command::Private(Private::SetWithItems(split)),
-                ));
+                let set = Command::Private(Private::SetWithItems(split));
+                return Ok((name, outcome, set));
             }
+
             let outcome = self.planned_outcome(old.map(|old| **old == *element));
             let set = Command::Private(Private::Set {
                 username,
@@ -164,7 +187,8 @@ impl ImportRun<'_> {
             });
             Ok((name, outcome, set))
         };
-        self.plan(documents, |one| one.username.clone(), plan).await
+        self.plan_and_execute(documents, |one| one.username.clone(), plan)
+            .await
     }
 
     /// Imports last-seen times. A more recent time on this server is kept.
@@ -172,22 +196,24 @@ impl ImportRun<'_> {
         &mut self,
         all: impl Iterator<Item = line::Seen>,
     ) -> Result<Outcomes, ServiceError> {
-        let (mut outcomes, mut others) = (Vec::new(), Vec::new());
+        let mut outcomes = Vec::new();
+        let mut newer = Vec::new();
         for one in all {
             let outcome = match check::username(&one.username) {
                 Ok(user) if self.state.sessions.last_seen(&user) >= Some(one.at) => {
                     ImportOutcome::Same
                 }
                 Ok(user) => {
-                    others.push(LastSeen { user, at: one.at });
+                    newer.push(LastSeen { user, at: one.at });
                     ImportOutcome::New
                 }
-                Err(reason) => ImportOutcome::Refused(reason.to_string()),
+                Err(reason) => ImportOutcome::refused(reason),
             };
             outcomes.push((one.username, outcome));
         }
-        if !others.is_empty() {
-            let last_seen_import = Command::Sessions(Sessions::ImportLastSeen(others));
+
+        if !newer.is_empty() {
+            let last_seen_import = Command::Sessions(Sessions::ImportLastSeen(newer));
             self.try_command(last_seen_import).await?;
         }
         Ok(outcomes)
@@ -198,41 +224,40 @@ impl ImportRun<'_> {
         rosters: impl Iterator<Item = Roster>,
         done: &mut ImportResult,
     ) -> Result<Outcomes, ServiceError> {
-        let (mut outcomes, mut lists) = (Vec::new(), Vec::new());
+        let mut outcomes = Vec::new();
+        let mut lists = Vec::new();
         let mut indices = Vec::new();
         for roster in rosters {
             let raw_name = roster.username.clone();
-            let outcome = match check::roster(roster) {
-                Ok(mut list) => {
-                    done.add("contacts", self.skip_reassigned_contacts(&mut list));
-                    let outcome = self.planned_outcome(self.compare(&list));
-                    if matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
-                        indices.push(outcomes.len());
-                        lists.push(list);
-                    }
-                    outcome
+            let mut list = match check::roster(roster) {
+                Ok(list) => list,
+                Err(reason) => {
+                    outcomes.push((raw_name, ImportOutcome::refused(reason)));
+                    continue;
                 }
-                Err(reason) => ImportOutcome::Refused(reason.to_string()),
             };
+            done.add("contacts", self.skip_reassigned_contacts(&mut list));
+
+            let outcome = self.planned_outcome(self.is_same_roster(&list));
+            if outcome.needs_write() {
+                indices.push(outcomes.len());
+                lists.push(list);
+            }
             outcomes.push((raw_name, outcome));
         }
-        if lists.is_empty() {
-            return Ok(outcomes);
-        }
-        let refusals = self
-            .execute_batch(Command::Rosters(Rosters::Replace(lists)))
-            .await?;
-        for (index, refusal) in indices.into_iter().zip(refusals) {
-            if let (Some(refusal), Some((_, outcome))) = (refusal, outcomes.get_mut(index)) {
-                *outcome = self.outcome_of_refusal(outcome.clone(), refusal);
-            }
+
+        if !lists.is_empty() {
+            let replace = Command::Rosters(Rosters::Replace(lists));
+            let refusals = self.execute_batch(replace).await?;
+            self.apply_refusals(&mut outcomes, indices, refusals);
         }
         Ok(outcomes)
     }
 
     /// The next holder of a name must not inherit presence subscriptions.
     fn skip_reassigned_contacts(&self, list: &mut ImportedRoster) -> Outcomes {
-        let (mut outcomes, owner) = (Vec::new(), &list.owner);
+        let mut outcomes = Vec::new();
+        let owner = &list.owner;
         let mut keep = |jid: &BareJid| {
             let is_reassigned = self.is_reassigned_jid(jid);
             if is_reassigned {
@@ -249,50 +274,28 @@ impl ImportRun<'_> {
     }
 
     /// Whether the roster equals the existing one. `None` if there is none.
-    fn compare(&self, list: &ImportedRoster) -> Option<bool> {
+    fn is_same_roster(&self, list: &ImportedRoster) -> Option<bool> {
         let rosters = &self.state.rosters;
         let contacts: BTreeMap<_, _> = rosters.of(&list.owner).collect();
         let requests: BTreeSet<_> = rosters.requests(&list.owner).map(|(jid, _)| jid).collect();
         if contacts.is_empty() && requests.is_empty() {
             return None;
         }
-        let is_seen = |jid: &BareJid| {
+
+        // A request from a contact who is already subscribed is redundant.
+        let is_subscribed = |jid: &BareJid| {
             let entry = contacts.get(jid);
             entry.is_some_and(|entry| entry.subscription.has_from())
         };
-        // A request from a contact who is already subscribed is redundant.
         let pending = list.requests.iter().map(|(jid, _)| jid);
-        let pending: BTreeSet<_> = pending.filter(|jid| !is_seen(jid)).collect();
+        let pending: BTreeSet<_> = pending.filter(|jid| !is_subscribed(jid)).collect();
+
         let is_known = |(jid, entry): &(BareJid, Contact)| {
             let old = contacts.get(jid);
             old.is_some_and(|old| ***old == *entry)
         };
         let is_same = contacts.len() == list.contacts.len() && list.contacts.iter().all(is_known);
         Some(is_same && requests == pending)
-    }
-
-    /// Plans each object and executes the plans. Objects that stay unchanged need no command.
-    pub(super) async fn plan<T>(
-        &self,
-        objects: impl Iterator<Item = T>,
-        name: impl Fn(&T) -> String,
-        plan: impl Fn(T) -> Result<(String, ImportOutcome, Command), Invalid>,
-    ) -> Result<Outcomes, ServiceError> {
-        let plans = objects.map(|object| {
-            let raw_name = name(&object);
-            match plan(object) {
-                Ok((name, outcome @ (ImportOutcome::New | ImportOutcome::Replaced), command)) => {
-                    (name, outcome, vec![command])
-                }
-                Ok((name, outcome, _)) => (name, outcome, Vec::new()),
-                Err(reason) => (
-                    raw_name,
-                    ImportOutcome::Refused(reason.to_string()),
-                    Vec::new(),
-                ),
-            }
-        });
-        self.execute(plans.collect()).await
     }
 }
 

@@ -69,17 +69,20 @@ pub fn account(account: Account, now: Timestamp) -> Checked<(Localpart, User)> {
         Invalid::check_length(text.as_deref().unwrap_or_default(), NAME_MAX, what, &name)?;
         Ok(text.map(Into::into))
     };
+
     let mut credentials = account.credentials.into_iter();
     let verifier = match credentials.next() {
         Some(first) => Verifier::new(first, credentials.next()),
         None => Verifier::dummy(DEFAULT_ITERATIONS),
     };
+
     let is_valid_key =
         |key: &String| (1..=KEY_MAX).contains(&key.chars().count()) && key.chars().all(is_allowed);
     if !account.properties.iter().all(|(key, _)| is_valid_key(key)) {
         return Err(Invalid::Property(name.to_string()));
     }
     let properties: BTreeMap<String, String> = account.properties.into_iter().collect();
+
     let created = account.created.unwrap_or(now);
     let user = User {
         name: text(account.name, "name")?,
@@ -240,11 +243,13 @@ pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<NodeImport> {
     if !is_node_name(&node.name) || !node.items.iter().all(|item| is_node_name(&item.id)) {
         return Err(invalid("a node or an item has no name, or a very long one"));
     }
+
     let mut settings = node.settings;
     if !node.items.is_empty() {
         // The source server persisted these items, whatever the node's configuration says.
         settings.push(Setting::Persists(true));
     }
+
     let affiliation = |(address, what): (String, _)| Ok((jid(&address)?.into_bare(), what));
     let subscription = |(address, how): (String, _)| Ok((jid(&address)?, how));
     let item = |item: super::line::Item| {
@@ -290,27 +295,9 @@ pub fn roster(roster: Roster) -> Checked<ImportedRoster> {
     for contact in roster.contacts {
         let jid = jid(&contact.jid)?.into_bare();
         Invalid::check_length(&jid, JID_MAX, "jid", &owner)?;
-        let nickname = contact.nickname.filter(|name| !name.is_empty());
-        let raw_nickname = nickname.as_deref().unwrap_or_default();
-        Invalid::check_length(raw_nickname, NICKNAME_MAX, "nickname", &owner)?;
-        let mut groups: Vec<Box<str>> = Vec::new();
-        for group in contact.groups {
-            Invalid::check_length(&group, NICKNAME_MAX, "group", &owner)?;
-            Invalid::check_xml_chars(&group, "The roster group")?;
-            if !group.trim().is_empty() && !groups.iter().any(|other| **other == *group) {
-                groups.push(group.into());
-            }
-        }
-        groups.truncate(GROUPS_MAX);
-        let entry = Contact {
-            nickname: nickname.map(Into::into),
-            groups: groups.into(),
-            subscription: contact.subscription,
-            pending_out: contact.asked && !contact.subscription.has_to(),
-            pre_approved: contact.approved && !contact.subscription.has_from(),
-        };
-        contacts.insert(jid, entry);
+        contacts.insert(jid, roster_item(contact, &owner)?);
     }
+
     let request = |(from, content): (String, String)| {
         let from = jid(&from)?.into_bare();
         let content = content_of(&content).filter(|text| text.len() <= REQUEST_SIZE_MAX);
@@ -321,6 +308,31 @@ pub fn roster(roster: Roster) -> Checked<ImportedRoster> {
         owner,
         contacts: contacts.into_iter().collect(),
         requests: requests.collect::<Checked<_>>()?,
+    })
+}
+
+/// Validates a roster item. Blank, repeated and surplus groups are dropped.
+fn roster_item(contact: super::line::Contact, owner: &Localpart) -> Checked<Contact> {
+    let nickname = contact.nickname.filter(|name| !name.is_empty());
+    let raw_nickname = nickname.as_deref().unwrap_or_default();
+    Invalid::check_length(raw_nickname, NICKNAME_MAX, "nickname", owner)?;
+
+    let mut groups: Vec<Box<str>> = Vec::new();
+    for group in contact.groups {
+        Invalid::check_length(&group, NICKNAME_MAX, "group", owner)?;
+        Invalid::check_xml_chars(&group, "The roster group")?;
+        if !group.trim().is_empty() && !groups.iter().any(|other| **other == *group) {
+            groups.push(group.into());
+        }
+    }
+    groups.truncate(GROUPS_MAX);
+
+    Ok(Contact {
+        nickname: nickname.map(Into::into),
+        groups: groups.into(),
+        subscription: contact.subscription,
+        pending_out: contact.asked && !contact.subscription.has_to(),
+        pre_approved: contact.approved && !contact.subscription.has_from(),
     })
 }
 
@@ -352,6 +364,7 @@ pub fn group(group: Group, server: &Domain) -> Checked<(String, GroupDefinition)
     groups::check_sharing(&name, &mut sharing)?;
     let text = description.as_deref().unwrap_or_default();
     Invalid::check_length(text, groups::DESCRIPTION_MAX, "description", &name)?;
+
     let parse_jids = |list: Vec<String>| -> Checked<Option<Vec<BareJid>>> {
         let user = |text: String| user_reference(&text, server).map_err(|_| Invalid::Member(text));
         list.into_iter().map(user).collect::<Checked<_>>().map(Some)
@@ -375,6 +388,7 @@ pub fn address(name: &RoomName, server: &Domain) -> Checked<Address> {
 
 pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
     let address = address(&room.name, server)?;
+
     let settings = &room.settings;
     let password = settings.password.as_ref().map(rooms::Password::expose);
     let subject = room.subject.as_ref().map(|subject| subject.text.as_str());
@@ -387,6 +401,7 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
     for text in texts.into_iter().flatten() {
         Invalid::check_length(text, ROOM_TEXT_MAX, "text", &address.room)?;
     }
+
     let mut nicks = Vec::new();
     let mut affiliations = Vec::new();
     for one in room.affiliations {
@@ -405,8 +420,9 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
             must_be_unique: false,
         });
     }
+
     let subject = room.subject.filter(|subject| !subject.text.is_empty());
-    let past = ImportedRoomState {
+    let imported = ImportedRoomState {
         subject: subject.as_ref().and_then(|subject| {
             let by = subject.by.as_deref();
             let by = by.and_then(|by| Resource::parse(by).ok());
@@ -414,6 +430,7 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
         }),
         nicks,
     };
+
     Ok(Definition {
         service: Some(room.name.service),
         address,
@@ -424,7 +441,7 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
         modified: room.modified,
         affiliations,
         invite: false,
-        imported: Some(past),
+        imported: Some(imported),
     })
 }
 
@@ -437,10 +454,8 @@ pub fn is_message(text: &str) -> bool {
 const MAM_TMP_NS: &str = "urn:xmpp:mam:tmp";
 const ADDRESSES_NS: &str = "http://jabber.org/protocol/address";
 
-pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
-    let (from, to) = (jid(&message.from)?, jid(&message.to)?);
-    let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
-    let mut stanza = stanza.ok_or_else(|| invalid("the message is not well-formed XML"))?;
+/// Removes the stanza ids and other marks that the source server has added to a message.
+fn strip_server_marks(stanza: &mut Element, server: &Domain) {
     let is_ours = |by: Option<&str>| {
         by.is_none_or(|by| by == server.as_str() || by.ends_with(&format!(".{server}")))
     };
@@ -454,9 +469,18 @@ pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
             .all(|one| one.attr("type") != Some("ofrom")),
         _ => true,
     });
+}
+
+pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
+    let from = jid(&message.from)?;
+    let to = jid(&message.to)?;
+    let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
+    let mut stanza = stanza.ok_or_else(|| invalid("the message is not well-formed XML"))?;
+    strip_server_marks(&mut stanza, server);
+
     let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
     let body = body.map(|text| Box::from(&*text));
-    let said = match &message.said_by {
+    let groupchat = match &message.said_by {
         Some(by) => Some((jid(by)?, body.clone().unwrap_or_default())),
         None => None,
     };
@@ -466,6 +490,7 @@ pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
         is_transient: stanza.child("no-permanent-store", ns::HINTS).is_some(),
         ..Handling::default()
     };
+
     stanza.remove_attr("from");
     Ok(ImportedMessage {
         at: message.at,
@@ -476,6 +501,6 @@ pub fn message(message: Message, server: &Domain) -> Checked<ImportedMessage> {
             handling,
         },
         is_offline: message.waits,
-        groupchat: said,
+        groupchat,
     })
 }

@@ -20,7 +20,9 @@ impl ImportRun<'_> {
         done: &mut ImportResult,
     ) -> Result<Outcomes, ServiceError> {
         let all: Vec<ImportedRule> = lists.flat_map(|list| list.rules).collect();
-        let (mut outcomes, mut names, mut rules) = (Vec::new(), Vec::new(), Vec::new());
+        let mut outcomes = Vec::new();
+        let mut names = Vec::new();
+        let mut rules = Vec::new();
         for line in all {
             let name = format!("{} {} to {}", line.action, line.from, line.to);
             match self.resolve_rule(&line, &name, done) {
@@ -31,13 +33,15 @@ impl ImportRun<'_> {
                 Err(outcome) => outcomes.push((name, outcome)),
             }
         }
+
         let mut outcome = self.compare_rules(&rules);
-        if !rules.is_empty() && matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
+        if !rules.is_empty() && outcome.needs_write() {
             let replace = Command::CommunicationRules(Rules::Replace(rules));
             if let Some(refusal) = self.try_command(replace).await? {
                 outcome = self.outcome_of_refusal(outcome, refusal);
             }
         }
+
         outcomes.extend(names.into_iter().map(|name| (name, outcome.clone())));
         Ok(outcomes)
     }
@@ -52,7 +56,8 @@ impl ImportRun<'_> {
         let own = self.importer.backend.domain();
         let mut rule = check::communication_rule(line, own)
             .and_then(|rule| check_rule(&self.state, own, &rule).map(|()| rule))
-            .map_err(|reason| ImportOutcome::Refused(reason.to_string()))?;
+            .map_err(ImportOutcome::refused)?;
+
         for party in [&mut rule.from, &mut rule.to] {
             if let Party::User(jid) = &*party
                 && let Some(reason) = self.jid_skip_reason(jid)

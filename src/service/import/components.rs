@@ -22,7 +22,7 @@ impl ImportRun<'_> {
                 DomainOwner::Remote | DomainOwner::Component => {
                     self.planned_outcome(old.map(|old| old.secret == new.secret))
                 }
-                _ => ImportOutcome::Refused(Refusal::DomainInUse(name.clone()).to_string()),
+                _ => ImportOutcome::refused(Refusal::DomainInUse(name.clone())),
             };
             let command = match old {
                 Some(_) => Components::SetSecret(new),
@@ -30,7 +30,7 @@ impl ImportRun<'_> {
             };
             Ok((name, outcome, Command::Components(command)))
         };
-        self.plan(all, |component| component.name.clone(), plan)
+        self.plan_and_execute(all, |component| component.name.clone(), plan)
             .await
     }
 }

@@ -44,6 +44,7 @@ impl ImportRun<'_> {
                 Err(reason) => return Err(stopped(&reason.to_string())),
             }
         }
+
         // The host starts the background synchronization, so it is stored last.
         let is_host = |setting: &Property| setting.key == LDAP_HOST.key;
         let (host, others): (Vec<_>, Vec<_>) = valid.into_iter().partition(is_host);
@@ -61,6 +62,7 @@ impl ImportRun<'_> {
         if self.caller.is_dry_run() || (self.findings.has_removals && !has_host) {
             return Ok(outcomes);
         }
+
         match self.importer.ldap.sync(Some(self.caller), false).await {
             Ok(summary) if summary.people == 0 => Err(stopped("the directory returned no users")),
             Ok(summary) if !summary.held.is_empty() => Err(stopped(&summary.held.join("; "))),
@@ -76,9 +78,8 @@ impl ImportRun<'_> {
     ) -> Result<Outcomes, ServiceError> {
         let plan = |extras: AccountExtras| {
             let name = extras.username.clone();
-            self.plan_extras(extras).unwrap_or_else(|reason| {
-                (name, ImportOutcome::Refused(reason.to_string()), Vec::new())
-            })
+            self.plan_extras(extras)
+                .unwrap_or_else(|reason| Plan::refused(name, reason))
         };
         self.execute(all.map(plan).collect()).await
     }
@@ -99,14 +100,15 @@ impl ImportRun<'_> {
         let name = username.to_string();
         // Only a dry run gets here without the account.
         let Some(old) = self.state.users.get(&username) else {
-            return Ok((name, ImportOutcome::New, Vec::new()));
+            return Ok(Plan::without_commands(name, ImportOutcome::New));
         };
+
         let mut outcome = match new.properties.is_empty() || old.properties == new.properties {
             true => ImportOutcome::Same,
             false => self.planned_outcome((!old.properties.is_empty()).then_some(false)),
         };
         let mut commands = Vec::new();
-        if matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
+        if outcome.needs_write() {
             let changes = Changes {
                 properties: Some(new.properties.to_vec()),
                 ..Changes::default()
@@ -114,13 +116,14 @@ impl ImportRun<'_> {
             let username = username.clone();
             commands.push(Command::Users(Users::Update { username, changes }));
         }
+
         if extras.locked && !self.state.lockouts.contains(&username) {
             commands.insert(0, Command::Lockouts(Lockouts::Lock(username)));
             if outcome == ImportOutcome::Same {
                 outcome = ImportOutcome::New;
             }
         }
-        Ok((name, outcome, commands))
+        Ok(Plan::new(name, outcome, commands))
     }
 
     pub(super) async fn group_sharing(
@@ -139,11 +142,12 @@ impl ImportRun<'_> {
             mut sharing,
         } = group;
         if let Err(reason) = groups::check_sharing(&name, &mut sharing) {
-            return (name, ImportOutcome::Refused(reason.to_string()), Vec::new());
+            return Plan::refused(name, reason);
         }
         let Some(old) = self.state.groups.get(&name) else {
-            return (name, ImportOutcome::New, Vec::new());
+            return Plan::without_commands(name, ImportOutcome::New);
         };
+
         let mut skipped_audiences = Vec::new();
         sharing.with_groups.retain(|other| {
             let reason = self.group_skip_reason(other);
@@ -153,6 +157,8 @@ impl ImportRun<'_> {
             reason.is_none()
         });
         done.add("group audiences", skipped_audiences);
+
+        // Settings that are unset, or lack only some of the groups, are completed and do not conflict.
         let is_same = old.shared == shared && old.sharing == sharing;
         let with_all_groups = Sharing {
             with_groups: sharing.with_groups.clone(),
@@ -164,9 +170,10 @@ impl ImportRun<'_> {
         let is_configured = old.shared || old.sharing != Sharing::default();
         let conflicts = is_configured && !lacks_only_groups;
         let outcome = self.planned_outcome((is_same || conflicts).then_some(is_same));
-        if !matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
-            return (name, outcome, Vec::new());
+        if !outcome.needs_write() {
+            return Plan::without_commands(name, outcome);
         }
+
         let definition = Definition {
             description: old.description.clone(),
             shared,
@@ -178,6 +185,6 @@ impl ImportRun<'_> {
             name: name.clone(),
             definition,
         };
-        (name, outcome, vec![Command::Groups(update)])
+        Plan::new(name, outcome, vec![Command::Groups(update)])
     }
 }

@@ -20,14 +20,12 @@ impl ImportRun<'_> {
                 DomainOwner::Remote | DomainOwner::Accounts => {
                     self.planned_outcome(self.state.federation.rule(&name).map(|old| *old == rule))
                 }
-                _ => ImportOutcome::Refused(Refusal::DomainInUse(name.clone()).to_string()),
+                _ => ImportOutcome::refused(Refusal::DomainInUse(name.clone())),
             };
-            Ok((
-                name,
-                outcome,
-                Command::Federation(Federation::SetRule((domain, rule))),
-            ))
+            let set = Command::Federation(Federation::SetRule((domain, rule)));
+            Ok((name, outcome, set))
         };
-        self.plan(all, |remote| remote.domain.clone(), plan).await
+        self.plan_and_execute(all, |remote| remote.domain.clone(), plan)
+            .await
     }
 }

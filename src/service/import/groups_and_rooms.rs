@@ -28,11 +28,7 @@ impl ImportRun<'_> {
                     self.skip_members(&name, &mut definition, done);
                     self.plan_group(name, definition)
                 }
-                Err(reason) => (
-                    raw_name,
-                    ImportOutcome::Refused(reason.to_string()),
-                    Vec::new(),
-                ),
+                Err(reason) => Plan::refused(raw_name, reason),
             });
         }
         self.execute(plans).await
@@ -41,7 +37,7 @@ impl ImportRun<'_> {
     /// Removes and reports the members without a holder, and audiences whose name has been
     /// reassigned.
     fn skip_members(&self, name: &str, group: &mut GroupDefinition, done: &mut ImportResult) {
-        let (mut members, mut audiences) = (Vec::new(), Vec::new());
+        let mut members = Vec::new();
         for list in group.admins.iter_mut().chain(&mut group.members) {
             list.retain(|jid| {
                 let reason = self.jid_skip_reason(jid);
@@ -49,6 +45,8 @@ impl ImportRun<'_> {
                 reason.is_none()
             });
         }
+
+        let mut audiences = Vec::new();
         if let Some(sharing) = &mut group.sharing {
             sharing.with_groups.retain(|other| {
                 let is_reassigned = self.group_skip_reason(other) == Some(REASSIGNED);
@@ -58,6 +56,7 @@ impl ImportRun<'_> {
                 !is_reassigned
             });
         }
+
         done.add("group members", members);
         done.add("group audiences", audiences);
     }
@@ -66,8 +65,9 @@ impl ImportRun<'_> {
         let label = name.clone();
         let Some(old) = self.state.groups.get(&name) else {
             let create = Groups::Create { name, definition };
-            return (label, ImportOutcome::New, vec![Command::Groups(create)]);
+            return Plan::new(label, ImportOutcome::New, vec![Command::Groups(create)]);
         };
+
         let outcome = self.planned_outcome(Some(is_same_group(old, &definition)));
         let (outcome, definition) = match outcome {
             ImportOutcome::Replaced => (ImportOutcome::Replaced, Some(definition)),
@@ -78,7 +78,7 @@ impl ImportRun<'_> {
             outcome => (outcome, None),
         };
         let update = |definition| Command::Groups(Groups::Update { name, definition });
-        (label, outcome, Vec::from_iter(definition.map(update)))
+        Plan::new(label, outcome, Vec::from_iter(definition.map(update)))
     }
 
     /// The stored group plus the members that an earlier run skipped, if there are any.
@@ -98,6 +98,7 @@ impl ImportRun<'_> {
         };
         let admins = completed(groups::Role::Admin, &new.admins);
         let members = completed(groups::Role::Member, &new.members);
+
         let has_more = admins.len() + members.len() > old.len();
         (has_more && old.entry.is_none()).then(|| GroupDefinition {
             description: old.description.clone(),
@@ -117,7 +118,7 @@ impl ImportRun<'_> {
             let (domain, service) = check::service(service, self.importer.backend.domain())?;
             let outcome = match self.state.services.get(&domain) {
                 None if self.state.components.get(&domain).is_some() => {
-                    ImportOutcome::Refused(Refusal::DomainInUse(domain.to_string()).to_string())
+                    ImportOutcome::refused(Refusal::DomainInUse(domain.to_string()))
                 }
                 None => ImportOutcome::New,
                 Some(old) if old.description == service.description => ImportOutcome::Same,
@@ -127,7 +128,8 @@ impl ImportRun<'_> {
             let create = Services::Create { domain, service };
             Ok((name, outcome, Command::Services(create)))
         };
-        self.plan(all, |service| service.name.clone(), plan).await
+        self.plan_and_execute(all, |service| service.name.clone(), plan)
+            .await
     }
 
     pub(super) async fn rooms(
@@ -135,55 +137,60 @@ impl ImportRun<'_> {
         all: impl Iterator<Item = Box<Room>>,
         done: &mut ImportResult,
     ) -> Result<Outcomes, ServiceError> {
+        let mut outcomes = Vec::new();
         let mut completions = Vec::new();
-        let (mut outcomes, mut definitions, mut indices) = (Vec::new(), Vec::new(), Vec::new());
+        let mut definitions = Vec::new();
+        let mut indices = Vec::new();
         for room in all {
             let name = label(&room.name);
-            let outcome = match check::room(*room, self.importer.backend.domain()) {
-                Ok(mut definition) => {
-                    done.add(AFFILIATIONS, self.skip_affiliations(&mut definition));
-                    let old = self.stored_room(&definition);
-                    let outcome =
-                        self.planned_outcome(old.map(|old| is_same_room(old, &definition)));
-                    if let (ImportOutcome::Different, Some(old)) = (&outcome, old) {
-                        let plans = self.complete_room(&name, old, &definition);
-                        if !plans.is_empty() {
-                            completions.push((name, definition, plans));
-                            continue;
-                        }
-                    }
-                    if matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced) {
-                        indices.push(outcomes.len());
-                        definitions.push(definition);
-                    }
-                    outcome
+            let mut definition = match check::room(*room, self.importer.backend.domain()) {
+                Ok(definition) => definition,
+                Err(reason) => {
+                    outcomes.push((name, ImportOutcome::refused(reason)));
+                    continue;
                 }
-                Err(reason) => ImportOutcome::Refused(reason.to_string()),
             };
+            done.add(AFFILIATIONS, self.skip_affiliations(&mut definition));
+
+            // A room may differ only because an earlier run had to skip some of its affiliations.
+            let outcome = self.room_outcome(&definition);
+            if outcome == ImportOutcome::Different
+                && let Some(old) = self.stored_room(&definition)
+            {
+                let plans = self.complete_room(&name, old, &definition);
+                if !plans.is_empty() {
+                    completions.push((name, definition, plans));
+                    continue;
+                }
+            }
+
+            if outcome.needs_write() {
+                indices.push(outcomes.len());
+                definitions.push(definition);
+            }
             outcomes.push((name, outcome));
         }
+
+        // These rooms are compared again once they have the skipped affiliations.
         for (name, definition, plans) in completions {
             for plan in plans {
                 done.add(AFFILIATIONS, self.execute(vec![plan]).await?);
             }
             self.state = self.importer.backend.read_for(self.caller).await?;
-            let old = self.stored_room(&definition);
-            outcomes.push((
-                name,
-                self.planned_outcome(old.map(|old| is_same_room(old, &definition))),
-            ));
+            outcomes.push((name, self.room_outcome(&definition)));
         }
-        if definitions.is_empty() {
-            return Ok(outcomes);
-        }
-        let define = Command::Rooms(Rooms::DefineEach(definitions));
-        let refusals = self.execute_batch(define).await?;
-        for (index, refusal) in indices.into_iter().zip(refusals) {
-            if let (Some(refusal), Some((_, outcome))) = (refusal, outcomes.get_mut(index)) {
-                *outcome = self.outcome_of_refusal(outcome.clone(), refusal);
-            }
+
+        if !definitions.is_empty() {
+            let define = Command::Rooms(Rooms::DefineEach(definitions));
+            let refusals = self.execute_batch(define).await?;
+            self.apply_refusals(&mut outcomes, indices, refusals);
         }
         Ok(outcomes)
+    }
+
+    fn room_outcome(&self, new: &Definition) -> ImportOutcome {
+        let old = self.stored_room(new);
+        self.planned_outcome(old.map(|old| is_same_room(old, new)))
     }
 
     pub(super) async fn room_vcards(
@@ -191,40 +198,31 @@ impl ImportRun<'_> {
         all: impl Iterator<Item = RoomVcard>,
     ) -> Result<Outcomes, ServiceError> {
         let mut plans = Vec::new();
-        for one in all {
-            let name = label(&one.room);
-            plans.push(
-                match check::room_vcard(&one, self.importer.backend.domain()) {
-                    Ok((room, _))
-                        if self.state.rooms.get(&room.service, &room.room).is_none()
-                            && !self.assumes_holders() =>
-                    {
-                        (
-                            name,
-                            ImportOutcome::Skipped(Some(NO_SUCH_ROOM.into())),
-                            Vec::new(),
-                        )
-                    }
-                    Ok((room, vcard)) => {
-                        let old = self
-                            .importer
-                            .profiles
-                            .room_vcard(&self.state, &room)
-                            .await?;
-                        let outcome = self.planned_outcome(old.map(|old| *old == *vcard));
-                        let command = match outcome {
-                            ImportOutcome::New | ImportOutcome::Replaced => {
-                                Some(self.importer.profiles.restore_vcard_command(room, vcard))
-                            }
-                            _ => None,
-                        };
-                        (name, outcome, command.into_iter().collect())
-                    }
-                    Err(reason) => (name, ImportOutcome::Refused(reason.to_string()), Vec::new()),
-                },
-            );
+        for line in all {
+            plans.push(self.plan_room_vcard(&line).await?);
         }
         self.execute(plans).await
+    }
+
+    async fn plan_room_vcard(&self, line: &RoomVcard) -> Result<Plan, ServiceError> {
+        let name = label(&line.room);
+        let (room, vcard) = match check::room_vcard(line, self.importer.backend.domain()) {
+            Ok(checked) => checked,
+            Err(reason) => return Ok(Plan::refused(name, reason)),
+        };
+        if self.state.rooms.get(&room.service, &room.room).is_none() && !self.assumes_holders() {
+            let outcome = ImportOutcome::Skipped(Some(NO_SUCH_ROOM.into()));
+            return Ok(Plan::without_commands(name, outcome));
+        }
+
+        let profiles = &self.importer.profiles;
+        let old = profiles.room_vcard(&self.state, &room).await?;
+        let outcome = self.planned_outcome(old.map(|old| *old == *vcard));
+        if !outcome.needs_write() {
+            return Ok(Plan::without_commands(name, outcome));
+        }
+        let restore = profiles.restore_vcard_command(room, vcard);
+        Ok(Plan::new(name, outcome, vec![restore]))
     }
 
     pub(super) async fn retired(
@@ -240,7 +238,7 @@ impl ImportRun<'_> {
             let retire = Command::Rooms(Rooms::Retire(vec![address]));
             Ok((label(&name), outcome, retire))
         };
-        self.plan(all, label, plan).await
+        self.plan_and_execute(all, label, plan).await
     }
 }
 

@@ -65,7 +65,8 @@ pub(super) fn affiliate_name(affiliate: &Affiliate) -> String {
 
 /// Whether the stored contact has every subscription and pending step that the imported one has.
 fn has_subscription(old: &rosters::Contact, new: &Contact) -> bool {
-    let (has_to, has_from) = (old.subscription.has_to(), old.subscription.has_from());
+    let has_to = old.subscription.has_to();
+    let has_from = old.subscription.has_from();
     (has_to || !new.subscription.has_to())
         && (has_from || !new.subscription.has_from())
         && (has_to || old.pending_out || !new.asked)
@@ -100,7 +101,8 @@ impl<'a> Inventory<'a> {
     }
 
     fn retain_valid(&mut self, line: &mut Line) -> Option<bool> {
-        let (state, own) = (self.state, self.domain());
+        let state = self.state;
+        let own = self.domain();
         match line {
             Line::User(account) => self.account(account),
             Line::AccountExtras(extras) => self.account_extras(extras),
@@ -208,7 +210,8 @@ impl<'a> Inventory<'a> {
 
     fn vcard(&mut self, document: &mut Document) -> Option<bool> {
         let user = Localpart::parse(&document.username).ok()?;
-        let (state, profiles) = (self.state, &self.importer.profiles);
+        let state = self.state;
+        let profiles = &self.importer.profiles;
 
         let xml = document.xml.clone();
         let split = profiles.split_vcard(state, user.clone(), Some(xml)).vcard;
@@ -234,7 +237,8 @@ impl<'a> Inventory<'a> {
 
     fn private(&mut self, document: &Document) -> Option<bool> {
         let (user, key, element) = check::private(document.clone()).ok()?;
-        let (state, profiles) = (self.state, &self.importer.profiles);
+        let state = self.state;
+        let profiles = &self.importer.profiles;
 
         // Room bookmarks are stored as items of a PEP node.
         let is_present = if key == BOOKMARK_LIST && is_pubsub_available(state) {

@@ -22,6 +22,13 @@ use crate::rooms::HISTORY_LENGTH;
 
 const ERASED: &str = "their author was erased";
 
+/// What an earlier run did with a message for one of its owners.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EarlierRun {
+    Stored,
+    Skipped,
+}
+
 fn describe(ImportedMessage { at, message, .. }: &ImportedMessage) -> String {
     format!("{} to {} at {}", message.from, message.to, at.to_stamp())
 }
@@ -32,6 +39,7 @@ impl ImportRun<'_> {
         let end = before.checked_add(all.len() as u64);
         self.import.message_offset =
             end.ok_or_else(|| Invalid::Import("before is too large".into()))?;
+
         let checked = (before..self.import.message_offset)
             .zip(all)
             .map(|(position, one)| {
@@ -40,15 +48,16 @@ impl ImportRun<'_> {
                     Invalid::Import(format!("message {}: {reason}", position + 1))
                 })
             });
-        let restoration = MessageImportBatch {
+        let batch = MessageImportBatch {
             source: self.import.id,
             offset: before,
             messages: checked.collect::<Result<_, _>>()?,
             history: HISTORY_LENGTH,
         };
+
         match self.caller.is_dry_run() {
-            true => self.compare_messages(restoration).await,
-            false => self.store_messages(restoration).await,
+            true => self.compare_messages(batch).await,
+            false => self.store_messages(batch).await,
         }
     }
 
@@ -70,15 +79,12 @@ impl ImportRun<'_> {
     /// Withholds messages from the next holder of a name, and those of erased users from everybody.
     /// Returns their outcomes by position. Positions must have no gaps, so such a message stays in the
     /// command, in a form that belongs in no archive.
-    fn withhold(
-        &self,
-        restoration: &mut MessageImportBatch,
-    ) -> HashMap<u64, (String, ImportOutcome)> {
+    fn withhold(&self, batch: &mut MessageImportBatch) -> HashMap<u64, (String, ImportOutcome)> {
         let archive = &self.state.messages;
         let known = archive.resume_position(&self.import.id, self.state.rules());
         let mut withheld = HashMap::new();
         for (position, restored) in
-            (restoration.offset..self.import.message_offset).zip(&mut restoration.messages)
+            (batch.offset..self.import.message_offset).zip(&mut batch.messages)
         {
             let is_pending = |owner: &ArchiveOwner| {
                 position >= known || archive.skipped.contains(owner, position)
@@ -106,82 +112,93 @@ impl ImportRun<'_> {
 
     async fn store_messages(
         &self,
-        mut restoration: MessageImportBatch,
+        mut batch: MessageImportBatch,
     ) -> Result<Outcomes, ServiceError> {
-        let withheld = self.withhold(&mut restoration);
-        let (archive, rules) = (&self.state.messages, self.state.rules());
+        let withheld = self.withhold(&mut batch);
+        let archive = &self.state.messages;
+        let domain = self.importer.backend.domain();
         let exists = |owner: &ArchiveOwner| self.index_key_of(owner).is_some();
-        let plan =
-            archive.plan_restore(&restoration, self.importer.backend.domain(), rules, exists)?;
-        let planned = restoration.messages.iter().zip(&plan.owners);
+        let plan = archive.plan_restore(&batch, domain, self.state.rules(), exists)?;
+
         let cutoff = self.importer.archive.cutoff(Timestamp::now());
-        let outcome =
-            |(position, (message, new)): (u64, (&ImportedMessage, &Vec<ArchiveOwner>))| {
-                if let Some(outcome) = withheld.get(&position) {
-                    return outcome.clone();
-                }
-                let outcome = if !new.is_empty() && message.at < cutoff {
-                    ImportOutcome::Expired
-                } else if !new.is_empty() {
-                    ImportOutcome::New
-                } else if position < plan.known
-                    && !self.index_keys(message, position, false).is_empty()
-                {
-                    ImportOutcome::Same
-                } else {
-                    ImportOutcome::Skipped(None)
-                };
-                (String::new(), outcome)
-            };
-        let positions = restoration.offset..self.import.message_offset;
-        let outcomes = positions.zip(planned).map(outcome).collect();
-        if plan.changes_state {
-            let restore = Command::Messages(Messages::Restore(restoration));
-            match self
-                .importer
-                .backend
-                .execute_with_reply(Request::unaudited(self.caller, restore))
-                .await?
-            {
-                Reply::Count(_) => {}
-                other => {
-                    let reason = format!("unexpected reply: {other:?}");
-                    return Err(ServiceError::Internal(reason));
-                }
+        let positions = batch.offset..self.import.message_offset;
+        let planned = batch.messages.iter().zip(&plan.owners);
+        let mut outcomes = Vec::with_capacity(batch.messages.len());
+        for (position, (message, new_owners)) in positions.zip(planned) {
+            if let Some(outcome) = withheld.get(&position) {
+                outcomes.push(outcome.clone());
+                continue;
             }
+            let outcome = if !new_owners.is_empty() && message.at < cutoff {
+                ImportOutcome::Expired
+            } else if !new_owners.is_empty() {
+                ImportOutcome::New
+            } else if position < plan.known
+                && !self
+                    .index_keys(message, position, EarlierRun::Stored)
+                    .is_empty()
+            {
+                ImportOutcome::Same
+            } else {
+                ImportOutcome::Skipped(None)
+            };
+            outcomes.push((String::new(), outcome));
+        }
+
+        if plan.changes_state {
+            self.restore_messages(batch).await?;
         }
         Ok(outcomes)
     }
 
+    async fn restore_messages(&self, batch: MessageImportBatch) -> Result<(), ServiceError> {
+        let restore = Command::Messages(Messages::Restore(batch));
+        let request = Request::unaudited(self.caller, restore);
+        match self.importer.backend.execute_with_reply(request).await? {
+            Reply::Count(_) => Ok(()),
+            other => Err(ServiceError::Internal(format!(
+                "unexpected reply: {other:?}"
+            ))),
+        }
+    }
+
     /// Determines what an import would add, and whether the archive still has what earlier runs
     /// stored.
-    async fn compare_messages(
-        &self,
-        restoration: MessageImportBatch,
-    ) -> Result<Outcomes, ServiceError> {
+    async fn compare_messages(&self, batch: MessageImportBatch) -> Result<Outcomes, ServiceError> {
         let rules = self.state.rules();
         let known = self.state.messages.resume_position(&self.import.id, rules);
         let cutoff = self.importer.archive.cutoff(Timestamp::now());
-        let (mut outcomes, mut expected, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
-        let positions = restoration.offset..self.import.message_offset;
-        for (position, restored) in positions.zip(restoration.messages) {
+
+        let mut outcomes = Vec::new();
+        let mut expected = Vec::new();
+        let mut unverified = Vec::new();
+        let positions = batch.offset..self.import.message_offset;
+        for (position, restored) in positions.zip(batch.messages) {
             if !self.reassigned(&restored).is_empty() {
                 outcomes.push(skipped(describe(&restored), REASSIGNED));
                 continue;
             }
+
             // A dry run has not created the accounts and rooms, so it cannot tell what it would skip.
-            if position >= known || !self.index_keys(&restored, position, true).is_empty() {
+            if position >= known
+                || !self
+                    .index_keys(&restored, position, EarlierRun::Skipped)
+                    .is_empty()
+            {
                 outcomes.push(match self.has_erased_author(&restored) {
                     true => (describe(&restored), ImportOutcome::Removed(ERASED)),
                     false => (String::new(), ImportOutcome::New),
                 });
                 continue;
             }
-            let index_keys = self.index_keys(&restored, position, false);
+
+            let index_keys = self.index_keys(&restored, position, EarlierRun::Stored);
             if index_keys.is_empty() {
                 outcomes.push((String::new(), ImportOutcome::Skipped(None)));
                 continue;
             }
+
+            // An earlier run has stored the message, so the archive is asked whether it still has it.
             let name = describe(&restored);
             let ImportedMessage { at, message, .. } = restored;
             let if_absent = match at < cutoff {
@@ -200,6 +217,7 @@ impl ImportRun<'_> {
                 index_keys,
             });
         }
+
         let state = Arc::clone(&self.state);
         let stored = self
             .importer
@@ -207,26 +225,23 @@ impl ImportRun<'_> {
             .verify_archived(state, expected)
             .await?;
         for ((name, if_absent), is_stored) in unverified.into_iter().zip(stored) {
-            outcomes.push((
-                name,
-                if is_stored {
-                    ImportOutcome::Same
-                } else {
-                    if_absent
-                },
-            ));
+            let outcome = match is_stored {
+                true => ImportOutcome::Same,
+                false => if_absent,
+            };
+            outcomes.push((name, outcome));
         }
         Ok(outcomes)
     }
 
-    /// The index keys of the existing owners for whom an earlier run skipped the message (if
-    /// `was_skipped`) or did not skip it.
+    /// The index keys of the existing owners for whom an earlier run has treated the message this way.
     fn index_keys(
         &self,
         message: &ImportedMessage,
         position: u64,
-        was_skipped: bool,
+        earlier: EarlierRun,
     ) -> Vec<IndexKey> {
+        let was_skipped = earlier == EarlierRun::Skipped;
         let skipped = &self.state.messages.skipped;
         let owners = message.owners(self.importer.backend.domain()).into_iter();
         owners

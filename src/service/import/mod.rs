@@ -28,6 +28,7 @@ mod room_affiliations;
 mod shared_bookmarks;
 mod tally;
 
+use std::iter::Peekable;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER_PERMISSIVE;
@@ -85,8 +86,39 @@ struct ImportRun<'r> {
 /// The outcome for each object, by name.
 type Outcomes = Vec<(String, ImportOutcome)>;
 
-/// An object's name, its planned outcome, and the commands that achieve it.
-type Plan = (String, ImportOutcome, Vec<Command>);
+/// What the import intends to do with one object.
+struct Plan {
+    /// The name of the object in the report.
+    name: String,
+    /// The outcome if no command is refused.
+    outcome: ImportOutcome,
+    /// The commands that achieve the outcome, in order.
+    commands: Vec<Command>,
+}
+
+impl Plan {
+    fn new(name: String, outcome: ImportOutcome, commands: Vec<Command>) -> Self {
+        Self {
+            name,
+            outcome,
+            commands,
+        }
+    }
+
+    /// A plan that has the command only if the outcome calls for a write.
+    fn write_if_needed(name: String, outcome: ImportOutcome, command: Command) -> Self {
+        let commands = Vec::from_iter(outcome.needs_write().then_some(command));
+        Self::new(name, outcome, commands)
+    }
+
+    fn without_commands(name: String, outcome: ImportOutcome) -> Self {
+        Self::new(name, outcome, Vec::new())
+    }
+
+    fn refused(name: String, reason: impl ToString) -> Self {
+        Self::without_commands(name, ImportOutcome::refused(reason))
+    }
+}
 
 /// Extracts the objects from lines of the given kind.
 macro_rules! only {
@@ -151,24 +183,17 @@ impl Importer {
             if !caller.authority.is_administrator() {
                 return Err(Refusal::AdministratorsOnly.into());
             }
+
             // It may also lock the caller's own account, and must not stop halfway then.
             let caller = &Caller {
                 authority: Authority::Full,
                 authenticated: None,
                 ..caller.clone()
             };
+
             let mut done = ImportResult::default();
             let mut lines = lines.into_iter().peekable();
-            while let Some(first) = lines.next() {
-                let mut size = first.size();
-                let kind = first.kind();
-                let mut batch = vec![first];
-                while let Some(next) = lines.next_if(|next| {
-                    size += next.size();
-                    next.kind() == kind && batch.len() < BATCH_SIZE && size < BATCH_BYTES
-                }) {
-                    batch.push(next);
-                }
+            while let Some(batch) = next_batch(&mut lines) {
                 self.import_batch(caller, import, batch, &mut done).await?;
                 on_progress();
             }
@@ -176,6 +201,7 @@ impl Importer {
         })
     }
 
+    /// Imports lines of one kind, and adds their outcomes to `done`.
     async fn import_batch(
         &self,
         caller: &Caller,
@@ -188,6 +214,7 @@ impl Importer {
         };
         let kind = first.kind();
         let state = self.backend.read_for(caller).await?;
+
         if let Line::Begin(beginning) = first {
             *done = self.begin(caller, import, &state, beginning).await?;
             return Ok(());
@@ -199,6 +226,7 @@ impl Importer {
         if let Line::End(ending) = first {
             return self.end(caller, import, ending, done).await;
         }
+
         let history = self.import_history(&state).await?;
         let mut run = ImportRun {
             importer: self,
@@ -214,6 +242,7 @@ impl Importer {
             && !caller.is_dry_run()
             && !matches!(first, Line::Message(_));
         let sent = has_receipt.then(|| lines.clone());
+
         run.findings = run.leave_out_removed(kind, &mut lines, done)?;
         done.add(kind, run.skip_without_holder(&mut lines));
 
@@ -234,14 +263,9 @@ impl Importer {
         state: &State,
         beginning: &Beginning,
     ) -> Result<ImportResult, ServiceError> {
-        let own = self.backend.domain().as_str();
-        if beginning.domain != own {
-            let (source_domain, reason) =
-                (&beginning.domain, "and names cannot move to another domain");
-            let reason =
-                format!("this cluster serves {own}, the other server {source_domain}, {reason}");
-            return Err(Invalid::Import(reason).into());
-        }
+        self.check_domain(&beginning.domain)?;
+
+        // An import that began with the former order of the messages continues under that id.
         let former = beginning
             .former_id
             .as_deref()
@@ -254,6 +278,7 @@ impl Importer {
             let reason = "the archive already contains other messages, so older ones cannot be imported: leave out the parts messages and history";
             return Err(Invalid::Import(reason.into()).into());
         }
+
         let history = self.import_history(state).await?;
         let is_uncertain = history.ends_without_receipt(state);
 
@@ -263,6 +288,7 @@ impl Importer {
         self.backend
             .execute(Request::audited(caller, text, begin))
             .await?;
+
         // A dry run compares all messages, and a run that may add skipped messages needs all of
         // them too.
         let resume_at = match caller.is_dry_run() || !state.messages.skipped.is_empty() {
@@ -276,6 +302,16 @@ impl Importer {
             warnings: Vec::from_iter(is_uncertain.then(|| INTERRUPTED.to_owned())),
             ..ImportResult::default()
         })
+    }
+
+    fn check_domain(&self, source_domain: &str) -> Result<(), Invalid> {
+        let own = self.backend.domain().as_str();
+        if source_domain == own {
+            return Ok(());
+        }
+        Err(Invalid::Import(format!(
+            "this cluster serves {own}, the other server {source_domain}, and names cannot move to another domain"
+        )))
     }
 
     async fn end(
@@ -293,6 +329,22 @@ impl Importer {
             .execute(Request::audited(caller, text, end))
             .await
     }
+}
+
+/// Takes the next lines that are of one kind and fit in one command.
+fn next_batch(lines: &mut Peekable<impl Iterator<Item = Line>>) -> Option<Vec<Line>> {
+    let first = lines.next()?;
+    let kind = first.kind();
+    let mut size = first.size();
+
+    let mut batch = vec![first];
+    while let Some(next) = lines.next_if(|next| {
+        size += next.size();
+        next.kind() == kind && batch.len() < BATCH_SIZE && size < BATCH_BYTES
+    }) {
+        batch.push(next);
+    }
+    Some(batch)
 }
 
 fn parse_former_id(text: &str) -> Result<ImportId, Invalid> {
@@ -345,46 +397,54 @@ impl ImportRun<'_> {
 
     /// Executes plans concurrently.
     async fn execute(&self, plans: Vec<Plan>) -> Result<Outcomes, ServiceError> {
-        let plans = plans
-            .into_iter()
-            .map(|(name, planned_outcome, commands)| async move {
-                for command in commands {
-                    if let Some(outcome_of_refusal) = self.try_command(command).await? {
-                        return Ok((
-                            name,
-                            self.outcome_of_refusal(planned_outcome, outcome_of_refusal),
-                        ));
-                    }
-                }
-                Ok((name, planned_outcome))
-            });
         stream::iter(plans)
+            .map(|plan| self.execute_plan(plan))
             .buffered(CONCURRENT_COMMANDS)
             .try_collect()
             .await
     }
 
+    /// Executes the commands of a plan in order, until one is refused.
+    async fn execute_plan(&self, plan: Plan) -> Result<(String, ImportOutcome), ServiceError> {
+        for command in plan.commands {
+            if let Some(refusal) = self.try_command(command).await? {
+                return Ok((plan.name, self.outcome_of_refusal(plan.outcome, refusal)));
+            }
+        }
+        Ok((plan.name, plan.outcome))
+    }
+
+    /// Plans each object and executes the plans. Objects that stay unchanged need no command.
+    async fn plan_and_execute<T>(
+        &self,
+        objects: impl Iterator<Item = T>,
+        name: impl Fn(&T) -> String,
+        plan: impl Fn(T) -> Result<(String, ImportOutcome, Command), Invalid>,
+    ) -> Result<Outcomes, ServiceError> {
+        let plans = objects.map(|object| {
+            let raw_name = name(&object);
+            match plan(object) {
+                Ok((name, outcome, command)) => Plan::write_if_needed(name, outcome, command),
+                Err(reason) => Plan::refused(raw_name, reason),
+            }
+        });
+        self.execute(plans.collect()).await
+    }
+
+    /// Executes a command. A refusal concerns only its object, so it is returned and is not an error.
     async fn try_command(&self, command: Command) -> Result<Option<Refusal>, ServiceError> {
-        match self
-            .importer
-            .backend
-            .execute_with_reply(Request::unaudited(self.caller, command))
-            .await
-        {
+        let request = Request::unaudited(self.caller, command);
+        match self.importer.backend.execute_with_reply(request).await {
             Ok(_) => Ok(None),
-            Err(ServiceError::Refused(outcome_of_refusal)) => Ok(Some(outcome_of_refusal)),
+            Err(ServiceError::Refused(refusal)) => Ok(Some(refusal)),
             Err(error) => Err(error),
         }
     }
 
     /// Executes a batch command that returns one result per object.
     async fn execute_batch(&self, command: Command) -> Result<Vec<Option<Refusal>>, ServiceError> {
-        match self
-            .importer
-            .backend
-            .execute_with_reply(Request::unaudited(self.caller, command))
-            .await?
-        {
+        let request = Request::unaudited(self.caller, command);
+        match self.importer.backend.execute_with_reply(request).await? {
             Reply::Each(refusals) => Ok(refusals),
             other => Err(ServiceError::Internal(format!(
                 "unexpected reply: {other:?}"
@@ -392,25 +452,36 @@ impl ImportRun<'_> {
         }
     }
 
+    /// Corrects the planned outcomes after a batch command. `indices` has the position in `outcomes`
+    /// of each object of the command.
+    fn apply_refusals(
+        &self,
+        outcomes: &mut Outcomes,
+        indices: Vec<usize>,
+        refusals: Vec<Option<Refusal>>,
+    ) {
+        for (index, refusal) in indices.into_iter().zip(refusals) {
+            if let (Some(refusal), Some((_, outcome))) = (refusal, outcomes.get_mut(index)) {
+                *outcome = self.outcome_of_refusal(outcome.clone(), refusal);
+            }
+        }
+    }
+
     /// The outcome for an object whose command was refused. In a dry run, the objects it depends on
     /// have not been created, so "not found" is not an error.
-    fn outcome_of_refusal(
-        &self,
-        planned: ImportOutcome,
-        outcome_of_refusal: Refusal,
-    ) -> ImportOutcome {
+    fn outcome_of_refusal(&self, planned: ImportOutcome, refusal: Refusal) -> ImportOutcome {
         let is_missing = matches!(
-            outcome_of_refusal,
+            refusal,
             Refusal::UserNotFound(_)
                 | Refusal::GroupNotFound(_)
                 | Refusal::ServiceNotFound(_)
                 | Refusal::RoomNotFound(_)
         );
-        match outcome_of_refusal {
+        match refusal {
             _ if self.caller.is_dry_run() && is_missing => planned,
             // Data managed by the LDAP directory is never replaced.
             Refusal::InDirectory(_) => ImportOutcome::Different,
-            outcome_of_refusal => ImportOutcome::Refused(outcome_of_refusal.to_string()),
+            refusal => ImportOutcome::refused(refusal),
         }
     }
 

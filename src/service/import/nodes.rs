@@ -30,29 +30,27 @@ impl ImportRun<'_> {
         let now = Timestamp::now();
         let mut plans = Vec::new();
         for node in all {
-            let owner = node.username.as_deref().unwrap_or("pubsub");
-            let label = format!("{owner}: {}", node.name);
             let user = node.username.as_deref();
+            let label = format!("{}: {}", user.unwrap_or("pubsub"), node.name);
             let user = user.and_then(|name| Localpart::parse(name).ok());
             let host = user.map_or(Host::Service, Host::Account);
             let limits = self.importer.pubsub.limits(&host);
-            plans.push(match check::node(*node, limits, now) {
-                Ok(mut new) => {
-                    done.add("node affiliations", self.skip_node_users(&label, &mut new));
-                    let completion = self.complete_node(&new);
-                    let (name, mut outcome, mut commands) = self.plan_node(label, new).await?;
-                    if completion.is_some() && outcome == ImportOutcome::Same {
-                        outcome = ImportOutcome::New;
-                    }
-                    commands.extend(completion);
-                    (name, outcome, commands)
+            let mut new = match check::node(*node, limits, now) {
+                Ok(new) => new,
+                Err(reason) => {
+                    plans.push(Plan::refused(label, reason));
+                    continue;
                 }
-                Err(reason) => (
-                    label,
-                    ImportOutcome::Refused(reason.to_string()),
-                    Vec::new(),
-                ),
-            });
+            };
+            done.add("node affiliations", self.skip_node_users(&label, &mut new));
+
+            let completion = self.complete_node(&new);
+            let mut plan = self.plan_node(label, new).await?;
+            if completion.is_some() && plan.outcome == ImportOutcome::Same {
+                plan.outcome = ImportOutcome::New;
+            }
+            plan.commands.extend(completion);
+            plans.push(plan);
         }
         self.execute(plans).await
     }
@@ -70,6 +68,8 @@ impl ImportRun<'_> {
         for item in &mut new.items {
             item.publisher.take_if(|jid| self.is_reassigned_jid(jid));
         }
+
+        // A node of the service is deleted with its last owner, so it needs one.
         let has_owner = new.affiliations.iter().any(|(jid, affiliation)| {
             *affiliation == Affiliation::Owner
                 && jid.local_user(self.importer.backend.domain()).is_some()
@@ -95,6 +95,7 @@ impl ImportRun<'_> {
                 changes.push((jid.clone(), Some(*affiliation)));
             }
         }
+
         (!changes.is_empty() && has_same_config(old, new)).then(|| {
             Command::PubSub(PubSub::SetAffiliations(AffiliationChanges {
                 address: new.address.clone(),
@@ -107,29 +108,25 @@ impl ImportRun<'_> {
     async fn plan_node(&self, name: String, mut new: NodeImport) -> Result<Plan, ServiceError> {
         let restore = |new| vec![Command::PubSub(PubSub::Restore(new))];
         let Some(old) = self.state.pubsub.get(&new.address) else {
-            return Ok((name, ImportOutcome::New, restore(new)));
+            return Ok(Plan::new(name, ImportOutcome::New, restore(new)));
         };
-        let known = new.items.iter().filter_map(|item| old.item(&item.id));
-        let known = self
-            .importer
-            .pubsub
-            .read_payloads(known.cloned().collect())
-            .await?;
-        let known = known
-            .into_iter()
-            .map(|(item, text)| (Arc::clone(&item.id), text));
-        let known: Payloads = known.collect();
+
+        let stored = self.stored_payloads(old, &new).await?;
         let has_other_payload = |item: &ImportedItem| {
-            let payload = known.get(&item.id);
+            let payload = stored.get(&item.id);
             payload.is_some_and(|payload| *payload != item.payload)
         };
         let differs = !has_same_config(old, &new) || new.items.iter().any(has_other_payload);
         new.replaces = differs && self.import.replaces;
-        let (replaces, max_items) = (new.replaces, new.limits.items);
+
+        // Only the items that have to be written stay in the command.
+        let replaces = new.replaces;
+        let max_items = new.limits.items;
         new.items.retain(|item| match old.item(&item.id) {
             Some(_) => replaces && has_other_payload(item),
             None => would_be_retained(old, item, max_items),
         });
+
         let has_more = !new.items.is_empty();
         let outcome = match differs {
             true => self.planned_outcome(Some(false)),
@@ -141,7 +138,22 @@ impl ImportRun<'_> {
         } else {
             Vec::new()
         };
-        Ok((name, outcome, commands))
+        Ok(Plan::new(name, outcome, commands))
+    }
+
+    /// The payloads that the node already has for the ids of the imported items.
+    async fn stored_payloads(
+        &self,
+        old: &Stored,
+        new: &NodeImport,
+    ) -> Result<Payloads, ServiceError> {
+        let items = new.items.iter().filter_map(|item| old.item(&item.id));
+        let items = items.cloned().collect();
+        let payloads = self.importer.pubsub.read_payloads(items).await?;
+        let by_id = payloads
+            .into_iter()
+            .map(|(item, text)| (Arc::clone(&item.id), text));
+        Ok(by_id.collect())
     }
 }
 

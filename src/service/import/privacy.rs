@@ -21,9 +21,8 @@ impl ImportRun<'_> {
         lines: impl Iterator<Item = Blocks>,
     ) -> Result<Outcomes, ServiceError> {
         let plan = |line: Blocks| {
-            let refused = |reason: Invalid| ImportOutcome::Refused(reason.to_string());
             let plan = self.plan_lists(&line);
-            plan.unwrap_or_else(|reason| (line.username, refused(reason), Vec::new()))
+            plan.unwrap_or_else(|reason| Plan::refused(line.username, reason))
         };
         self.execute(lines.map(plan).collect()).await
     }
@@ -37,20 +36,22 @@ impl ImportRun<'_> {
             .lists(&username)
             .cloned()
             .unwrap_or_default();
+
         let imports_all_lists = line.lists.is_some() && has_privacy_lists(&self.state);
         let is_same = match imports_all_lists && !new.is_only_blocklist() {
             true => old.merged(&new) == *old,
             false => new.blocked().is_subset(&old.blocked()),
         };
         let outcome = self.planned_outcome((is_same || !old.is_empty()).then_some(is_same));
-        let (name, is_written) = (
-            username.to_string(),
-            matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced),
-        );
+        let is_written = outcome.needs_write();
+
+        // Without privacy lists, the blocked addresses are still written, but the line counts as refused.
         let outcome = match imports_all_lists || new.is_only_blocklist() {
             true => outcome,
             false => ImportOutcome::Refused(NEEDS_FORMAT.into()),
         };
+
+        let name = username.to_string();
         let command = match imports_all_lists {
             true => blocks::Command::Import((username, new)),
             false => {
@@ -59,7 +60,7 @@ impl ImportRun<'_> {
             }
         };
         let commands = is_written.then_some(Command::Blocks(command));
-        Ok((name, outcome, Vec::from_iter(commands)))
+        Ok(Plan::new(name, outcome, Vec::from_iter(commands)))
     }
 }
 

@@ -38,7 +38,7 @@ impl ImportRun<'_> {
             let key = property.key.clone();
             plans.push(match self.plan_property(property, done) {
                 Ok(plan) => plan,
-                Err(reason) => (key, ImportOutcome::Refused(reason.to_string()), Vec::new()),
+                Err(reason) => Plan::refused(key, reason),
             });
         }
         self.execute(plans).await
@@ -55,8 +55,9 @@ impl ImportRun<'_> {
                 true => ImportOutcome::Same,
                 false => ImportOutcome::Skipped(Some(reason)),
             };
-            return Ok((key, outcome, Vec::new()));
+            return Ok(Plan::without_commands(key, outcome));
         }
+
         // Refusing the whole list would leave the default, which allows every origin.
         let value = match key == CORS_ORIGINS.key && !entries(&value).all(is_origin) {
             true => Vec::from_iter(entries(&value).filter(|one| is_origin(one))).join(","),
@@ -64,6 +65,7 @@ impl ImportRun<'_> {
         };
         let value = self.importer.properties.validated_property(&key, value);
         let value = value.map_err(|reason| Invalid::Import(reason.to_string()))?;
+
         let (outcome, value) = if is_permission_list(&key) {
             self.plan_permissions(&key, value, done)
         } else if key == ADMIN_GROUP && self.history.is_released_group(&value) {
@@ -76,11 +78,10 @@ impl ImportRun<'_> {
             ImportOutcome::Different if replaces => ImportOutcome::Replaced,
             outcome => outcome,
         };
+
         let name = key.clone();
         let set = Command::Properties(Properties::Set { key, value });
-        let command =
-            matches!(outcome, ImportOutcome::New | ImportOutcome::Replaced).then_some(set);
-        Ok((name, outcome, Vec::from_iter(command)))
+        Ok(Plan::write_if_needed(name, outcome, set))
     }
 
     /// The outcome for a list of users and groups, and the value to store.
@@ -90,7 +91,8 @@ impl ImportRun<'_> {
         value: String,
         done: &mut ImportResult,
     ) -> (ImportOutcome, String) {
-        let (mut kept, mut skipped_entries) = (Vec::new(), Vec::new());
+        let mut kept = Vec::new();
+        let mut skipped_entries = Vec::new();
         for entry in entries(&value) {
             let (name, reason) = match reference(entry) {
                 Ok(Reference::Jid(jid)) => (jid.to_string(), self.jid_skip_reason(&jid)),
@@ -104,11 +106,13 @@ impl ImportRun<'_> {
         }
         let keeps_all = skipped_entries.is_empty();
         done.add(PERMISSIONS_KIND, skipped_entries);
-        // In particular, the current administrators are kept if none of those in the dump exists
-        // here.
+
+        // If all entries are missing, the property stays as it is, so that the cluster keeps its
+        // administrators.
         if kept.is_empty() && !keeps_all {
             return (ImportOutcome::Skipped(None), String::new());
         }
+
         // The list that the server started with counts as unset.
         let properties = &self.state.properties;
         let is_initial = key == ADMINS && properties.has_initial_admins();
@@ -116,6 +120,8 @@ impl ImportRun<'_> {
         let stored: BTreeSet<&str> = entries(old.unwrap_or_default()).collect();
         let is_same = stored == kept.iter().copied().collect::<BTreeSet<_>>();
         let outcome = self.planned_outcome(old.map(|_| is_same));
+
+        // A list that differs is kept, but gets the entries that an earlier run had to skip.
         if outcome == ImportOutcome::Different {
             kept.retain(|entry| {
                 self.findings
@@ -126,6 +132,7 @@ impl ImportRun<'_> {
                 return (ImportOutcome::New, all.join(","));
             }
         }
+
         let kept = kept.join(",");
         (outcome, if keeps_all { value } else { kept })
     }

@@ -169,11 +169,13 @@ impl ReportLog {
             self.reports.truncate(MAX_REPORTS);
             return;
         }
+
         // The later entries do not name their import, so they count for the actor's latest one.
         let mut reports = self.reports.iter_mut();
         let Some(report) = reports.find(|report| report.by == text.username) else {
             return;
         };
+
         let lines = text.details.as_deref().unwrap_or_default().lines();
         if text.summary == NOTES_SUMMARY {
             report.notes = Some(lines.filter_map(ReportNote::parse).collect());

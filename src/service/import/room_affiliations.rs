@@ -34,10 +34,12 @@ impl ImportRun<'_> {
             );
             reason.is_none()
         });
+
         if let Some(past) = &mut room.imported {
             past.nicks
                 .retain(|(user, _)| self.jid_skip_reason(user).is_none());
         }
+
         if !room.affiliations.iter().any(is_owner) {
             let owners = self.substitute_owners(room);
             room.affiliations.extend(owners);
@@ -65,6 +67,7 @@ impl ImportRun<'_> {
         if owners.is_empty() {
             owners.extend(self.fallback_owner().map(Affiliate::User));
         }
+
         let entry = |owner| AffiliationEntry {
             affiliation: Affiliation::Owner,
             name: match owner {
@@ -83,8 +86,36 @@ impl ImportRun<'_> {
             Some(created) => created == old.created,
             None => *old.settings == new.settings,
         };
+        let skipped = self.skipped_affiliations(new);
+        if !is_imported || skipped.is_empty() {
+            return Vec::new();
+        }
+
+        let mut plans = Vec::new();
+        for entry in skipped.iter().copied() {
+            let mut commands = vec![grant(new, entry)];
+            commands.extend(reserve_nickname(old, new, entry));
+            plans.push(Plan::new(name.to_owned(), ImportOutcome::New, commands));
+        }
+
+        // The real owners have arrived, so the fallback owner gets the affiliation from the dump.
+        let mut owners = new.affiliations.iter().filter(|one| is_owner(one));
+        if owners.all(|one| skipped.contains(&one))
+            && let Some(command) = self.demote_fallback_owner(old, new)
+        {
+            plans.push(Plan::new(
+                name.to_owned(),
+                ImportOutcome::Replaced,
+                vec![command],
+            ));
+        }
+        plans
+    }
+
+    /// The affiliations of the room that an earlier run had to skip.
+    fn skipped_affiliations<'d>(&self, new: &'d Definition) -> Vec<&'d AffiliationEntry> {
         let room = new.address.jid();
-        let is_absent = |one: &&AffiliationEntry| {
+        let was_skipped = |one: &&AffiliationEntry| {
             let affiliate = affiliate_name(&match &one.name {
                 UserOrGroup::Jid(jid) => Affiliate::User(jid.bare.clone()),
                 UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
@@ -94,50 +125,51 @@ impl ImportRun<'_> {
             self.findings
                 .was_skipped(Kind::Affiliation.within(&room, &affiliate).key())
         };
-        let absent: Vec<_> = new.affiliations.iter().filter(is_absent).collect();
-        if !is_imported || absent.is_empty() {
-            return Vec::new();
-        }
-        let grant = |one: &AffiliationEntry| {
-            Command::Rooms(Rooms::Grant(Grant {
-                address: new.address.clone(),
-                affiliation: one.affiliation,
-                names: vec![one.name.clone()],
-                replace: false,
-                invite: false,
-            }))
-        };
-        let mut plans = Vec::new();
-        for one in absent.iter().copied() {
-            let mut commands = vec![grant(one)];
-            commands.extend(reserve_nickname(old, new, one));
-            plans.push((name.to_owned(), ImportOutcome::New, commands));
-        }
-        let mut owners = new.affiliations.iter().filter(|one| is_owner(one));
-        // The real owners have arrived, so the fallback owner gets the affiliation from the dump. The
-        // import may have replaced `admin` as administrator after making it the owner.
-        if owners.all(|one| absent.contains(&one))
-            && let [Affiliate::User(owner)] = old.affiliations.list(Affiliation::Owner).as_slice()
-            && let domain = self.importer.backend.domain()
-            && (owner.local_user(domain).is_some_and(|name| name == "admin")
-                || self
-                    .state
-                    .properties
-                    .admins(domain)
-                    .any(|admin| admin == *owner))
-        {
-            let fallback = UserOrGroup::Jid(owner.clone().into());
-            let listed = new.affiliations.iter().rfind(|one| one.name == fallback);
-            let revoke = Command::Rooms(Rooms::Revoke {
-                address: new.address.clone(),
-                affiliation: Affiliation::Owner,
-                name: fallback,
-            });
-            let command = listed.map_or(revoke, grant);
-            plans.push((name.to_owned(), ImportOutcome::Replaced, vec![command]));
-        }
-        plans
+        new.affiliations.iter().filter(was_skipped).collect()
     }
+
+    /// The command that gives the fallback owner its affiliation in the dump, or none at all. `None`
+    /// unless an administrator is the only owner.
+    fn demote_fallback_owner(&self, old: &Room, new: &Definition) -> Option<Command> {
+        let owners = old.affiliations.list(Affiliation::Owner);
+        let [Affiliate::User(owner)] = owners.as_slice() else {
+            return None;
+        };
+
+        // The import may have replaced `admin` as administrator after making it the owner.
+        let domain = self.importer.backend.domain();
+        let is_admin = owner.local_user(domain).is_some_and(|name| name == "admin")
+            || self
+                .state
+                .properties
+                .admins(domain)
+                .any(|admin| admin == *owner);
+        if !is_admin {
+            return None;
+        }
+
+        let fallback = UserOrGroup::Jid(owner.clone().into());
+        Some(
+            match new.affiliations.iter().rfind(|one| one.name == fallback) {
+                Some(listed) => grant(new, listed),
+                None => Command::Rooms(Rooms::Revoke {
+                    address: new.address.clone(),
+                    affiliation: Affiliation::Owner,
+                    name: fallback,
+                }),
+            },
+        )
+    }
+}
+
+fn grant(room: &Definition, entry: &AffiliationEntry) -> Command {
+    Command::Rooms(Rooms::Grant(Grant {
+        address: room.address.clone(),
+        affiliation: entry.affiliation,
+        names: vec![entry.name.clone()],
+        replace: false,
+        invite: false,
+    }))
 }
 
 /// Reserves the nickname of a user who is added later, if the room allows it and the nickname is free.

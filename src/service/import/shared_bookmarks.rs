@@ -27,7 +27,7 @@ impl ImportRun<'_> {
         let mut plans = Vec::new();
         for line in all {
             let plan = self.plan_bookmark(&line, done);
-            plans.push(plan.unwrap_or_else(|outcome| (line.room, outcome, Vec::new())));
+            plans.push(plan.unwrap_or_else(|outcome| Plan::without_commands(line.room, outcome)));
         }
         self.execute(plans).await
     }
@@ -39,19 +39,20 @@ impl ImportRun<'_> {
         done: &mut ImportResult,
     ) -> Result<Plan, ImportOutcome> {
         let own = self.importer.backend.domain();
-        let (address, mut bookmark) = check::shared_bookmark(line, own)
-            .map_err(|reason| ImportOutcome::Refused(reason.to_string()))?;
+        let (address, mut bookmark) =
+            check::shared_bookmark(line, own).map_err(ImportOutcome::refused)?;
         let room = address.jid();
         let is_local = self.state.services.get(&address.service).is_some();
         if is_local && room_of(&self.state, &room).is_none() && !self.assumes_holders() {
             return Err(ImportOutcome::Skipped(Some(NO_SUCH_ROOM.into())));
         }
+
         self.skip_audience(&room, &mut bookmark, done);
         if !bookmark.is_for_everyone && bookmark.groups.is_empty() && bookmark.users.is_empty() {
             return Err(ImportOutcome::Skipped(Some(FOR_NOBODY.into())));
         }
-        check_bookmark(&self.state, own, &address, &bookmark)
-            .map_err(|reason| ImportOutcome::Refused(reason.to_string()))?;
+        check_bookmark(&self.state, own, &address, &bookmark).map_err(ImportOutcome::refused)?;
+
         let old = self.state.shared_bookmarks.get(&room);
         let outcome = match self.planned_outcome(old.map(|old| **old == bookmark)) {
             ImportOutcome::Different
@@ -63,7 +64,7 @@ impl ImportRun<'_> {
             outcome => return Err(outcome),
         };
         let set = Command::SharedBookmarks(Bookmarks::Set((address, Arc::new(bookmark))));
-        Ok((room.to_string(), outcome, vec![set]))
+        Ok(Plan::new(room.to_string(), outcome, vec![set]))
     }
 
     /// Removes and reports the groups and users without a holder.

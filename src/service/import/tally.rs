@@ -33,6 +33,17 @@ pub(crate) enum ImportOutcome {
     Expired,
 }
 
+impl ImportOutcome {
+    pub(super) fn refused(reason: impl ToString) -> Self {
+        Self::Refused(reason.to_string())
+    }
+
+    /// Whether the object has to be stored to achieve this outcome.
+    pub(super) fn needs_write(&self) -> bool {
+        matches!(self, Self::New | Self::Replaced)
+    }
+}
+
 /// The outcomes of all imported objects of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
