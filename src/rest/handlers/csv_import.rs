@@ -104,8 +104,10 @@ async fn import(
 ) -> Result<Json<CsvImportResult>> {
     let list = query.parse(&file, call)?;
     let parsing = CsvParsing::from(&list);
-    let (import, on_progress) = (&call.service.csv_import, || call.deadline.extend());
-    let taken = import
+
+    let on_progress = || call.deadline.extend();
+    let importer = &call.service.csv_import;
+    let taken = importer
         .run(&call.caller, list.users, query.options(), &on_progress)
         .await?;
     Ok(Json(CsvImportResult { taken, parsing }))

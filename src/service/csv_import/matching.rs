@@ -37,6 +37,7 @@ impl Matched {
                 "the list has no users, so every account would count as absent; check the export",
             ));
         }
+
         let owners = email_owners(state, &rows);
         let mut groups = GroupNames::new(state, &rows);
         let mut matched = Self::default();
@@ -56,16 +57,19 @@ impl Matched {
                     continue;
                 }
             };
+
             let addresses = addresses(&row);
             let owners = addresses.iter().filter_map(|address| owners.get(address));
             let owners: Vec<&Localpart> = owners.flatten().collect();
             matched.mentioned.insert(name.clone());
             matched.mentioned.extend(owners.iter().copied().cloned());
+
             let checked = check_identity(state, backend, &name, &row, &owners);
             if let Err(reason) = checked.and_then(|()| groups.resolve(state, &mut row)) {
                 matched.refused.push(RefusedRow::row(&row, reason));
                 continue;
             }
+
             let position = *positions.entry(name.clone()).or_insert(matched.users.len());
             match matched.users.get_mut(position) {
                 None => matched.users.push((name, row)),
@@ -76,6 +80,8 @@ impl Matched {
                 }
             }
         }
+
+        // Nothing shows which of two conflicting rows is right, so the first is refused too.
         matched.users.retain(|(name, first)| {
             let other = conflicts.get(name);
             matched
@@ -145,6 +151,7 @@ fn check_identity(
             false => Ok(()),
         };
     };
+
     let is_jid =
         address.contains('@') && path_user(address, backend.domain()).local() == Some(name);
     match owners.first() {

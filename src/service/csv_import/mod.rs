@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use hearth_base::jid::Localpart;
 use hearth_base::scopes::{Area, Scope};
 use hearth_base::secrets::Secret;
 use hearth_state::Refusal;
@@ -30,6 +31,9 @@ use crate::users::UserManager;
 const CREATE_BATCH_SIZE: usize = 64;
 /// The maximum number of other changes in flight.
 const CONCURRENT_CHANGES: usize = 32;
+
+/// The line number that is reported for a user who is not in the list.
+const NO_LINE: u64 = 0;
 
 /// The scope that every list needs.
 pub const WRITE_USERS: Scope = Scope {
@@ -183,6 +187,7 @@ impl CsvImporter {
     ) -> LocalBoxFuture<'a, Result<CsvImportSummary, ServiceError>> {
         Box::pin(async move {
             check_scopes(caller, &rows)?;
+
             // An idempotency key covers a single command, and an import is idempotent without one.
             let caller = &Caller {
                 idempotency_key: None,
@@ -190,6 +195,7 @@ impl CsvImporter {
             };
             let state = self.backend.read_for(caller).await?;
             let mut plan = Plan::new(&state, &self.backend, rows, options)?;
+
             let mut summary = CsvImportSummary {
                 same: plan.same,
                 absent: plan.absent,
@@ -201,26 +207,14 @@ impl CsvImporter {
                 .await?;
             self.update_csv_users(caller, plan.changes, &mut summary, &on_progress)
                 .await?;
-            let lock = options.absent == AbsentUserPolicy::Lock;
-            let leave = async |name| match lock {
-                true => self.auth.lock_user(caller, name).await,
-                false => self.users.delete_user(caller, name).await,
-            };
-            let leaving = plan.leaving.into_iter().map(|name| async {
-                let reason = refusal(leave(name.clone()).await)?;
-                on_progress();
-                Ok::<_, ServiceError>((name, reason))
-            });
-            let left: Vec<_> = stream::iter(leaving)
-                .buffered(CONCURRENT_CHANGES)
-                .try_collect()
-                .await?;
-            for (name, reason) in left {
-                match reason {
-                    None => summary.left.push(name.to_string()),
-                    Some(reason) => summary.refuse(0, &name, reason),
-                }
-            }
+            self.remove_csv_users(
+                caller,
+                plan.leaving,
+                options.absent,
+                &mut summary,
+                &on_progress,
+            )
+            .await?;
             Ok(summary)
         })
     }
@@ -243,6 +237,7 @@ impl CsvImporter {
             rows,
             options,
         )?;
+
         for refused in plan.refused {
             let requests = Err(line_error(refused.why, refused.username));
             on_line(Line {
@@ -251,38 +246,46 @@ impl CsvImporter {
             })
             .await?;
         }
-        let new = plan.new.into_iter().map(|one| async move {
-            let (caller, recorder) = caller.recording();
-            let created = self.users.create_users(&caller, vec![one.account]).await;
-            let done = match created {
-                Ok(()) if !one.groups.is_empty() => {
-                    self.groups
-                        .join_groups(&caller, &one.name, one.groups)
-                        .await
-                }
-                created => created,
-            };
-            job_line(one.line, &one.name, done, &recorder)
-        });
+
+        // Recording a new account hashes its password, so as many run at once as there are hashing threads.
+        let new = plan
+            .new
+            .into_iter()
+            .map(|user| self.creation_line(caller, user));
         let mut new = std::pin::pin!(stream::iter(new).buffered(self.backend.hasher.threads()));
         while let Some(line) = new.next().await {
             on_line(line?).await?;
         }
+
         for change in plan.changes {
-            let ((caller, recorder), line) = (caller.recording(), change.line);
+            let (caller, recorder) = caller.recording();
+            let line = change.line;
             let name = change.name.clone();
             let done = self.change_one(&caller, change).await;
             on_line(job_line(line, &name, done, &recorder)?).await?;
         }
+
         for name in plan.leaving {
             let (caller, recorder) = caller.recording();
-            let done = match options.absent {
-                AbsentUserPolicy::Lock => self.auth.lock_user(&caller, name.clone()).await,
-                _ => self.users.delete_user(&caller, name.clone()).await,
-            };
-            on_line(job_line(0, &name, done, &recorder)?).await?;
+            let done = self.remove_one(&caller, name.clone(), options.absent).await;
+            on_line(job_line(NO_LINE, &name, done, &recorder)?).await?;
         }
         Ok(plan.notices)
+    }
+
+    /// The job line that creates a user and adds them to their groups.
+    async fn creation_line(&self, caller: &Caller, user: NewUser) -> Result<Line, ServiceError> {
+        let (caller, recorder) = caller.recording();
+        let created = self.users.create_users(&caller, vec![user.account]).await;
+        let done = match created {
+            Ok(()) if !user.groups.is_empty() => {
+                self.groups
+                    .join_groups(&caller, &user.name, user.groups)
+                    .await
+            }
+            created => created,
+        };
+        job_line(user.line, &user.name, done, &recorder)
     }
 
     /// The notices for a list in the current state. Nothing is changed.
@@ -310,7 +313,8 @@ impl CsvImporter {
         summary: &mut CsvImportSummary,
         on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
-        // A refused name may belong to an account that somebody else has just created.
+        // Only the users who were created join their groups: a refused name may belong to an account
+        // that somebody else has just created.
         let mut joining = Vec::new();
         for batch in new.chunks(CREATE_BATCH_SIZE) {
             let accounts = batch.iter().map(|one| one.account.clone()).collect();
@@ -318,6 +322,7 @@ impl CsvImporter {
                 .users
                 .create_users_with_progress(caller, accounts, on_progress)
                 .await;
+
             // One refused account fails the whole batch, so each is then created separately.
             let is_one_refused = refusal(created)?.is_some();
             for one in batch {
@@ -332,24 +337,38 @@ impl CsvImporter {
                     None => {
                         summary.created.push(one.name.to_string());
                         if !one.groups.is_empty() {
-                            joining.push((one.line, one.name.clone(), one.groups.clone()));
+                            joining.push(one);
                         }
                     }
                     Some(reason) => summary.refuse(one.line, &one.name, reason),
                 }
             }
         }
-        let joining = joining.into_iter().map(|(line, name, groups)| async move {
-            let joined = self.groups.join_groups(caller, &name, groups).await;
-            Ok::<_, ServiceError>((line, name, refusal(joined)?))
+
+        self.join_new_users(caller, joining, summary).await
+    }
+
+    async fn join_new_users(
+        &self,
+        caller: &Caller,
+        users: Vec<&NewUser>,
+        summary: &mut CsvImportSummary,
+    ) -> Result<(), ServiceError> {
+        let joining = users.into_iter().map(|user| async move {
+            let joined = self
+                .groups
+                .join_groups(caller, &user.name, user.groups.clone())
+                .await;
+            Ok::<_, ServiceError>((user, refusal(joined)?))
         });
         let joined: Vec<_> = stream::iter(joining)
             .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
-        for (line, name, reason) in joined {
+
+        for (user, reason) in joined {
             if let Some(reason) = reason {
-                summary.refuse(line, &name, reason);
+                summary.refuse(user.line, &user.name, reason);
             }
         }
         Ok(())
@@ -363,8 +382,9 @@ impl CsvImporter {
         on_progress: &impl Fn(),
     ) -> Result<(), ServiceError> {
         let changing = changes.into_iter().map(|change| async move {
-            let (line, name, descriptions) =
-                (change.line, change.name.to_string(), change.descriptions());
+            let line = change.line;
+            let name = change.name.to_string();
+            let descriptions = change.descriptions();
             let reason = refusal(self.change_one(caller, change).await)?;
             on_progress();
             Ok::<_, ServiceError>((line, name, descriptions, reason))
@@ -373,6 +393,7 @@ impl CsvImporter {
             .buffered(CONCURRENT_CHANGES)
             .try_collect()
             .await?;
+
         for (line, username, changes, reason) in changed {
             match reason {
                 None => summary.changed.push(ChangedUser { username, changes }),
@@ -380,6 +401,47 @@ impl CsvImporter {
             }
         }
         Ok(())
+    }
+
+    /// Locks or deletes the users who are not in the list.
+    async fn remove_csv_users(
+        &self,
+        caller: &Caller,
+        names: Vec<Localpart>,
+        policy: AbsentUserPolicy,
+        summary: &mut CsvImportSummary,
+        on_progress: &impl Fn(),
+    ) -> Result<(), ServiceError> {
+        let removing = names.into_iter().map(|name| async move {
+            let reason = refusal(self.remove_one(caller, name.clone(), policy).await)?;
+            on_progress();
+            Ok::<_, ServiceError>((name, reason))
+        });
+        let removed: Vec<_> = stream::iter(removing)
+            .buffered(CONCURRENT_CHANGES)
+            .try_collect()
+            .await?;
+
+        for (name, reason) in removed {
+            match reason {
+                None => summary.left.push(name.to_string()),
+                Some(reason) => summary.refuse(NO_LINE, &name, reason),
+            }
+        }
+        Ok(())
+    }
+
+    /// With [`AbsentUserPolicy::Stay`] a plan has nobody to remove, so this is not called.
+    async fn remove_one(
+        &self,
+        caller: &Caller,
+        name: Localpart,
+        policy: AbsentUserPolicy,
+    ) -> Result<(), ServiceError> {
+        match policy {
+            AbsentUserPolicy::Lock => self.auth.lock_user(caller, name).await,
+            _ => self.users.delete_user(caller, name).await,
+        }
     }
 
     async fn change_one(&self, caller: &Caller, change: UserUpdate) -> Result<(), ServiceError> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use hearth_base::jid::Localpart;
+use hearth_base::jid::{BareJid, Localpart};
 use hearth_state::State;
 use hearth_state::groups::Role;
 use hearth_state::users::User;
@@ -59,6 +59,32 @@ impl UserUpdate {
     }
 }
 
+/// The groups that an existing user joins and leaves.
+#[derive(Default)]
+struct GroupChanges {
+    joins: Vec<String>,
+    leaves: Vec<String>,
+}
+
+impl GroupChanges {
+    /// A user leaves only groups that the list names, and only as a member, not as their administrator.
+    fn new(state: &State, user: &BareJid, wanted: Vec<String>, named: &BTreeSet<String>) -> Self {
+        let current: BTreeSet<&str> = state.groups.of(user).map(AsRef::as_ref).collect();
+        let is_member = |group: &&&str| {
+            let group = state.groups.get(group);
+            group.is_some_and(|group| group.role(user) == Some(Role::Member))
+        };
+        let surplus = current.iter().filter(|group| {
+            named.contains(**group) && !wanted.iter().any(|wanted| wanted == **group)
+        });
+        let leaves = surplus.filter(is_member).map(ToString::to_string).collect();
+
+        let mut joins = wanted;
+        joins.retain(|group| !current.contains(group.as_str()));
+        Self { joins, leaves }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     pub new: Vec<NewUser>,
@@ -77,13 +103,14 @@ impl Plan {
         state: &State,
         backend: &Backend,
         rows: Vec<CsvUser>,
-        rules: CsvImportOptions,
+        options: CsvImportOptions,
     ) -> Result<Self, ServiceError> {
-        let matched = Matched::new(state, backend, rows, rules.absent)?;
+        let matched = Matched::new(state, backend, rows, options.absent)?;
         let mut plan = Self {
             refused: matched.refused,
             ..Self::default()
         };
+
         // The list only manages the membership of groups that it names.
         let named = matched
             .users
@@ -97,20 +124,26 @@ impl Plan {
                 groups.retain(|group| seen.insert(group.clone()));
             }
             match state.users.get(&name) {
-                Some(user) => plan.compare(state, backend, row, (name, user), &named),
+                Some(user) => plan.plan_update(state, backend, row, (name, user), &named),
                 None if row.is_inactive => plan.notices.skipped.push(name.to_string()),
                 None => plan.plan_creation(row, name, min_password_len),
             }
         }
-        plan.plan_removals(state, backend, &matched.mentioned, rules)?;
+
+        plan.plan_removals(state, backend, &matched.mentioned, options)?;
         plan.refused.sort_by_key(|refused| refused.line);
-        let joined = plan.new.iter().flat_map(|one| &one.groups);
-        let joined = joined.chain(plan.changes.iter().flat_map(|change| &change.joins));
-        let new_groups: BTreeSet<&String> = joined
+        plan.notices.new_groups = plan.missing_groups(state);
+        Ok(plan)
+    }
+
+    /// The groups that users are to join, and that do not exist yet.
+    fn missing_groups(&self, state: &State) -> Vec<String> {
+        let joined = self.new.iter().flat_map(|one| &one.groups);
+        let joined = joined.chain(self.changes.iter().flat_map(|change| &change.joins));
+        let missing: BTreeSet<&String> = joined
             .filter(|group| !state.groups.contains(group))
             .collect();
-        plan.notices.new_groups = new_groups.into_iter().cloned().collect();
-        Ok(plan)
+        missing.into_iter().cloned().collect()
     }
 
     fn refuse(&mut self, row: &CsvUser, reason: impl Into<String>) {
@@ -137,7 +170,7 @@ impl Plan {
         }
     }
 
-    fn compare(
+    fn plan_update(
         &mut self,
         state: &State,
         backend: &Backend,
@@ -150,27 +183,18 @@ impl Plan {
         if locks && !is_ordinary(state, backend, &name, user) {
             return self.refuse(&row, "the user is marked as inactive, but an import never locks an administrator or a delegated administrator");
         }
+
         // The lock may not come from an earlier import, so it is reported and not lifted.
         let stays_locked = is_locked && !row.is_inactive;
         if stays_locked {
             self.notices.locked.push(name.to_string());
         }
+
+        let GroupChanges { joins, leaves } = match row.groups {
+            Some(wanted) => GroupChanges::new(state, &backend.jid(&name), wanted, named),
+            None => GroupChanges::default(),
+        };
         let is_new = |new: &String, old: &Option<Box<str>>| Some(&**new) != old.as_deref();
-        let jid = backend.jid(&name);
-        let (mut joins, mut leaves) = (Vec::new(), Vec::new());
-        if let Some(groups) = row.groups {
-            let has: BTreeSet<&str> = state.groups.of(&jid).map(AsRef::as_ref).collect();
-            let is_member = |group: &&&str| {
-                let group = state.groups.get(group);
-                group.is_some_and(|group| group.role(&jid) == Some(Role::Member))
-            };
-            let surplus = has.iter().filter(|group| {
-                named.contains(**group) && !groups.iter().any(|wanted| wanted == **group)
-            });
-            leaves = surplus.filter(is_member).map(ToString::to_string).collect();
-            joins = groups;
-            joins.retain(|group| !has.contains(group.as_str()));
-        }
         let change = UserUpdate {
             line: row.line,
             account: Account {
@@ -211,8 +235,11 @@ impl Plan {
             AbsentUserPolicy::Lock => missing.retain(|name| !state.lockouts.contains(name)),
             AbsentUserPolicy::Delete => {}
         }
+
+        // Users whom the list marks as inactive count towards the limit too.
         let inactive = self.changes.iter().filter(|change| change.locks).count();
-        let (count, all) = (missing.len() + inactive, state.users.len());
+        let count = missing.len() + inactive;
+        let all = state.users.len();
         let max_removals = max_removals.unwrap_or_else(|| MIN_REMOVAL_LIMIT.max(all / 10));
         if count > max_removals {
             let reason = format!(
@@ -220,6 +247,7 @@ impl Plan {
             );
             return Err(Invalid::csv_import(reason));
         }
+
         self.leaving = missing;
         Ok(())
     }
