@@ -48,12 +48,14 @@ pub(crate) struct Announcer<G = OpenraftGroup> {
 impl<G: RaftMember> Announcer<G> {
     /// Runs until the node stops. Announces only while this node holds a majority lease.
     pub(crate) async fn run(self) {
-        let (mut is_reported, mut id) = (false, Uuid::new_v4());
+        let mut is_reported = false;
+        let mut request_id = Uuid::new_v4();
+
         loop {
             let next = self.group.now() + INTERVAL;
             if self.group.has_lease() {
                 is_reported |= self.report_address(is_reported).await;
-                id = self.announce(id).await;
+                request_id = self.announce(request_id).await;
             }
             self.group.sleep_until(next).await;
         }
@@ -66,6 +68,7 @@ impl<G: RaftMember> Announcer<G> {
         if is_reported && self.group.address_of(self.group.me()).as_ref() == Some(&address) {
             return true;
         }
+
         let report = self
             .group
             .within(REPORT_TIMEOUT, self.report(address))
@@ -81,8 +84,9 @@ impl<G: RaftMember> Announcer<G> {
     }
 
     async fn report(&self, address: MemberAddress) -> Result<(), String> {
-        let (me, leader) = (self.group.me(), self.group.leader());
-        let leader = leader.ok_or("no leader is known")?;
+        let me = self.group.me();
+        let leader = self.group.leader().ok_or("no leader is known")?;
+
         if leader == me {
             let applicant = Applicant {
                 address,
@@ -93,6 +97,7 @@ impl<G: RaftMember> Announcer<G> {
             let added = self.admin.add_node(&applicant).await;
             return added.map(drop).map_err(|error| error.to_string());
         }
+
         match self.group.join(leader, self.request(true)).await?.result {
             Some(join_response::Result::Joined(_)) => Ok(()),
             Some(join_response::Result::Refused(reason)) => Err(reason),
@@ -128,6 +133,7 @@ impl<G: RaftMember> Announcer<G> {
         if announced.is_some_and(is_up) {
             return id;
         }
+
         let id = if announced.is_some() {
             tracing::warn!("this node was declared down: rejoining with the lowest seniority");
             self.incarnation.send_replace(None);
@@ -135,6 +141,7 @@ impl<G: RaftMember> Announcer<G> {
         } else {
             id
         };
+
         match self.group.within(LOG_TIMEOUT, self.write_start(id)).await {
             Some(Ok(Ok(Reply::Number(incarnation)))) => {
                 tracing::info!(incarnation, "this node is a member of the cluster");
@@ -163,6 +170,7 @@ impl<G: RaftMember> Announcer<G> {
             .write_via_leader(payload)
             .await
             .map_err(describe)?;
+
         self.group.wait_applied(index).await;
         let outcome = self.views.load().requests.recall(RequestId(id), None);
         outcome.ok_or_else(|| "the outcome of the request is unknown".to_owned())
@@ -172,7 +180,9 @@ impl<G: RaftMember> Announcer<G> {
     /// Returns the reason if it was removed. Peers do not contact a node that was removed or has
     /// changed its address, and the leader known to it may be long outdated.
     pub(crate) async fn check_membership(&self) -> Option<String> {
-        let (me, request) = (self.group.me(), self.request(false));
+        let me = self.group.me();
+        let request = self.request(false);
+
         let members = self.group.members().into_iter();
         let members = members.filter(|member| member.id != me).map(|member| {
             let response = self.group.join(member.id, request.clone());
@@ -185,6 +195,7 @@ impl<G: RaftMember> Announcer<G> {
         });
         let (members, seeds) =
             future::join(future::join_all(members), future::join_all(seeds)).await;
+
         let refusal = |response| match response {
             Some(Ok(JoinResponse {
                 result: Some(join_response::Result::Refused(reason)),

@@ -60,6 +60,7 @@ impl Latency {
             true => self.slow_pings.saturating_add(1),
             false => 0,
         };
+
         if self.slow_pings == SLOW_PINGS {
             tracing::warn!(
                 leader,
@@ -139,18 +140,23 @@ pub(crate) struct FastFailover<G = OpenraftGroup> {
 impl<G: RaftCandidate> FastFailover<G> {
     /// Monitors the current leader until this node stops.
     pub(crate) async fn run(self) {
-        let (me, mut latency) = (self.group.me(), Latency::default());
+        let me = self.group.me();
+        let mut latency = Latency::default();
+
         loop {
-            let another = |leader: Option<NodeId>, _| leader.is_some_and(|leader| leader != me);
-            self.group.wait_for_leader(another).await;
+            let is_another_node =
+                |leader: Option<NodeId>, _| leader.is_some_and(|leader| leader != me);
+            self.group.wait_for_leader(is_another_node).await;
             let Some(leader) = self.group.leader().filter(|leader| *leader != me) else {
                 continue;
             };
+
             // A learner pings too, because it may be promoted at any time.
             if self.is_responsive(leader, &mut latency).await {
                 self.suspicion.set(None);
                 continue;
             }
+
             self.suspicion.set(Some(leader));
             if self.turn(leader).is_some() {
                 self.replace(leader, latency.allowance(leader)).await;
@@ -165,16 +171,15 @@ impl<G: RaftCandidate> FastFailover<G> {
     /// Pings the leader. A connection can break spuriously, so a connection error is retried once.
     async fn is_responsive(&self, leader: NodeId, latency: &mut Latency) -> bool {
         for _ in 0..2 {
-            let (sent, allowance) = (self.group.now(), latency.allowance(leader));
-            match self
-                .with_stepped_timeout(allowance, self.group.ping(leader))
-                .await
-            {
+            let sent = self.group.now();
+            let allowance = latency.allowance(leader);
+            let ping = self.group.ping(leader);
+
+            match self.with_stepped_timeout(allowance, ping).await {
                 Some(Ok(())) => {
-                    latency.record(
-                        leader,
-                        self.group.now().saturating_sub(sent + PING_INTERVAL),
-                    );
+                    // The leader delays its response by `PING_INTERVAL`.
+                    let round_trip = self.group.now().saturating_sub(sent + PING_INTERVAL);
+                    latency.record(leader, round_trip);
                     return true;
                 }
                 Some(Err(error)) => tracing::debug!(leader, %error, "cannot ping the leader"),
@@ -190,7 +195,9 @@ impl<G: RaftCandidate> FastFailover<G> {
         work: impl Future<Output = T> + Send,
     ) -> Option<T> {
         let mut work = pin!(work);
-        for step in 0..TIMEOUT_STEPS + allowance.as_millis() / TIMEOUT_STEP.as_millis() {
+        let steps = TIMEOUT_STEPS + allowance.as_millis() / TIMEOUT_STEP.as_millis();
+
+        for step in 0..steps {
             // The first step includes the leader's delay, so that no timer fires for a healthy leader.
             let delay = if step == 0 {
                 PING_INTERVAL
@@ -219,6 +226,7 @@ impl<G: RaftCandidate> FastFailover<G> {
                 self.group.backoff().await;
             }
         };
+
         tokio::select! {
             biased;
             () = self.group.wait_for_leader(|now, _| now != Some(leader)) => {}
@@ -239,13 +247,15 @@ impl<G: RaftCandidate> FastFailover<G> {
             .filter(|member| member.voter)
             .map(|member| member.id)
             .collect();
+
         let others = voters.iter().filter(|id| **id != leader && **id != me);
         let mut responses: FuturesUnordered<_> =
             others.map(|id| self.group.suspects(*id, leader)).collect();
-        let mut suspect = 1;
-        while suspect * 2 <= voters.len() {
+
+        let mut suspecting = 1; // this node
+        while suspecting * 2 <= voters.len() {
             match responses.next().await {
-                Some(suspects) => suspect += usize::from(suspects),
+                Some(suspects) => suspecting += usize::from(suspects),
                 None => return false,
             }
         }
@@ -264,18 +274,19 @@ impl<G: RaftCandidate> FastFailover<G> {
                 () = self.wait_for_turn((CAMPAIGN_STAGGER + allowance) * turn) => {}
             }
         }
-        // A rejected candidate has voted for itself in its term, so this node has to campaign in a
-        // higher one.
+
+        self.campaign().await;
+    }
+
+    /// Starts an election, and repeats it until this node's term is above that of every candidate
+    /// that it has rejected. Such a candidate has voted for itself in its own term.
+    async fn campaign(&self) {
         for _ in 0..MAX_CAMPAIGNS {
             let before = self.group.term();
             self.group.campaign().await;
-            let _ = self
-                .group
-                .within(
-                    REJECTED_CANDIDATE_DELAY,
-                    self.group.wait_for_leader(|_, term| term > before),
-                )
-                .await;
+
+            let new_term = self.group.wait_for_leader(|_, term| term > before);
+            let _ = self.group.within(REJECTED_CANDIDATE_DELAY, new_term).await;
             if *self.group.election_hints().refused().borrow() < self.group.term() {
                 return;
             }
@@ -306,12 +317,14 @@ impl<G: RaftCandidate> FastFailover<G> {
         let voters: Vec<(NodeId, _)> = voters
             .filter_map(|member| Some((member.id, member.address?.uuid)))
             .collect();
+
         let state = self.views.load();
-        let mut line = state
+        let mut by_seniority = state
             .nodes
             .iter()
             .filter_map(|up| voters.iter().find(|(_, uuid)| *uuid == up.node));
-        line.position(|(id, _)| *id == self.group.me())
+        by_seniority
+            .position(|(id, _)| *id == self.group.me())
             .and_then(|turn| u32::try_from(turn).ok())
     }
 }

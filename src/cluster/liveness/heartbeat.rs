@@ -32,7 +32,9 @@ pub(crate) struct HeartbeatSender<G = OpenraftGroup> {
 impl<G: RaftMember> HeartbeatSender<G> {
     /// Runs until the node stops. An answered heartbeat renews the lease for `lease`.
     pub(crate) async fn run(self, lease: Duration) {
-        let (mut timer, mut failures) = (LeaseTimer::new(lease), 0);
+        let mut timer = LeaseTimer::new(lease);
+        let mut failures = 0;
+
         loop {
             let sent_at = self.group.now();
             let limit = timer.remaining(sent_at).unwrap_or(lease);
@@ -51,12 +53,15 @@ impl<G: RaftMember> HeartbeatSender<G> {
                 }
             }
             self.group.set_lease(timer.end());
+
+            // Peers do not contact a node that was removed, so it has to ask them.
             if failures >= FAILURE_THRESHOLD
                 && timer.remaining(self.group.now()).is_none()
                 && let Some(reason) = self.announcer.check_membership().await
             {
                 return self.stop(reason);
             }
+
             let next = timer.next_check(sent_at, sent_at + INTERVAL);
             self.group.sleep_until(next).await;
             self.group.set_lease(timer.end());
@@ -80,6 +85,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
                 Some(leader) => self.group.heartbeat(leader, self.request()).await,
             }
         };
+
         let response = self.group.within(limit, response).await;
         response
             .unwrap_or_else(|| Err(temporary("the heartbeat timed out")))

@@ -49,6 +49,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
         if self.is_alone() {
             return false;
         }
+
         let down = Nodes::Down {
             node: self.own.uuid,
             incarnation,
@@ -56,6 +57,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
         let Ok(payload) = local_node::encode(&self.group, &self.views, Uuid::new_v4(), down) else {
             return false;
         };
+
         let write = async {
             while self.group.write_via_leader(payload.clone()).await.is_err() {
                 self.group.backoff().await;

@@ -79,37 +79,40 @@ impl JoiningNode {
     pub(crate) fn next_step(&self, statuses: &[(usize, SeedStatus)]) -> BootstrapStep {
         if let Some((seed, _)) = statuses
             .iter()
-            .find(|(_, statuses)| *statuses == SeedStatus::SameNode)
+            .find(|(_, status)| *status == SeedStatus::SameNode)
         {
             return BootstrapStep::Refuse(Self::duplicate(&self.seeds[*seed]));
         }
         if let Err(reason) = self.check_one_cluster(statuses) {
             return BootstrapStep::Refuse(reason);
         }
+
         let seeds: Vec<usize> = members(statuses).map(|(seed, _)| seed).collect();
         if !seeds.is_empty() {
             return BootstrapStep::Join(seeds);
         }
-        let own = self.seeds.join(",");
-        let blank = statuses
-            .iter()
-            .filter(
-                |(_, statuses)| matches!(statuses, SeedStatus::NoCluster(seeds, _) if *seeds == own),
-            )
-            .count();
-        let different = statuses.iter().find_map(|(seed, statuses)| {
-            if let SeedStatus::NoCluster(seeds, _) = statuses {
-                (*seeds != own).then_some((*seed, seeds))
-            } else {
-                None
+
+        self.step_without_cluster(statuses)
+    }
+
+    /// No reachable seed is in a cluster, so this node creates one or waits.
+    fn step_without_cluster(&self, statuses: &[(usize, SeedStatus)]) -> BootstrapStep {
+        // The founder is the first of the seed list, so different lists could name two founders.
+        let own_list = self.seeds.join(",");
+        let mut reachable = 1; // this node
+        for (seed, status) in statuses {
+            let SeedStatus::NoCluster(seeds, _) = status else {
+                continue;
+            };
+            if *seeds != own_list {
+                return BootstrapStep::Wait(format!(
+                    "{} has a different seed list: {seeds}",
+                    self.seeds[*seed]
+                ));
             }
-        });
-        if let Some((seed, seeds)) = different {
-            return BootstrapStep::Wait(format!(
-                "{} has a different seed list: {seeds}",
-                self.seeds[seed]
-            ));
+            reachable += 1;
         }
+
         let founder = self.seeds.first();
         if founder != Some(&self.advertise) {
             let note = if self.seeds.contains(&self.advertise) {
@@ -123,11 +126,11 @@ impl JoiningNode {
                 self.advertise
             ));
         }
-        let present = blank + 1;
-        if present >= self.expect {
+
+        if reachable >= self.expect {
             BootstrapStep::CreateCluster
         } else {
-            BootstrapStep::Wait(format!("{} seeds; {present} are reachable", self.expect))
+            BootstrapStep::Wait(format!("{} seeds; {reachable} are reachable", self.expect))
         }
     }
 
@@ -138,6 +141,7 @@ impl JoiningNode {
         let Some((at, cluster)) = clusters.next() else {
             return Ok(());
         };
+
         clusters.find(|(_, other)| *other != cluster).map_or(Ok(()), |(other_at, other)| {
             Err(format!(
                 "the seeds belong to two clusters, {cluster} at {at} and {other} at {other_at}; run `hearth cluster status` on both"
@@ -155,31 +159,28 @@ impl JoiningNode {
             let statuses = self.probe_seeds(dialer, None).await;
             let waiting = match self.next_step(&statuses) {
                 BootstrapStep::CreateCluster => {
-                    let awaited = self.awaited(&statuses);
+                    let awaited = self.awaited_members(&statuses);
                     return Ok(BootstrapOutcome::Founder { awaited });
                 }
                 BootstrapStep::Refuse(reason) => return Err(reason),
                 BootstrapStep::Wait(what) => what,
                 BootstrapStep::Join(seeds) => match self.join(dialer, &seeds).await? {
                     Ok((cluster, node)) => {
-                        // Seeds that joined before 0.5 know no predecessors.
-                        let known = members(&statuses).filter(|(_, seed)| seed.cluster == cluster);
-                        let known = known.map(|(_, seed)| seed.predecessors.clone());
-                        let predecessors = known.max_by_key(Vec::len).unwrap_or_default();
                         return Ok(BootstrapOutcome::Joined {
                             cluster,
                             node,
-                            predecessors,
+                            predecessors: predecessors_of(cluster, &statuses),
                         });
                     }
                     Err(reason) => format!("the cluster to add this node ({reason})"),
                 },
             };
+
             if last_logged.is_none_or(|last_logged| last_logged.elapsed() > LOG_INTERVAL) {
                 last_logged = Some(Instant::now());
                 let silent: Vec<String> = statuses
                     .iter()
-                    .filter_map(|(seed, statuses)| unreachable_reason(&self.seeds[*seed], statuses))
+                    .filter_map(|(seed, status)| unreachable_reason(&self.seeds[*seed], status))
                     .collect();
                 tracing::info!(silent = silent.join("; "), "waiting for {waiting}");
             }
@@ -188,7 +189,7 @@ impl JoiningNode {
     }
 
     /// How many members a new cluster must have before it writes the format of this node.
-    fn awaited(&self, statuses: &[(usize, SeedStatus)]) -> usize {
+    fn awaited_members(&self, statuses: &[(usize, SeedStatus)]) -> usize {
         let formats = statuses.iter().filter_map(|(_, status)| match status {
             SeedStatus::NoCluster(_, format) => Some(*format),
             _ => None,
@@ -217,6 +218,7 @@ impl JoiningNode {
         let Some(previous) = recorded.filter(|address| *address != self.advertise) else {
             return Ok(());
         };
+
         let raft = group.node().raft();
         raft.runtime_config().elect(false);
         if self.probe(dialer, &previous, Some(group.cluster())).await == SeedStatus::SameNode {
@@ -266,6 +268,7 @@ impl JoiningNode {
             seeds: self.seeds.join(","),
             ..ProbeRequest::default()
         };
+
         match within(PROBE_TIMEOUT, seed(dialer, at).probe(request)).await {
             Ok(response) if self.is_same_node(&response, own) => SeedStatus::SameNode,
             Ok(response) if response.cluster.is_some() => Lineage::of_probed(&response)
@@ -313,6 +316,7 @@ impl JoiningNode {
             Ok(response) => response.result,
             Err(status) => return Ok(Err(status.message().to_owned())),
         };
+
         match response {
             Some(join_response::Result::Joined(joined)) => {
                 let cluster =
@@ -333,12 +337,23 @@ fn members(statuses: &[(usize, SeedStatus)]) -> impl Iterator<Item = (usize, &Li
     })
 }
 
+/// The longest list of predecessors that a seed in `cluster` reports. Seeds that joined before 0.5
+/// know none.
+fn predecessors_of(cluster: Uuid, statuses: &[(usize, SeedStatus)]) -> Vec<Uuid> {
+    members(statuses)
+        .filter(|(_, lineage)| lineage.cluster == cluster)
+        .map(|(_, lineage)| lineage.predecessors.clone())
+        .max_by_key(Vec::len)
+        .unwrap_or_default()
+}
+
 /// The innermost error. The outer ones only say that a connection failed.
 fn cause(status: &tonic::Status) -> String {
     let mut error: &dyn std::error::Error = status;
     while let Some(inner) = error.source() {
         error = inner;
     }
+
     let reason = error.to_string();
     if reason.contains("certificate") {
         format!("{reason}; does it have the same secret?")
@@ -347,8 +362,8 @@ fn cause(status: &tonic::Status) -> String {
     }
 }
 
-fn unreachable_reason(at: &str, statuses: &SeedStatus) -> Option<String> {
-    if let SeedStatus::Unreachable(reason) = statuses {
+fn unreachable_reason(at: &str, status: &SeedStatus) -> Option<String> {
+    if let SeedStatus::Unreachable(reason) = status {
         Some(format!("{at}: {reason}"))
     } else {
         None
@@ -411,9 +426,12 @@ mod tests {
     fn a_founder_waits_for_seeds_that_do_not_know_its_format() {
         let old = SeedStatus::NoCluster("a:1,b:1,c:1".to_owned(), 0);
         let node = blank("a:1");
-        assert_eq!(node.awaited(&[(1, same()), (2, same())]), 0);
-        assert_eq!(node.awaited(&[(1, same()), (2, old.clone())]), 3);
-        assert_eq!(node.awaited(&[(1, unreachable_seed()), (2, old)]), 2);
+        assert_eq!(node.awaited_members(&[(1, same()), (2, same())]), 0);
+        assert_eq!(node.awaited_members(&[(1, same()), (2, old.clone())]), 3);
+        assert_eq!(
+            node.awaited_members(&[(1, unreachable_seed()), (2, old)]),
+            2
+        );
     }
 
     #[test]

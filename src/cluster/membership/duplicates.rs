@@ -54,14 +54,17 @@ impl DuplicateNodeDetector {
         if self.refused == Some(process) {
             return ProcessVerdict::Duplicate;
         }
+
         if process == self.incumbent {
             self.last_heard = now;
             self.overlapping_heartbeats += u32::from(self.newcomer.is_some());
             if self.overlapping_heartbeats > 1 {
-                (self.refused, self.overlapping_heartbeats) = (self.newcomer.take(), 0);
+                self.refused = self.newcomer.take();
+                self.overlapping_heartbeats = 0;
             }
             return ProcessVerdict::Accepted;
         }
+
         if now.saturating_sub(self.last_heard) > EXIT_TIMEOUT {
             *self = Self {
                 refused: self.refused,
@@ -69,6 +72,7 @@ impl DuplicateNodeDetector {
             };
             return ProcessVerdict::Accepted;
         }
+
         if self.newcomer.replace(process) != Some(process) {
             self.overlapping_heartbeats = 0;
         }

@@ -80,7 +80,9 @@ impl FileGuard {
         if !self.in_flight().insert(change.clone()) {
             return;
         }
-        let (guard, planned_for) = (self.clone(), roles(&self.group.members()));
+
+        let guard = self.clone();
+        let planned_for = roles(&self.group.members());
         tokio::spawn(async move {
             let apply = async {
                 if roles(&guard.group.members()) != planned_for {
@@ -105,19 +107,13 @@ impl FileGuard {
         let state = self.reads.linearizable().await;
         let state = state.map_err(|error| AdminError::Temporary(error.to_string()))?;
         let members = self.group.members();
-        if let Some(node) = change
-            .removed
-            .filter(|node| may_hold_files(&members, *node))
-            && let Some(other) = damaged_members(&self.group)
-                .await
-                .into_iter()
-                .find(|other| *other != node)
+
+        if let Some(node) = change.removed
+            && may_hold_files(&members, node)
         {
-            let [node, other] = [node, other].map(|id| self.group.name_of(id));
-            return Err(AdminError::Temporary(format!(
-                "cannot remove {node} yet: it may have the only good copy of data that is damaged on {other}"
-            )));
+            self.check_no_damage_elsewhere(node).await?;
         }
+
         if state.files.is_empty() {
             return Ok(());
         }
@@ -126,6 +122,20 @@ impl FileGuard {
             return Err(membership_changed());
         }
         evaluate(&inventory, &members, change, |id| self.group.name_of(id))
+    }
+
+    /// Checks that no other member reports damage, which it may need `node` to repair.
+    async fn check_no_damage_elsewhere(&self, node: NodeId) -> Result<(), AdminError> {
+        let damaged = damaged_members(&self.group).await;
+        let Some(other) = damaged.into_iter().find(|other| *other != node) else {
+            return Ok(());
+        };
+
+        let node = self.group.name_of(node);
+        let other = self.group.name_of(other);
+        Err(AdminError::Temporary(format!(
+            "cannot remove {node} yet: it may have the only good copy of data that is damaged on {other}"
+        )))
     }
 }
 
@@ -153,8 +163,9 @@ fn evaluate(
             && change.removed != Some(member.id)
     };
     let voters: Vec<NodeId> = members.iter().filter(will_vote).map(|m| m.id).collect();
-    let is_short = |file: &usize| !inventory.is_on_majority(&voters, *file);
-    let short: Vec<usize> = (0..inventory.hashes.len()).filter(is_short).collect();
+    let under_replicated: Vec<usize> = (0..inventory.hashes.len())
+        .filter(|file| !inventory.is_on_majority(&voters, *file))
+        .collect();
 
     // Without new voters, those that stay must make up for the demoted ones.
     let needed = match change.promoted.is_empty() && !change.demoted.is_empty() {
@@ -164,7 +175,7 @@ fn evaluate(
     for &node in needed {
         let is_pending =
             |file: &&usize| !inventory.stores(node, **file) && inventory.has_any_copy(**file);
-        let pending = short.iter().filter(is_pending).count();
+        let pending = under_replicated.iter().filter(is_pending).count();
         if pending > 0 {
             return Err(AdminError::Temporary(format!(
                 "{} cannot vote yet: it has to fetch {pending} more uploaded files",
@@ -172,16 +183,30 @@ fn evaluate(
             )));
         }
     }
-    let Some(node) = change.removed.filter(|node| may_hold_files(members, *node)) else {
-        return Ok(());
-    };
+
+    match change.removed.filter(|node| may_hold_files(members, *node)) {
+        Some(node) => evaluate_removal(inventory, node, &voters, under_replicated, name_of),
+        None => Ok(()),
+    }
+}
+
+/// Fails if `node` may have a copy of a file that is on no majority of the remaining `voters`.
+fn evaluate_removal(
+    inventory: &Inventory,
+    node: NodeId,
+    voters: &[NodeId],
+    under_replicated: Vec<usize>,
+    name_of: impl Fn(NodeId) -> String,
+) -> Result<(), AdminError> {
     let is_affected = |file: &usize| !inventory.has_answered(node) || inventory.stores(node, *file);
-    let affected: Vec<usize> = short.into_iter().filter(is_affected).collect();
+    let affected: Vec<usize> = under_replicated.into_iter().filter(is_affected).collect();
     let unavailable = affected
         .iter()
         .filter(|file| !inventory.has_any_copy(**file));
+
     let silent = voters.iter().filter(|id| !inventory.has_answered(**id));
     let silent: Vec<String> = silent.map(|id| name_of(*id)).collect();
+
     let node = name_of(node);
     match (affected.len(), unavailable.count()) {
         (0, _) => Ok(()),

@@ -49,7 +49,8 @@ type Sightings = BTreeMap<(String, Direction), Sighting>;
 
 impl ForeignNodes {
     fn record(&self, address: &str, direction: Direction, lineage: Lineage, at: Duration) {
-        let (mut sightings, key) = (self.lock(), (address.to_owned(), direction));
+        let mut sightings = self.lock();
+        let key = (address.to_owned(), direction);
         if sightings.len() < MAX_SIGHTINGS || sightings.contains_key(&key) {
             sightings.insert(key, Sighting { lineage, at });
         }
@@ -65,6 +66,7 @@ impl ForeignNodes {
     fn finding(&self, own: &Lineage, now: Duration) -> Option<String> {
         let mut sightings = self.lock();
         sightings.retain(|_, sighting| now.saturating_sub(sighting.at) <= EXPIRY);
+
         let mut clusters = BTreeMap::new();
         for ((address, _), Sighting { lineage, .. }) in sightings.iter() {
             let (known, addresses) = clusters
@@ -76,6 +78,7 @@ impl ForeignNodes {
             }
             addresses.insert(address.clone());
         }
+
         let described = clusters.into_values().map(|(other, addresses)| {
             format!(
                 "another cluster, {}, runs at {}: {}",
@@ -85,6 +88,7 @@ impl ForeignNodes {
             )
         });
         let described: Vec<String> = described.collect();
+
         (!described.is_empty()).then(|| {
             format!(
                 "{}; keep all data directories, and see \"Two clusters\" on the manual's page \"Quorum loss\"",
@@ -120,10 +124,8 @@ impl Cluster {
     pub(crate) fn observe_probe(&self, cluster: Uuid, probe: &ProbeRequest) {
         let has_address = (1..=MAX_ADDRESS_LENGTH).contains(&probe.address.len());
         if has_address && cluster != self.group.cluster() {
-            let (lineage, now) = (
-                Lineage::decode(cluster, &probe.predecessors),
-                self.group.now(),
-            );
+            let lineage = Lineage::decode(cluster, &probe.predecessors);
+            let now = self.group.now();
             self.foreign_nodes
                 .record(&probe.address, Direction::Incoming, lineage, now);
         }
@@ -134,24 +136,18 @@ impl Cluster {
             return Ok(Next::Idle);
         };
         let own = Lineage::of(self.group.node().identity());
-        let members = self.group.members().into_iter();
-        let others = members.filter(|member| member.id != self.group.me());
-        let addresses = others.filter_map(|member| Some(member.address?.host_port));
-        let addresses: BTreeSet<String> = addresses
-            .chain(seeds)
-            .filter(|at| *at != advertise)
-            .collect();
+
+        let addresses = self.addresses_to_probe(seeds, &advertise);
         let request = ProbeRequest {
             address: advertise,
             predecessors: own.encode_predecessors(),
             ..ProbeRequest::default()
         };
-        let responses = join_all(
-            addresses
-                .iter()
-                .map(|at| calls.probe_with(at, request.clone())),
-        )
-        .await;
+        let probes = addresses
+            .iter()
+            .map(|at| calls.probe_with(at, request.clone()));
+        let responses = join_all(probes).await;
+
         let now = self.group.now();
         for (at, response) in addresses.iter().zip(responses) {
             let Ok(response) = response else { continue };
@@ -162,18 +158,34 @@ impl Cluster {
                 None => self.foreign_nodes.forget(at),
             }
         }
-        let findings = self.findings();
-        match self.foreign_nodes.finding(&own, now) {
-            Some(message) => {
-                // A node that is still waiting for its log has no status in which to show it.
-                if !findings.has(Check::ForeignCluster) {
-                    tracing::warn!(cluster = %own.cluster, "{message}");
-                }
-                findings.report(Check::ForeignCluster, Severity::Critical, message);
-            }
-            None => findings.clear(Check::ForeignCluster),
-        }
+
+        self.report_foreign_clusters(&own, now);
         Ok(Next::Idle)
+    }
+
+    /// The addresses of the seeds and of the other members.
+    fn addresses_to_probe(&self, seeds: Vec<String>, advertise: &str) -> BTreeSet<String> {
+        self.group
+            .members()
+            .into_iter()
+            .filter(|member| member.id != self.group.me())
+            .filter_map(|member| Some(member.address?.host_port))
+            .chain(seeds)
+            .filter(|at| at != advertise)
+            .collect()
+    }
+
+    fn report_foreign_clusters(&self, own: &Lineage, now: Duration) {
+        let findings = self.findings();
+        let Some(message) = self.foreign_nodes.finding(own, now) else {
+            return findings.clear(Check::ForeignCluster);
+        };
+
+        // A node that is still waiting for its log has no status in which to show it.
+        if !findings.has(Check::ForeignCluster) {
+            tracing::warn!(cluster = %own.cluster, "{message}");
+        }
+        findings.report(Check::ForeignCluster, Severity::Critical, message);
     }
 }
 

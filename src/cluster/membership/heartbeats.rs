@@ -96,6 +96,7 @@ impl HeartbeatTable {
             .filter_map(|heartbeat| heartbeat.clock_ahead)
             .collect();
         ahead.sort_unstable();
+
         let Timestamp(here) = Timestamp::local_now();
         let middle = [ahead.len().saturating_sub(1) / 2, ahead.len() / 2];
         let middle = middle.into_iter().filter_map(|at| ahead.get(at));
@@ -107,7 +108,8 @@ impl HeartbeatTable {
     pub(crate) fn leader_since(&self, term: u64, now: Duration) -> Duration {
         let mut leadership = self.leadership.lock();
         let known = leadership.filter(|(led, _)| *led == term);
-        leadership.insert(known.unwrap_or((term, now))).1
+        let (_, since) = leadership.insert(known.unwrap_or((term, now)));
+        *since
     }
 
     /// See [`DuplicateNodeDetector`].
@@ -150,6 +152,7 @@ fn check_not_duplicate(
     let Ok(process_id) = Uuid::from_slice(&request.process) else {
         return Ok(());
     };
+
     let verdict = match from == group.me() {
         true if process_id == process() => ProcessVerdict::Accepted,
         true => ProcessVerdict::Duplicate,
@@ -178,11 +181,14 @@ pub(crate) async fn receive_heartbeat(
     if group.leader() != Some(group.me()) {
         return Ok(None);
     }
+
     let is_member = group.address_of(from).is_some();
     if is_member {
         check_not_duplicate(group, heartbeats, from, &request)?;
         heartbeats.record(from, Heartbeat::from_request(group.now(), request));
     }
+
+    // The sender stops when it is told of its removal, so only a confirmed leader may say so.
     match confirmed_read_index(group).await {
         Some(_) if !is_member => {
             Err(HeartbeatError::Removed("this node was removed from the cluster; move its data directory away and start it again, so that it joins as a new node".to_owned()))

@@ -99,19 +99,21 @@ impl LastLogged {
 impl<G: RaftMember> Reconciler<G> {
     /// Runs until the node stops.
     pub(crate) async fn run(self, timeouts: Timeouts) {
-        let (mut planner, mut logged) = (Planner::new(timeouts), LastLogged::default());
+        let mut planner = Planner::new(timeouts);
+        let mut logged = LastLogged::default();
         let guarded_log = GuardedLog::default();
-        for number in 0_u64.. {
+
+        for round in 0_u64.. {
             let next = self.group.now() + INTERVAL;
             logged.leader(&self.group.raft_status());
+
+            let ping_all = round.is_multiple_of(PING_ALL_ROUNDS);
             let exited = match self.view(&[]) {
-                Some(view) => {
-                    self.find_exited(&view, number.is_multiple_of(PING_ALL_ROUNDS))
-                        .await
-                }
+                Some(view) => self.find_exited(&view, ping_all).await,
                 None => Vec::new(),
             };
-            // A heartbeat may have arrived in the meantime.
+
+            // The view is built again, because a heartbeat may have arrived during the pings.
             let view = self.view(&exited);
             if let Some(action) = view.and_then(|view| planner.next_action(&view)) {
                 if self.spawn_guarded(&action, &guarded_log) {
@@ -120,6 +122,7 @@ impl<G: RaftMember> Reconciler<G> {
                     logged.done(&action, self.execute(action.clone()).await);
                 }
             }
+
             self.group.sleep_until(next).await;
         }
     }
@@ -160,7 +163,8 @@ impl<G: RaftMember> Reconciler<G> {
             }
         };
 
-        let (log, now) = (log.clone(), self.group.now());
+        let log = log.clone();
+        let now = self.group.now();
         guard.spawn(change.clone(), apply, move |result| {
             if let Err(error) = result {
                 log.failed(change, &error, now);
@@ -171,7 +175,8 @@ impl<G: RaftMember> Reconciler<G> {
 
     /// `None` unless this node is the leader. `exited` lists the nodes whose process has exited.
     fn view(&self, exited: &[NodeId]) -> Option<ClusterView> {
-        let (me, now) = (self.group.me(), self.group.now());
+        let me = self.group.me();
+        let now = self.group.now();
         let RaftStatus {
             leader,
             term,
@@ -181,9 +186,11 @@ impl<G: RaftMember> Reconciler<G> {
         if leader != Some(me) {
             return None;
         }
-        let leads_since = self.heartbeats.leader_since(term, now);
+
+        let leader_since = self.heartbeats.leader_since(term, now);
         self.heartbeats.record(me, self.own_heartbeat(now));
         clock::set_cluster_time(self.heartbeats.time(now));
+
         let state = self.views.load();
         let nodes = &state.nodes;
         let members = self.group.members().into_iter();
@@ -193,9 +200,10 @@ impl<G: RaftMember> Reconciler<G> {
         let stale_zone = nodes
             .zoned()
             .find(|node| members.iter().all(|member| member.uuid != *node));
+
         Some(ClusterView {
             now,
-            leader_since: leads_since,
+            leader_since,
             me,
             members,
             up: nodes
@@ -218,18 +226,19 @@ impl<G: RaftMember> Reconciler<G> {
         GroupMember { id, address, voter }: GroupMember,
         exited: &[NodeId],
     ) -> MemberView {
-        let known = address.as_ref().map_or(Uuid::nil(), |address| address.uuid);
         let uuid = if id == self.group.me() {
             self.own.uuid
         } else {
-            known
+            address.as_ref().map_or(Uuid::nil(), |address| address.uuid)
         };
+
         let state = self.views.load();
         let overdue = |deadline: Timestamp| {
             Timestamp::now()
                 .since_epoch()
                 .saturating_sub(deadline.since_epoch())
         };
+
         MemberView {
             id,
             uuid,
@@ -249,10 +258,11 @@ impl<G: RaftMember> Reconciler<G> {
     /// closed, and its port refuses new ones. Silence alone proves nothing. The other nodes are
     /// pinged periodically, so that there is a connection whose closing can be observed. A firewall
     /// between nodes should drop packets, not reject them.
-    async fn find_exited(&self, view: &ClusterView, all: bool) -> Vec<NodeId> {
+    async fn find_exited(&self, view: &ClusterView, ping_all: bool) -> Vec<NodeId> {
         let is_due = |member: &&MemberView| {
-            view.is_up(member) && (all || view.silence(member) > MISSED_HEARTBEAT_AFTER)
+            view.is_up(member) && (ping_all || view.silence(member) > MISSED_HEARTBEAT_AFTER)
         };
+
         let others = view.members.iter().filter(|member| member.id != view.me);
         let pings = others.filter(is_due).map(|member| async {
             let ping = self.group.within(PING_TIMEOUT, self.group.ping(member.id));
@@ -275,63 +285,49 @@ impl<G: RaftMember> Reconciler<G> {
     }
 
     async fn execute(&self, action: Action) -> Result<(), String> {
+        let admin = &self.admin;
+        let describe = |error: AdminError| error.to_string();
+
         match action {
-            Action::Down { node, incarnation } => {
-                self.write(Nodes::Down { node, incarnation }).await?;
-                tracing::warn!(%node, incarnation, "declared a node down");
-                Ok(())
-            }
+            Action::Down { node, incarnation } => self.declare_down(node, incarnation).await,
             Action::EndSessions { node, incarnation } => self.end_sessions(node, incarnation).await,
-            Action::Raise(format) => {
-                self.admin
-                    .raise_format(format, self.own.domain.clone())
-                    .await
-                    .map_err(|error| error.to_string())?;
-                tracing::info!(
-                    format,
-                    "upgraded the store format, which all members now support"
-                );
-                Ok(())
-            }
-            Action::Finish => self
-                .admin
-                .finish_joint_change()
-                .await
-                .map_err(|error| error.to_string()),
-            Action::Replace { old, new } => self
-                .admin
-                .replace(old, new)
-                .await
-                .map_err(|error| error.to_string()),
-            Action::Promote(id) => self
-                .admin
-                .promote(id)
-                .await
-                .map_err(|error| error.to_string()),
-            Action::Remove(id) => self
-                .admin
-                .remove_node(id)
-                .await
-                .map_err(|error| error.to_string()),
+            Action::Raise(format) => self.raise_format(format).await,
+            Action::Finish => admin.finish_joint_change().await.map_err(describe),
+            Action::Replace { old, new } => admin.replace(old, new).await.map_err(describe),
+            Action::Promote(id) => admin.promote(id).await.map_err(describe),
+            Action::Remove(id) => admin.remove_node(id).await.map_err(describe),
             Action::ExpectTolerance(tolerance) => {
                 let cluster = self.group.cluster();
-                self.write(Nodes::ExpectTolerance(ExpectedTolerance {
-                    cluster,
-                    tolerance,
-                }))
-                .await
+                let expected = ExpectedTolerance { cluster, tolerance };
+                self.write(Nodes::ExpectTolerance(expected)).await
             }
-            Action::Reseat { promoted, demoted } => self
-                .admin
-                .reseat(&promoted, &demoted)
-                .await
-                .map_err(|error| error.to_string()),
+            Action::Reseat { promoted, demoted } => {
+                admin.reseat(&promoted, &demoted).await.map_err(describe)
+            }
             Action::SetZone { node, zone } => {
                 self.write(Nodes::SetZone(NodeZone { node, zone })).await
             }
             Action::UnpinLeader => self.write(Nodes::PinLeader(None)).await,
             Action::Transfer(id) => self.transfer(id).await,
         }
+    }
+
+    async fn declare_down(&self, node: Uuid, incarnation: u64) -> Result<(), String> {
+        self.write(Nodes::Down { node, incarnation }).await?;
+        tracing::warn!(%node, incarnation, "declared a node down");
+        Ok(())
+    }
+
+    async fn raise_format(&self, format: u8) -> Result<(), String> {
+        self.admin
+            .raise_format(format, self.own.domain.clone())
+            .await
+            .map_err(|error| error.to_string())?;
+        tracing::info!(
+            format,
+            "upgraded the store format, which all members now support"
+        );
+        Ok(())
     }
 
     /// Removes the sessions batch by batch, until the next reconciliation round is due.

@@ -13,13 +13,11 @@ const INTERVAL: Duration = Duration::from_secs(10);
 
 impl Cluster {
     pub(crate) fn start_seed_check(&self, seeds: Vec<String>) {
-        let (cluster, worker) = (
-            self.clone(),
-            Worker::per_node("seeds")
-                .checks(&[Check::Seeds])
-                .every(INTERVAL)
-                .initial_delay(INTERVAL),
-        );
+        let cluster = self.clone();
+        let worker = Worker::per_node("seeds")
+            .checks(&[Check::Seeds])
+            .every(INTERVAL)
+            .initial_delay(INTERVAL);
         self.workers()
             .spawn(worker, move || cluster.clone().check_seeds(seeds.clone()));
     }
@@ -37,17 +35,19 @@ impl Cluster {
         Ok(Next::Idle)
     }
 
-    /// A seed may also be another name of a member.
+    /// Whether a seed is a member. True if this node cannot probe the seeds.
     async fn has_member_among(&self, seeds: &[String]) -> bool {
         let mut addresses = self
             .group
             .members()
             .into_iter()
             .filter_map(|member| member.address);
-        let (false, Ok(calls)) = (
-            addresses.any(|address| seeds.contains(&address.host_port)),
-            self.group.peer_client(),
-        ) else {
+        if addresses.any(|address| seeds.contains(&address.host_port)) {
+            return true;
+        }
+
+        // A seed may also be another name of a member.
+        let Ok(calls) = self.group.peer_client() else {
             return true;
         };
         let probed = join_all(seeds.iter().map(|at| calls.probe(at))).await;

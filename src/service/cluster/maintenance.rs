@@ -42,10 +42,9 @@ impl Deadline {
     /// # Errors
     /// [`Invalid::Cluster`] unless it is a duration within the limit.
     pub fn parse(text: Option<&str>) -> Result<Self, ServiceError> {
-        let (text, is_default) = (text.unwrap_or(Self::DEFAULT), text.is_none());
         Ok(Self {
-            seconds: parse_period("the deadline", text)?,
-            is_default,
+            seconds: parse_period("the deadline", text.unwrap_or(Self::DEFAULT))?,
+            is_default: text.is_none(),
         })
     }
 }
@@ -85,11 +84,11 @@ pub(super) fn invalid(reason: String) -> ServiceError {
     Invalid::Cluster(reason).into()
 }
 
-fn end(maintenance: &Maintenance) -> Command {
+fn end_command(maintenance: &Maintenance) -> Command {
     Command::Nodes(Nodes::EndMaintenance(maintenance.end()))
 }
 
-async fn unless_stalled<T>(
+async fn with_quorum_timeout<T>(
     step: impl Future<Output = Result<T, ServiceError>>,
 ) -> Result<T, ServiceError> {
     let result = timeout(QUORUM_TIMEOUT, step).await;
@@ -132,17 +131,20 @@ impl ClusterManager {
         if let Some(outcome) = self.replay(caller, node).await? {
             return Ok(outcome);
         }
+
         let member = self.member(node)?;
         let mut overview = self.overview(false).await;
+
         let mut warnings = Vec::new();
         let command = if self.backend.local().rules().records_maintenance() {
-            self.begin(&member, deadline, false)
+            self.begin_command(&member, deadline, false)
         } else {
             let warning = "maintenance is not recorded before store format 5, so the node's absence will be reported as a failure";
             warnings.push(warning.to_owned());
             Command::Audit(Audit::WriteEntry)
         };
-        warnings.extend(self.change(caller, &member, true, command).await?);
+        warnings.extend(self.set_and_record(caller, &member, true, command).await?);
+
         // Others may have been drained at the same time.
         for other in &mut overview.members {
             other.maintenance = self.backend.cluster.maintenance(other.uuid);
@@ -167,12 +169,16 @@ impl ClusterManager {
         if !self.backend.read().await?.rules().records_maintenance() {
             return Err(invalid(restart::TURNS_UNSUPPORTED.to_owned()));
         }
-        let (member, overview) = (self.member(node)?, self.overview(false).await);
-        let (name, size) = (&member.name, overview.members.len());
+
+        let member = self.member(node)?;
+        let overview = self.overview(false).await;
+        let name = &member.name;
+        let size = overview.members.len();
         if size < restart::MIN_VOTERS {
             let reason = RestartBlocker::TooFewVoters(size).describe(|_| name.clone());
             return Err(invalid(format!("{reason}; a plain drain accepts that")));
         }
+
         let blocked = |reason: &str| {
             let state = match self.backend.cluster.maintenance(member.uuid) {
                 Some(_) => "is in maintenance, but cannot be stopped yet",
@@ -187,7 +193,9 @@ impl ClusterManager {
         if !members.any(|one| one.id == member.id && one.report.is_some()) {
             return blocked("it does not answer");
         }
-        let begin = self.begin(&member, deadline, true);
+
+        // The log grants the turn to one node at a time.
+        let begin = self.begin_command(&member, deadline, true);
         let request = audited(caller, "drained", &member, begin);
         match self.backend.execute(request).await {
             Err(ServiceError::Refused(Refusal::PreconditionFailed)) => {
@@ -199,8 +207,10 @@ impl ClusterManager {
         if self.backend.cluster.maintenance(member.uuid).is_none() {
             return blocked("the turn of this request has ended");
         }
+
         self.set_draining(member.id, true).await?;
         sleep(BALANCER_DELAY).await;
+
         match self.stop_blocker(member.id).await? {
             Some(reason) => blocked(&reason),
             None => Ok(Turn::Taken(self.outcome(member, Vec::new()))),
@@ -211,6 +221,7 @@ impl ClusterManager {
     async fn stop_blocker(&self, node: NodeId) -> Result<Option<String>, ServiceError> {
         self.backend.read().await?;
         let overview = self.overview(false).await;
+
         let is_drained =
             |one: &MemberStatus| one.id == node && one.is_draining() && one.maintenance.is_some();
         Ok(if !overview.members.iter().any(is_drained) {
@@ -234,10 +245,12 @@ impl ClusterManager {
         if let Some(outcome) = self.replay(caller, node).await? {
             return Ok(outcome);
         }
+
         let member = self.member(node)?;
         let maintenance = member.maintenance.as_ref();
-        let command = maintenance.map_or(Command::Audit(Audit::WriteEntry), end);
-        let warning = self.change(caller, &member, false, command).await?;
+        let command = maintenance.map_or(Command::Audit(Audit::WriteEntry), end_command);
+        let warning = self.set_and_record(caller, &member, false, command).await?;
+
         // A load balancer avoids the drained node, so a request without a name reaches another.
         let members = self.backend.cluster.members().into_iter();
         let others = members.filter(|one| node.is_none() && one.maintenance.is_some());
@@ -254,20 +267,25 @@ impl ClusterManager {
         caller: &Caller,
         node: Option<NodeId>,
     ) -> Result<Option<DrainOutcome>, ServiceError> {
-        let state = unless_stalled(self.backend.read()).await;
+        let state = with_quorum_timeout(self.backend.read()).await;
         let state = state.unwrap_or_else(|_| self.backend.local());
-        let (key, requests) = (caller.idempotency_key, &state.requests);
-        let earlier = key.and_then(|key| requests.recall(RequestId(key.id), Some(key.fingerprint)));
+
+        let earlier = caller.idempotency_key.and_then(|key| {
+            state
+                .requests
+                .recall(RequestId(key.id), Some(key.fingerprint))
+        });
         if earlier.transpose()?.is_none() {
             return Ok(None);
         }
+
         let warning = "this request was executed before, on the node that received it then; `hearth cluster nodes` shows which are drained";
         let warning = node.is_none().then(|| warning.to_owned());
         Ok(Some(self.outcome(self.member(node)?, warning)))
     }
 
     /// Sets a node's flag and writes `command`. Returns a warning if only one of the two was possible.
-    async fn change(
+    async fn set_and_record(
         &self,
         caller: &Caller,
         member: &MemberStatus,
@@ -276,6 +294,7 @@ impl ClusterManager {
     ) -> Result<Option<String>, ServiceError> {
         let verb = if draining { "drained" } else { "undrained" };
         let request = audited(caller, verb, member, command);
+
         let is_own = member.id == self.own_id();
         if !is_own && let Err(error) = self.set_draining(member.id, draining).await {
             // A failure must not pass for planned work, but planned work can be extended or ended.
@@ -288,7 +307,8 @@ impl ClusterManager {
                 false => format!("{error}, and now counts as failed"),
             }));
         }
-        let warning = match unless_stalled(self.backend.execute(request)).await {
+
+        let warning = match with_quorum_timeout(self.backend.execute(request)).await {
             Ok(()) => None,
             Err(ServiceError::Unavailable(error)) => {
                 tracing::warn!(%error, "{verb} {} without a confirmed audit entry", member.name);
@@ -296,6 +316,7 @@ impl ClusterManager {
             }
             Err(error) => return Err(error),
         };
+
         if is_own {
             self.set_draining(member.id, draining).await?;
         }
@@ -311,7 +332,7 @@ impl ClusterManager {
         Ok(())
     }
 
-    fn begin(&self, member: &MemberStatus, deadline: Deadline, exclusive: bool) -> Command {
+    fn begin_command(&self, member: &MemberStatus, deadline: Deadline, exclusive: bool) -> Command {
         let kept = member.maintenance.filter(|_| deadline.is_default);
         let left = kept.map_or(0, |one| one.deadline.seconds() - Timestamp::now().seconds());
         Command::Nodes(Nodes::BeginMaintenance(Begin {
@@ -354,6 +375,7 @@ impl ClusterManager {
                 return false;
             }
         }
+
         let overview = self.overview(false).await;
         let candidates = Candidate::all(&overview, &self.verdict(&overview));
         let is_ready = (overview.members.iter().zip(&candidates))
@@ -368,18 +390,22 @@ impl ClusterManager {
         for one in all {
             let members = self.backend.cluster.members();
             if !members.iter().any(|member| member.maintenance == Some(one)) {
-                self.backend.execute(Request::untracked(end(&one))).await?;
+                self.backend
+                    .execute(Request::untracked(end_command(&one)))
+                    .await?;
             }
         }
         Ok(Next::Idle)
     }
 
     pub(super) fn start_maintenance_workers(self: &Arc<Self>) {
-        let (workers, manager) = (self.backend.workers(), Arc::clone(self));
+        let workers = self.backend.workers();
+        let manager = Arc::clone(self);
         workers.spawn(
             Worker::leader_only("maintenance-cleanup").every(CHECK_INTERVAL),
             move || Arc::clone(&manager).end_stale_maintenance(),
         );
+
         let task = ReturnToService {
             manager: Arc::clone(self),
             serving: None,
@@ -397,17 +423,23 @@ struct ReturnToService {
 
 impl Task for ReturnToService {
     async fn run(&mut self) -> RunResult {
-        let (backend, before) = (&self.manager.backend, self.serving.take());
+        let backend = &self.manager.backend;
+        let before = self.serving.take();
         let Some(own) = backend.cluster.maintenance(backend.node) else {
             return Ok(Next::Idle);
         };
-        if self.manager.is_back_in_service().await {
-            let before = before.filter(|(maintenance, _)| *maintenance == own);
-            let since = before.map_or_else(Instant::now, |(_, since)| since);
-            self.serving = Some((own, since));
-            if since.elapsed() >= BALANCER_DELAY {
-                backend.execute(Request::untracked(end(&own))).await?;
-            }
+        if !self.manager.is_back_in_service().await {
+            return Ok(Next::Idle);
+        }
+
+        let before = before.filter(|(maintenance, _)| *maintenance == own);
+        let since = before.map_or_else(Instant::now, |(_, since)| since);
+        self.serving = Some((own, since));
+
+        if since.elapsed() >= BALANCER_DELAY {
+            backend
+                .execute(Request::untracked(end_command(&own)))
+                .await?;
         }
         Ok(Next::Idle)
     }

@@ -117,6 +117,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         request: JoinRequest,
     ) -> Result<JoinResponse, AdminError> {
         let applicant = Applicant::from_request(request).map_err(temporary)?;
+
         let result = match self.add_node(&applicant).await {
             Ok(node) => join_response::Result::Joined(Joined {
                 cluster: self.group.cluster().into_bytes().to_vec().into(),
@@ -135,7 +136,9 @@ impl<G: RaftMember> MembershipAdmin<G> {
     pub(crate) async fn add_node(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
         let _guard = self.change_lock.lock().await;
         self.check_settled().await?;
-        self.check(applicant)?;
+        self.check_cluster_id(applicant)?;
+        self.check_format(applicant)?;
+
         let known = self
             .group
             .members()
@@ -163,6 +166,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .await
             .flatten();
         confirmed.ok_or_else(|| temporary("this node is not sure to lead"))?;
+
         if self.group.raft_status().change == MembershipChange::None {
             Ok(())
         } else {
@@ -170,7 +174,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
     }
 
-    fn check(&self, applicant: &Applicant) -> Result<(), AdminError> {
+    fn check_cluster_id(&self, applicant: &Applicant) -> Result<(), AdminError> {
         let cluster = self.group.cluster();
         if let Some((other, _)) = applicant
             .existing_identity
@@ -180,7 +184,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 "this node's data belongs to another cluster, {other}, not to {cluster}; keep its data directory, and check cluster.seeds"
             )));
         }
-        self.check_format(applicant)
+        Ok(())
     }
 
     /// Checks that no other process runs as this member.
@@ -192,7 +196,9 @@ impl<G: RaftMember> MembershipAdmin<G> {
             let is_own = process_id == process();
             return is_own.then_some(()).ok_or(refused(DUPLICATE_PROCESS));
         }
-        let (term, now) = (self.group.raft_status().term, self.group.now());
+
+        let term = self.group.raft_status().term;
+        let now = self.group.now();
         if now.saturating_sub(self.heartbeats.leader_since(term, now)) <= EXIT_TIMEOUT {
             return Err(temporary(
                 "the new leader is still collecting heartbeats to detect duplicate nodes",
@@ -217,8 +223,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(())
     }
 
-    /// Once the no-op entry for the id is applied, so is everything before it. The second format
-    /// check therefore sees a format that was raised in the meantime.
+    /// Assigns a new node its id, and adds it as a learner.
     async fn add(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
         if self.group.members().len() >= nodes::MAX_NODES {
             return Err(refused(format!(
@@ -226,19 +231,21 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 nodes::MAX_NODES
             )));
         }
-        let (number, address) = (
-            self.with_timeout(self.group.write_noop()).await?,
-            &applicant.address,
-        );
+
+        // Once the no-op entry for the id is applied, so is everything before it. This second
+        // format check therefore sees a format that was raised in the meantime.
+        let id = self.with_timeout(self.group.write_noop()).await?;
         self.check_format(applicant)?;
-        self.with_timeout(self.group.add_learner(number, address))
+
+        let address = &applicant.address;
+        self.with_timeout(self.group.add_learner(id, address))
             .await?;
         tracing::info!(
-            node = number,
+            node = id,
             address = address.host_port,
             "added a node to the cluster"
         );
-        Ok(number)
+        Ok(id)
     }
 
     async fn update_address(
@@ -246,11 +253,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
         id: NodeId,
         address: &MemberAddress,
     ) -> Result<NodeId, AdminError> {
-        self.change(ChangeMembers::SetNodes(BTreeMap::from([(
-            id,
-            address.node(),
-        )])))
-        .await?;
+        let nodes = BTreeMap::from([(id, address.node())]);
+        self.change(ChangeMembers::SetNodes(nodes)).await?;
         tracing::info!(
             node = id,
             address = address.host_port,
@@ -279,19 +283,22 @@ impl<G: RaftMember> MembershipAdmin<G> {
         domain: Option<Domain>,
     ) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
-        let reads = |member: &GroupMember| {
-            self.heartbeats
-                .of(member.id)
-                .is_some_and(|heartbeat| heartbeat.formats.1 >= format)
-        };
+
         let members = self.group.members();
         if members.len() < self.awaited_members.load(Ordering::Relaxed) {
             return Err(temporary("some seeds have not joined yet"));
         }
         self.awaited_members.store(0, Ordering::Relaxed);
-        if !members.iter().all(reads) {
+
+        let supports_format = |member: &GroupMember| {
+            self.heartbeats
+                .of(member.id)
+                .is_some_and(|heartbeat| heartbeat.formats.1 >= format)
+        };
+        if !members.iter().all(supports_format) {
             return Err(temporary("some members do not support this store format"));
         }
+
         let payload = local_node::encode_raise(&self.group, &self.views, format, domain);
         let payload = payload.map_err(|error| temporary(format!("{error:?}")))?;
         let written = async {
@@ -313,6 +320,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         if self.group.raft_status().change != MembershipChange::Joint {
             return Ok(());
         }
+
         // A joint configuration does not tell a swap from a removal. A removal can be repeated, but
         // a member that was dropped by mistake would have to discard its data.
         let may_be_swap = self.views.load().nodes.zoned().next().is_some();
@@ -334,16 +342,12 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// Promotes a learner and removes the voter that it replaces, in a single change.
     pub(crate) async fn replace(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
-        let voters = self
-            .group
-            .members()
-            .into_iter()
-            .filter(|member| member.voter && member.id != old)
-            .map(|member| member.id);
-        self.change(ChangeMembers::ReplaceAllVoters(
-            voters.chain([new]).collect(),
-        ))
-        .await?;
+
+        let mut voters = self.voters();
+        voters.remove(&old);
+        voters.insert(new);
+        self.change(ChangeMembers::ReplaceAllVoters(voters)).await?;
+
         tracing::info!(
             old,
             new,
@@ -398,6 +402,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     pub(crate) async fn remove_node(&self, id: NodeId) -> Result<(), AdminError> {
         let _guard = self.change_lock.lock().await;
         self.check_settled().await?;
+
         let listed = self.group.members();
         let member = listed
             .iter()
@@ -408,29 +413,20 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 "the leader cannot remove itself; transfer leadership first",
             ));
         }
-        if member.voter {
-            self.check_quorum_without(id).await?;
-        }
+
         let change = if member.voter {
+            self.check_quorum_without(id).await?;
             ChangeMembers::RemoveVoters(BTreeSet::from([id]))
         } else {
             ChangeMembers::RemoveNodes(BTreeSet::from([id]))
         };
         self.change(change).await?;
-        self.heartbeats.retain(
-            &self
-                .group
-                .members()
-                .iter()
-                .map(|member| member.id)
-                .collect::<Vec<_>>(),
-        );
-        let voters = self
-            .group
-            .members()
-            .iter()
-            .filter(|member| member.voter)
-            .count();
+
+        let remaining = self.group.members();
+        let ids: Vec<NodeId> = remaining.iter().map(|member| member.id).collect();
+        self.heartbeats.retain(&ids);
+
+        let voters = self.voters().len();
         tracing::info!(
             node = id,
             voters,
@@ -443,24 +439,25 @@ impl<G: RaftMember> MembershipAdmin<G> {
     /// Checks that a quorum of the other voters is responsive. Waits briefly, since a new leader
     /// has no heartbeats yet.
     async fn check_quorum_without(&self, id: NodeId) -> Result<(), AdminError> {
-        let enough = async {
+        let quorum_responds = async {
             while self.silent_without(id).is_err() {
                 self.group.backoff().await;
             }
         };
-        let _ = self.group.within(RESPONSIVE_WINDOW, enough).await;
-        let silent = |silent: Vec<NodeId>| {
-            let silent: Vec<String> = silent
-                .into_iter()
-                .map(|id| self.group.name_of(id))
-                .collect();
-            temporary(format!(
-                "without {} the voters that answer would be no majority; silent: {}",
-                self.group.name_of(id),
-                silent.join(", ")
-            ))
+        let _ = self.group.within(RESPONSIVE_WINDOW, quorum_responds).await;
+
+        let Err(silent) = self.silent_without(id) else {
+            return Ok(());
         };
-        self.silent_without(id).map_err(silent)
+        let names: Vec<String> = silent
+            .into_iter()
+            .map(|id| self.group.name_of(id))
+            .collect();
+        Err(temporary(format!(
+            "without {} the voters that answer would be no majority; silent: {}",
+            self.group.name_of(id),
+            names.join(", ")
+        )))
     }
 
     /// Fails with the unresponsive voters if, without `id`, the responsive ones are not a quorum.

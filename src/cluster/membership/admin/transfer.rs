@@ -17,7 +17,8 @@ const PIN_TIMEOUT: Duration = Duration::from_secs(5);
 impl<G: RaftMember> MembershipAdmin<G> {
     /// Whether the node has missed its heartbeats. A new leader cannot tell yet.
     fn is_silent(&self, id: NodeId) -> bool {
-        let (term, now) = (self.group.raft_status().term, self.group.now());
+        let term = self.group.raft_status().term;
+        let now = self.group.now();
         let has_listened =
             now.saturating_sub(self.heartbeats.leader_since(term, now)) > RESPONSIVE_WINDOW;
         has_listened && !self.is_responsive(id)
@@ -41,6 +42,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
     fn successor(&self) -> Result<NodeId, AdminError> {
         let best = self.group.most_up_to_date();
         let best = best.ok_or_else(|| refused("there is no other voter to take over"))?;
+
         let responds = |id| self.is_responsive(id) || (id == best && !self.is_silent(id));
         self.voters()
             .into_iter()
@@ -69,6 +71,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
                 self.group.backoff().await;
             }
         };
+
         if self.is_silent(id)
             || self
                 .group
@@ -113,6 +116,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             }
         };
         self.check_may_lead(to)?;
+
         let leader = self.transfer_to(to).await?;
         if leader == to {
             self.pin(to).await?;
@@ -131,6 +135,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         } else {
             return Ok(());
         };
+
         let name = self.group.name_of(to);
         Err(refused(format!(
             "cannot transfer leadership to {name}: {reason}"
@@ -143,6 +148,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let Some(at) = self.group.address_of(leader).filter(|_| is_supported) else {
             return Ok(());
         };
+
         let id = Uuid::new_v4();
         // A leader that has just started may not have an incarnation yet.
         let attempt = || async {
@@ -151,6 +157,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             let payload = local_node::encode(&self.group, &self.views, id, pin).ok()?;
             self.group.write_via_leader(payload).await.ok()
         };
+
         let write = async {
             while attempt().await.is_none() {
                 self.group.backoff().await;

@@ -28,6 +28,7 @@ fn preferred<'v>(view: &'v ClusterView, me: &MemberView) -> Option<&'v MemberVie
             && !member.is_draining()
             && (member.id == me.id || view.is_healthy(member, MAX_LAG))
     });
+
     let is_pinned = |member: &&MemberView| view.pinned_leader == Some(member.uuid);
     let is_senior = |member: &MemberView| {
         view.up
@@ -35,6 +36,7 @@ fn preferred<'v>(view: &'v ClusterView, me: &MemberView) -> Option<&'v MemberVie
             .is_some_and(|(node, _)| *node == member.uuid)
             && (member.id == me.id || view.is_healthy(member, MAX_TRANSFER_LAG))
     };
+
     let in_zone = candidates
         .clone()
         .filter(|member| view.is_in_leader_zone(member));
@@ -44,12 +46,27 @@ fn preferred<'v>(view: &'v ClusterView, me: &MemberView) -> Option<&'v MemberVie
         .or_else(|| candidates.find(|member| me.is_draining() || is_senior(member)))
 }
 
+/// An attempt to transfer leadership.
+#[derive(Clone, Copy, Debug)]
+struct TransferAttempt {
+    /// The incarnation that should have taken over.
+    incarnation: u64,
+    at: Duration,
+    earlier_attempts: u32,
+}
+
+impl TransferAttempt {
+    fn is_backing_off(&self, now: Duration) -> bool {
+        let doublings = self.earlier_attempts.min(MAX_BACKOFF_DOUBLINGS);
+        now.saturating_sub(self.at) < TRANSFER_BACKOFF * 2_u32.pow(doublings)
+    }
+}
+
 /// The timers of leadership transfers. Each belongs to the incarnation that should take over.
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
     pub healthy_since: Option<(u64, Duration)>,
-    /// With the time of the last attempt, and the number of earlier ones.
-    last_transfer: Option<(u64, Duration, u32)>,
+    last_transfer: Option<TransferAttempt>,
 }
 
 impl Leadership {
@@ -67,11 +84,13 @@ impl Leadership {
             self.last_transfer = None;
             return None;
         }
+
         let incarnation = view.incarnation(target)?;
         let since = healthy_since
             .filter(|(of, since)| *of == incarnation && *since >= view.leader_since)
             .map_or(view.now, |(_, since)| since);
         self.healthy_since = Some((incarnation, since));
+
         let healthy_for = view.now.saturating_sub(since);
         let is_due = if me.is_draining() {
             // Leaves time for the transfer that the drain itself has begun.
@@ -81,19 +100,19 @@ impl Leadership {
             healthy_for >= after
                 && (!view.is_in_leader_zone(target) || stability.is_stable(view, target))
         };
-        let last = self.last_transfer.filter(|(to, ..)| *to == incarnation);
-        let is_backing_off = last.is_some_and(|(_, at, times)| {
-            view.now.saturating_sub(at)
-                < TRANSFER_BACKOFF * 2_u32.pow(times.min(MAX_BACKOFF_DOUBLINGS))
-        });
+        let last = self
+            .last_transfer
+            .filter(|last| last.incarnation == incarnation);
+        let is_backing_off = last.is_some_and(|last| last.is_backing_off(view.now));
         if !is_due || is_backing_off || !view.is_healthy(target, MAX_TRANSFER_LAG) {
             return None;
         }
-        self.last_transfer = Some((
+
+        self.last_transfer = Some(TransferAttempt {
             incarnation,
-            view.now,
-            last.map_or(0, |(.., times)| times + 1),
-        ));
+            at: view.now,
+            earlier_attempts: last.map_or(0, |last| last.earlier_attempts + 1),
+        });
         Some(Action::Transfer(target.id))
     }
 }

@@ -264,6 +264,7 @@ impl Planner {
     pub(crate) fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
         self.postponed.retain(|(_, until)| *until > view.now);
         self.stability.observe(view);
+
         self.down(view)
             .or_else(|| end_sessions(view))
             .or_else(|| finish(view))
@@ -297,6 +298,7 @@ impl Planner {
             Some(member) => view.silence(member) > limit(member),
             None => view.now.saturating_sub(view.leader_since) > self.timeouts.down,
         };
+
         view.up
             .iter()
             .find(|(node, _)| is_gone(node))
@@ -316,6 +318,7 @@ impl Planner {
             .filter(|_| !view.is_changing())
             .collect();
         placement::sort_by_claim(view, &mut learners);
+
         let replacements = learners
             .iter()
             .filter_map(|learner| view.replacement_action(learner));
@@ -337,6 +340,7 @@ impl Planner {
                 && !view.is_changing()
                 && view.members.iter().any(is_successor)
         };
+
         let mut removals = view
             .members
             .iter()
