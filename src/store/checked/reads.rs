@@ -56,10 +56,12 @@ fn around_losses<T>(
     (keys, order, limit): (Range<u64>, Order, usize),
     read: impl Fn(Range<u64>, usize) -> io::Result<Vec<T>>,
 ) -> io::Result<Vec<T>> {
-    let (mut parts, mut found) = (lost.gaps(keys), Vec::new());
+    let mut parts = lost.gaps(keys);
     if order == Order::Ascending {
         parts.reverse();
     }
+
+    let mut found = Vec::new();
     while found.len() < limit
         && let Some(part) = parts.pop()
     {

@@ -75,48 +75,56 @@ impl Scan {
 
     /// The next readable records, or else the next unreadable ones.
     fn read(&mut self) -> io::Result<Page> {
-        let (space, mut keys) = (self.space, self.rest.clone());
+        let space = self.space;
+        let mut keys = self.rest.clone();
         let (mut records, is_unreadable) = loop {
-            let error =
-                match self
-                    .checked
-                    .tables
-                    .page(space, keys.clone(), PAGE_RECORDS, PAGE_BYTES)
-                {
-                    Ok(records) => break (records, false),
-                    Err(error) => error,
-                };
-            match Damage::of(&error)
-                .map(|damage| intersection(&damage.keys, &keys))
-                .filter(|keys| !keys.is_empty())
-            {
-                Some(unreadable) if unreadable.start > keys.start => keys.end = unreadable.start,
-                Some(unreadable) => {
-                    keys = unreadable;
-                    break (Vec::new(), true);
-                }
-                None => return Err(error),
+            let page = self
+                .checked
+                .tables
+                .page(space, keys.clone(), PAGE_RECORDS, PAGE_BYTES);
+            let error = match page {
+                Ok(records) => break (records, false),
+                Err(error) => error,
+            };
+
+            let unreadable = Damage::of(&error).map(|damage| intersection(&damage.keys, &keys));
+            let Some(unreadable) = unreadable.filter(|keys| !keys.is_empty()) else {
+                return Err(error);
+            };
+            if unreadable.start <= keys.start {
+                keys = unreadable;
+                break (Vec::new(), true);
             }
+            // The records before the damage may still be readable.
+            keys.end = unreadable.start;
         };
+
         let keys = passed(keys, Order::Ascending, records.last().map(|(key, _)| *key));
-        let mut gaps = self.required.gaps(&keys, records.iter().map(borrowed));
+        let gaps = self.required.gaps(&keys, records.iter().map(borrowed));
         records.retain(|(key, value)| !self.required.is_outdated(*key, value));
-        if !gaps.is_empty() {
-            // They may have been deleted meanwhile.
-            self.required = self.checked.required(space);
-            gaps = gaps
-                .iter()
-                .filter_map(|gap| self.required.within(gap))
-                .collect();
-        }
-        gaps.iter()
-            .for_each(|gap| self.checked.suspect(space, gap.clone()));
+        let gaps = self.suspect_if_required(gaps);
+
         Ok(Page {
             records,
             gaps,
             is_unreadable,
             end: keys.end,
         })
+    }
+
+    /// Marks as suspected the gaps that the current state still requires, and returns them. The others
+    /// are records that were deleted during the scan.
+    fn suspect_if_required(&mut self, gaps: Vec<Range<u64>>) -> Vec<Range<u64>> {
+        if gaps.is_empty() {
+            return gaps;
+        }
+
+        self.required = self.checked.required(self.space);
+        let gaps = Vec::from_iter(gaps.iter().filter_map(|gap| self.required.within(gap)));
+        for gap in &gaps {
+            self.checked.suspect(self.space, gap.clone());
+        }
+        gaps
     }
 
     fn may_be_repaired(&self, gap: &Range<u64>) -> bool {

@@ -121,6 +121,7 @@ impl FileStore {
             }
         })?;
         let metadata = file.metadata()?;
+
         match verification {
             Verification::Cached if self.0.verified.contains(hash, &metadata) => return Ok(file),
             Verification::Cached | Verification::Fresh => {}
@@ -128,6 +129,7 @@ impl FileStore {
                 let _ = fadvise(&file, 0, None, Advice::DontNeed); // only a hint
             }
         }
+
         let reason = match sha256(&mut file) {
             Ok(digest) if digest.as_ref() == hash.0 => {
                 self.0.verified.insert(*hash, &metadata);
@@ -142,14 +144,17 @@ impl FileStore {
     }
 
     fn quarantine(&self, hash: &FileHash, corrupt: &Metadata, reason: &str) {
-        let (mut index, path) = (self.stored(), self.path(hash));
+        let mut index = self.stored();
+        let path = self.path(hash);
         // Another reader may have quarantined it, and a good copy may have arrived since.
         if !fs::metadata(&path).is_ok_and(|current| current.ino() == corrupt.ino()) {
             return;
         }
+
         index.remove(hash);
         self.0.losses.fetch_add(1, Ordering::SeqCst);
         self.0.corrupt_copies.fetch_add(1, Ordering::Relaxed);
+
         tracing::warn!(%hash, reason, "the local copy of an uploaded file is corrupt and will be fetched from another node");
         if let Err(error) = fs::rename(&path, self.quarantine_path(hash)) {
             tracing::error!(%hash, %error, "cannot quarantine a corrupt file");
@@ -213,7 +218,8 @@ impl FileStore {
 }
 
 fn sha256(file: &mut File) -> io::Result<digest::Digest> {
-    let (mut context, mut buffer) = (digest::Context::new(&SHA256), vec![0; CHUNK_SIZE]);
+    let mut context = digest::Context::new(&SHA256);
+    let mut buffer = vec![0; CHUNK_SIZE];
     loop {
         match file.read(&mut buffer)? {
             0 => return Ok(context.finish()),

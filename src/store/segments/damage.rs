@@ -173,14 +173,12 @@ impl Table {
         else {
             return Ok(None);
         };
-        let failures = Failures::of(
-            &version,
-            &std::iter::once(segment.info.keys.clone()).collect(),
-        )?;
-        failures
-            .keys
-            .iter()
-            .for_each(|keys| self.suspected().insert(keys));
+
+        let keys = std::iter::once(segment.info.keys.clone()).collect();
+        let failures = Failures::of(&version, &keys)?;
+        for keys in failures.keys.iter() {
+            self.suspected().insert(keys);
+        }
         Ok(Some((segment.info.keys.end, segment.info.bytes)))
     }
 
@@ -195,6 +193,7 @@ impl Table {
     pub(super) fn confirm_damage(&self) -> io::Result<Vec<Damage>> {
         let suspected = self.suspected().clone();
         let version = self.version();
+
         let mut failures = Failures::of(&version, &suspected)?;
         for _ in 1..READ_ATTEMPTS {
             if failures.has_read_errors {
@@ -202,13 +201,17 @@ impl Table {
                 failures = Failures::of(&version, &failures.keys)?;
             }
         }
+
         let unreadable = failures.keys.iter().chain(version.manifest.lost.iter());
         let damaged: KeyRanges = unreadable
             .flat_map(|keys| version.memtable.deleted.gaps(keys))
             .collect();
+
+        // Keys that have become suspected in the meantime must stay so.
         let mut current = self.suspected();
         suspected.iter().for_each(|keys| current.remove(&keys));
         damaged.iter().for_each(|keys| current.insert(keys));
+
         let space = self.space;
         Ok(damaged.iter().map(|keys| Damage { space, keys }).collect())
     }

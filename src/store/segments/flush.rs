@@ -32,6 +32,7 @@ pub(super) fn flush(table: &Table, version: Version) -> io::Result<()> {
         version.manifest.delete_unlisted(&table.dir, table.space)?;
         table.has_leftovers.store(false, Ordering::Relaxed);
     }
+
     let mut flush = Flush {
         table,
         memtable: &version.memtable,
@@ -45,6 +46,7 @@ pub(super) fn flush(table: &Table, version: Version) -> io::Result<()> {
     flush.write()?;
     flush.forget_replaced_losses();
     flush.commit()?;
+
     if flush.manifest.lost.is_empty() {
         let quarantined = manifest::files(&table.dir, QUARANTINE_EXTENSION)?;
         quarantined.into_iter().try_for_each(fs::remove_file)?;
@@ -77,12 +79,13 @@ impl Flush<'_> {
     }
 
     fn write(&mut self) -> io::Result<()> {
-        let (segments, mut written) = (self.manifest.segments.clone(), 0);
-        let mut segments = segments.into_iter().peekable();
+        let mut segments = self.manifest.segments.clone().into_iter().peekable();
+        let mut written = 0;
         while let Some(segment) = segments.next() {
             let keys = segment.info.keys.clone();
             self.push_values(written..keys.start)?;
             written = keys.end;
+
             let after = keys.end
                 ..segments
                     .peek()
@@ -96,6 +99,7 @@ impl Flush<'_> {
             } else {
                 self.end_segment()?;
             }
+
             if self.replaced.iter().map(|one| one.info.bytes).sum::<u64>() >= STEP_BYTES {
                 self.commit()?;
             }
@@ -113,6 +117,7 @@ impl Flush<'_> {
         let Some((index, file)) = self.read(segment, keys, open)? else {
             return self.push_values(keys.clone());
         };
+
         let mut written = keys.start;
         for block in &index {
             self.push_values(written..block.keys.start)?;
@@ -135,9 +140,10 @@ impl Flush<'_> {
         if self.memtable.replaces(keys) {
             return Ok(None);
         }
+
         let found = read_unless_damaged(read)?;
         if found.is_none() {
-            // It may be missing, or linked already.
+            // Keeps the damaged file. The link fails if the file is missing or already quarantined.
             let _ = fs::hard_link(
                 &segment.path,
                 segment.path.with_extension(QUARANTINE_EXTENSION),
@@ -217,18 +223,22 @@ impl Flush<'_> {
         if !std::mem::take(&mut self.is_changed) && self.replaced.is_empty() {
             return Ok(());
         }
+
         self.replaced.sort_by_key(|one| one.info.id);
-        let (replaced, segments) = (&self.replaced, &mut self.manifest.segments);
+        let replaced = &self.replaced;
+        let segments = &mut self.manifest.segments;
         segments.retain(|one| {
             replaced
                 .binary_search_by_key(&one.info.id, |old| old.info.id)
                 .is_err()
         });
         segments.sort_by_key(|one| one.info.keys.start);
+
         self.manifest.write(&self.table.dir, self.table.space)?;
         self.replaced
             .drain(..)
             .for_each(|old| old.set_obsolete(true));
+
         let manifest = Arc::new(self.manifest.clone());
         // Deleting the old files must not hold up readers.
         let old = std::mem::replace(&mut self.table.state_mut().current.manifest, manifest);

@@ -56,12 +56,14 @@ impl Manifest {
             }
             bytes => bytes?,
         };
+
         let encoded = bytes
             .split_last_chunk()
             .filter(|(body, sum)| crc32fast::hash(body) == u32::from_be_bytes(**sum))
             .and_then(|(body, _)| postcard::from_bytes::<Encoded>(body.strip_prefix(MAGIC)?).ok())
             .filter(|encoded| encoded.space == space as u8)
             .ok_or_else(|| wrong("does not match its checksum"))?;
+
         let segment = |info| Arc::new(Segment::new(dir, space, info));
         Ok(Self {
             segments: encoded.segments.into_iter().map(segment).collect(),
@@ -74,35 +76,19 @@ impl Manifest {
     /// A newer segment that is not listed may also be from an interrupted flush. Its records are valid too, but it may have
     /// only a part of the segment that it was to replace. So it is used only for keys that no listed file has.
     pub(super) fn open(dir: &Path, space: Keyspace) -> io::Result<OpenedManifest> {
-        let (read, paths) = (
-            unless_damaged(Self::read(dir, space))?,
-            files(dir, segment::EXTENSION)?,
-        );
+        let read = unless_damaged(Self::read(dir, space))?;
+        let paths = files(dir, segment::EXTENSION)?;
         let mut is_rebuilt = read.is_none();
         let Self { segments, mut lost } = read.unwrap_or_default();
+
         let last_id = segments.iter().map(|one| one.info.id).max();
         let (mut segments, missing): (Vec<_>, Vec<_>) = segments
             .into_iter()
             .partition(|one| paths.binary_search(&one.path).is_ok());
-        let mut unlisted = Vec::new();
-        for path in &paths {
-            let id = path
-                .file_stem()
-                .and_then(|stem| stem.to_str()?.parse().ok());
-            if let Some(id) = id.filter(|id| Some(*id) > last_id) {
-                // A power cut can have torn only the last one.
-                let may_be_torn = !is_rebuilt && Some(path) == paths.last();
-                unlisted.extend(unless_damaged(Segment::inspect(
-                    dir,
-                    space,
-                    id,
-                    may_be_torn,
-                ))?);
-            }
-        }
-        unlisted.sort_by_key(|Segment { info, .. }| {
-            Reverse((info.keys.end - info.keys.start, info.id))
-        });
+
+        // A power cut can have torn only the last file.
+        let may_be_torn = paths.last().filter(|_| !is_rebuilt);
+        let unlisted = newer_segments(dir, space, &paths, last_id, may_be_torn)?;
         let mut covered: KeyRanges = segments.iter().map(|one| one.info.keys.clone()).collect();
         for segment in unlisted {
             if !covered.overlaps(&segment.info.keys) {
@@ -111,6 +97,8 @@ impl Manifest {
                 segments.push(Arc::new(segment));
             }
         }
+
+        // If other segments have keys of a missing file, it was replaced and the manifest is outdated.
         let mut suspected = lost.clone();
         for segment in missing {
             if covered.overlaps(&segment.info.keys) {
@@ -120,6 +108,7 @@ impl Manifest {
                 segments.push(segment);
             }
         }
+
         segments.sort_by_key(|segment| segment.info.keys.start);
         Ok(OpenedManifest {
             manifest: Self { segments, lost },
@@ -137,9 +126,12 @@ impl Manifest {
         };
         let mut bytes = postcard::to_extend(&encoded, MAGIC.to_vec()).map_err(io::Error::other)?;
         bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
-        let (mut file, dir_file) = (File::create(dir.join(TEMP_FILE))?, File::open(dir)?);
+
+        let mut file = File::create(dir.join(TEMP_FILE))?;
+        let dir_file = File::open(dir)?;
         file.write_all(&bytes)?;
         file.sync_all()?;
+
         // The names of new segments must be durable first.
         dir_file.sync_all()?;
         self.segments.iter().for_each(|one| one.set_obsolete(false));
@@ -153,12 +145,40 @@ impl Manifest {
         listed.sort();
         let mut unlisted = files(dir, segment::EXTENSION)?;
         unlisted.retain(|path| listed.binary_search(&path).is_err());
+
         if !unlisted.is_empty() {
             // The manifest on the disk may be another one, which lists them.
             self.write(dir, space)?;
         }
         unlisted.into_iter().try_for_each(fs::remove_file)
     }
+}
+
+/// The readable segments among `paths` whose id is above `last_id`. Those with the widest key range come first, and then the newest.
+fn newer_segments(
+    dir: &Path,
+    space: Keyspace,
+    paths: &[PathBuf],
+    last_id: Option<u64>,
+    may_be_torn: Option<&PathBuf>,
+) -> io::Result<Vec<Segment>> {
+    let mut segments = Vec::new();
+    for path in paths {
+        let id = path
+            .file_stem()
+            .and_then(|stem| stem.to_str()?.parse().ok());
+        let Some(id) = id.filter(|id| Some(*id) > last_id) else {
+            continue;
+        };
+
+        let verifies_blocks = Some(path) == may_be_torn;
+        let segment = Segment::inspect(dir, space, id, verifies_blocks);
+        segments.extend(unless_damaged(segment)?);
+    }
+
+    segments
+        .sort_by_key(|Segment { info, .. }| Reverse((info.keys.end - info.keys.start, info.id)));
+    Ok(segments)
 }
 
 /// The files with an extension, sorted by name.

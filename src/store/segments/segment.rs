@@ -103,8 +103,12 @@ impl Segment {
         id: u64,
         verifies_blocks: bool,
     ) -> io::Result<Self> {
-        let (keys, bytes) = (0..0, 0);
-        let mut segment = Self::new(dir, space, SegmentInfo { id, keys, bytes });
+        let info = SegmentInfo {
+            id,
+            keys: 0..0,
+            bytes: 0,
+        };
+        let mut segment = Self::new(dir, space, info);
         let file = segment.open()?;
         segment.info.bytes = file.metadata()?.len();
         let index = segment.read_index(&file)?;
@@ -202,8 +206,12 @@ pub(super) struct SegmentWriter {
 
 impl SegmentWriter {
     pub(super) fn create(dir: &Path, space: Keyspace, id: u64) -> io::Result<Self> {
-        let (keys, bytes) = (0..0, 0);
-        let segment = Segment::new(dir, space, SegmentInfo { id, keys, bytes });
+        let info = SegmentInfo {
+            id,
+            keys: 0..0,
+            bytes: 0,
+        };
+        let segment = Segment::new(dir, space, info);
         segment.set_obsolete(true);
         Ok(Self {
             file: BufWriter::with_capacity(256 << 10, File::create(&segment.path)?),

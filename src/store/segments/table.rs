@@ -184,6 +184,7 @@ impl Table {
             Op::Delete { key, .. } => (*key..key.saturating_add(1), None),
             Op::DeleteRange { keys, .. } => (keys.clone(), None),
         };
+
         let State {
             current,
             after_flush,
@@ -192,6 +193,7 @@ impl Table {
         let is_append = value.is_some()
             && last.is_none_or(|last| last.info.keys.end <= keys.start)
             && !current.memtable.has_values(&keys);
+
         for memtable in std::iter::once(&mut current.memtable).chain(after_flush) {
             match value {
                 Some(value) => memtable.put(keys.start, value.clone()),
@@ -209,6 +211,7 @@ impl Table {
         if let Some(value) = version.memtable.values.get(&key) {
             return Ok(Some(value.clone()));
         }
+
         let (_, Some(block)) = self.stored_around(&version, key)? else {
             return Ok(None);
         };
@@ -225,7 +228,10 @@ impl Table {
         limit: usize,
         max_bytes: usize,
     ) -> io::Result<Records> {
-        let (version, mut found, mut bytes) = (self.version(), Vec::new(), 0);
+        let version = self.version();
+        let mut found = Vec::new();
+        let mut bytes = 0;
+
         while !keys.is_empty() && found.len() < limit {
             let edge = match order {
                 Order::Ascending => keys.start,
@@ -235,6 +241,7 @@ impl Table {
                 Err(_) if version.memtable.values.contains_key(&edge) => (edge..edge + 1, None),
                 around => around?,
             };
+
             let part = intersection(&around, &keys);
             let mut records: Box<dyn DoubleEndedIterator<Item = _>> = match block {
                 Some(block) => Box::new(
@@ -247,8 +254,12 @@ impl Table {
             };
             match order {
                 Order::Ascending => keys.start = part.end,
-                Order::Descending => (records, keys.end) = (Box::new(records.rev()), part.start),
+                Order::Descending => {
+                    records = Box::new(records.rev());
+                    keys.end = part.start;
+                }
             }
+
             for record in records.take(limit - found.len()) {
                 bytes += record.1.len();
                 found.push(record);
@@ -274,11 +285,13 @@ impl Table {
             Ok(lost) => return Err(self.failed(&lost, damaged("its block was damaged"))),
             Err(intact) => intersection(&kept, &intact),
         };
+
         let segment = match locate(&version.manifest.segments, key, |one| &one.info.keys) {
             Ok((_, segment)) => segment,
             Err(gap) => return Ok((intersection(&around, &gap), None)),
         };
         let around = intersection(&around, &segment.info.keys);
+
         let index = self
             .index(segment)
             .map_err(|error| self.failed(&segment.info.keys, error))?;
@@ -286,6 +299,7 @@ impl Table {
             Ok(found) => found,
             Err(gap) => return Ok((intersection(&around, &gap), None)),
         };
+
         let records = self
             .block(segment, number, block)
             .map_err(|error| self.failed(&block.keys, error))?;
@@ -309,10 +323,13 @@ impl Table {
         self.caches.get(&self.caches.blocks, &key, read)
     }
 
-    /// Has the keys checked for damage, and names them in the error.
+    /// Marks the keys as suspected, and names them in the error.
     fn failed(&self, keys: &Range<u64>, error: io::Error) -> io::Error {
         self.suspected().insert(keys.clone());
-        let (space, keys) = (self.space, keys.clone());
-        Damage { space, keys }.into_error(error)
+        let damage = Damage {
+            space: self.space,
+            keys: keys.clone(),
+        };
+        damage.into_error(error)
     }
 }
