@@ -49,7 +49,8 @@ pub(crate) fn checked_tables<R: Replica>(
     tables: Tables,
     replica: &Arc<R>,
 ) -> io::Result<CheckedTables> {
-    let (losses, replica) = (read(dir, ACCEPTED)?, Arc::downgrade(replica));
+    let losses = read(dir, ACCEPTED)?;
+    let replica = Arc::downgrade(replica);
     let checked = CheckedTables::new(tables, move |table| {
         let required = replica
             .upgrade()
@@ -60,6 +61,7 @@ pub(crate) fn checked_tables<R: Replica>(
         }
         required
     });
+
     for Loss { table, keys } in read(dir, UNREPAIRED)? {
         checked.suspect(keyspace_of(table), keys);
     }

@@ -29,18 +29,15 @@ const STOP_REPAIR_TIMEOUT: Duration = Duration::from_secs(30);
 impl<R: Replica> RaftNode<R> {
     /// Starts the tasks that verify the log and keep the second copy of the snapshot.
     pub fn start_log_checks(&self) {
-        let (node, worker) = (
-            self.clone(),
-            Worker::per_node("log-check").every(CHECK_INTERVAL),
-        );
+        let node = self.clone();
+        let worker = Worker::per_node("log-check")
+            .every(CHECK_INTERVAL)
+            .initial_delay(CHECK_INTERVAL);
         self.workers()
-            .spawn(worker.initial_delay(CHECK_INTERVAL), move || {
-                node.clone().check_log()
-            });
-        let (node, worker) = (
-            self.clone(),
-            Worker::per_node("snapshot-copy").every(COPY_INTERVAL),
-        );
+            .spawn(worker, move || node.clone().check_log());
+
+        let node = self.clone();
+        let worker = Worker::per_node("snapshot-copy").every(COPY_INTERVAL);
         self.workers()
             .spawn(worker, move || node.clone().copy_snapshot());
     }
@@ -54,7 +51,9 @@ impl<R: Replica> RaftNode<R> {
     }
 
     async fn copy_snapshot(self) -> RunResult {
-        let (snapshots, is_wanted) = (Arc::clone(self.snapshots()), self.is_only_voter());
+        let snapshots = Arc::clone(self.snapshots());
+        // With other voters, a lost snapshot is fetched from one of them.
+        let is_wanted = self.is_only_voter();
         blocking(move || snapshots.keep_copy(is_wanted)).await?;
         Ok(Next::Idle)
     }
@@ -79,11 +78,10 @@ impl<R: Replica> RaftNode<R> {
 
     /// Writes a damaged identity file again. [`RaftNode::has_damaged_snapshot`] reports a damaged snapshot.
     pub(crate) async fn verify_identity_and_snapshot(&self) -> io::Result<()> {
-        let (dir, identity, newest) = (
-            self.inner.dir.clone(),
-            self.identity().clone(),
-            self.snapshots().newest(),
-        );
+        let dir = self.inner.dir.clone();
+        let identity = self.identity().clone();
+        let newest = self.snapshots().newest();
+
         blocking(move || {
             if unless_damaged(Identity::read(&dir))?.flatten().as_ref() != Some(&identity) {
                 tracing::error!("{IDENTITY_FILE} is damaged or missing; writing it again");
@@ -122,6 +120,7 @@ impl<R: Replica> RaftNode<R> {
         let Some(disk) = self.inner.tables.disk().filter(|_| self.has_damaged_log()) else {
             return Ok(());
         };
+
         let index = self.take_snapshot().await?;
         while log.stored_purged().await? < Some(index) {
             // openraft purges only up to the last snapshot that it knows of.
@@ -132,6 +131,7 @@ impl<R: Replica> RaftNode<R> {
                 .map_err(io::Error::other)?;
             sleep(POLL_INTERVAL).await;
         }
+
         disk.rewrite_log(&self.inner.writer, index + 1).await
     }
 
@@ -149,24 +149,19 @@ impl<R: Replica> RaftNode<R> {
         {
             return Ok(());
         }
+
         let (verified, _) = tokio::join!(
             timeout(STOP_CHECK_TIMEOUT, self.verify_log()),
             timeout(STOP_CHECK_TIMEOUT, self.verify_identity_and_snapshot()),
         );
+
         if self.has_damaged_snapshot() {
             timeout(STOP_REPAIR_TIMEOUT, self.take_snapshot()).await??;
         }
         if self.has_damaged_log() {
-            let repaired = timeout(STOP_REPAIR_TIMEOUT, self.repair_log()).await;
-            return repaired
-                .unwrap_or_else(|elapsed| Err(elapsed.into()))
-                .map_err(|error| {
-                    io::Error::new(
-                        error.kind(),
-                        format!("the log is damaged, and cannot be rewritten: {error}"),
-                    )
-                });
+            return self.repair_log_before_stop().await;
         }
+
         // With a snapshot, `hearth recover` saves everything should the log turn out to be damaged.
         let is_covered = *self.inner.growth.covered_index().borrow() >= self.progress().applied();
         if !matches!(verified, Ok(Ok(()))) && self.is_only_voter() && !is_covered {
@@ -176,5 +171,14 @@ impl<R: Replica> RaftNode<R> {
             }
         }
         Ok(())
+    }
+
+    async fn repair_log_before_stop(&self) -> io::Result<()> {
+        let repaired = timeout(STOP_REPAIR_TIMEOUT, self.repair_log()).await;
+        let repaired = repaired.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        repaired.map_err(|error| {
+            let text = format!("the log is damaged, and cannot be rewritten: {error}");
+            io::Error::new(error.kind(), text)
+        })
     }
 }

@@ -34,25 +34,10 @@ impl<R: Replica> RaftNode<R> {
         if !checked.suspects_damage() {
             return Ok(Vec::new());
         }
-        let find = move || {
-            let (confirmed, mut needed, mut unneeded) =
-                (checked.confirm_damage()?, Vec::new(), Vec::new());
-            for space in Keyspace::TABLES {
-                let required = checked.required(space);
-                for Damage { keys, .. } in confirmed.iter().filter(|one| one.space == space) {
-                    // The log will write the later ones.
-                    let keys = intersection(keys, &(0..required.range.end));
-                    match required.within(&keys) {
-                        Some(keys) => needed.push(Damage { space, keys }),
-                        None if keys.is_empty() => {}
-                        None => unneeded.push(Op::DeleteRange { space, keys }),
-                    }
-                }
-            }
-            Ok((needed, unneeded))
-        };
-        let (needed, unneeded) = blocking(find).await?;
-        self.delete(unneeded).await.map(|()| needed)
+
+        let (needed, deletions) = blocking(move || classify_damage(&checked)).await?;
+        self.delete(deletions).await?;
+        Ok(needed)
     }
 
     /// Deletes what is left of the records whose loss is accepted.
@@ -60,7 +45,8 @@ impl<R: Replica> RaftNode<R> {
     /// # Errors
     /// The disk failed.
     pub async fn delete_lost(&self) -> io::Result<()> {
-        let (tables, checked) = (self.inner.tables.clone(), self.inner.checked.clone());
+        let tables = self.inner.tables.clone();
+        let checked = self.inner.checked.clone();
         let find = move || {
             let mut ops = Vec::new();
             for space in Keyspace::TABLES {
@@ -79,6 +65,7 @@ impl<R: Replica> RaftNode<R> {
             }
             Ok(ops)
         };
+
         self.delete(blocking(find).await?).await
     }
 
@@ -117,13 +104,19 @@ impl<R: Replica> RaftNode<R> {
         damage: &Damage,
         fetch: impl Fn(Range<u64>, u64) -> F,
     ) -> io::Result<Repaired> {
-        let (inner, space, mut rest) = (&self.inner, damage.space, damage.keys.clone());
-        let (required, mut repaired) = (inner.checked.required(space), Repaired::default());
+        let inner = &self.inner;
+        let space = damage.space;
+        let required = inner.checked.required(space);
+        let mut repaired = Repaired::default();
+
+        let mut rest = damage.keys.clone();
         while !rest.is_empty() {
+            // The peer first applies as much of the log as this node, so a retracted text cannot return.
             let mut page = fetch(rest.clone(), self.progress().applied()).await?;
             page.retain(|(key, _)| rest.contains(key));
             let keys = rest.start..page.last().map_or(rest.end, |(last, _)| last + 1);
             rest.start = keys.end;
+
             page.retain(|(key, value)| {
                 !required.is_removed(*key) && !required.is_outdated(*key, value)
             });
@@ -132,18 +125,42 @@ impl<R: Replica> RaftNode<R> {
                 .remaining
                 .extend(gaps.into_iter().map(|keys| Damage { space, keys }));
             repaired.records += page.len();
+
             if space == Keyspace::Archive {
-                let (index, messages) = (inner.index.clone(), page.clone());
+                let index = inner.index.clone();
+                let messages = page.clone();
                 blocking(move || index.prepare_repair(&messages)).await?;
             }
             inner.checked.store(&inner.writer, space, page).await?;
         }
+
         if repaired.records > 0 {
             inner.tables.flush(&inner.writer, FlushScope::All).await?;
-            // Some may have been erased while they were on their way.
+            // Some records may have been erased while they were being fetched.
             inner.expired.record_import();
             inner.index.wake_indexer();
         }
         Ok(repaired)
     }
+}
+
+/// Confirms the suspected damage. Returns the part that the state requires, and the deletions of the part that it does not.
+fn classify_damage(checked: &CheckedTables) -> io::Result<(Vec<Damage>, Vec<Op>)> {
+    let confirmed = checked.confirm_damage()?;
+
+    let mut needed = Vec::new();
+    let mut deletions = Vec::new();
+    for space in Keyspace::TABLES {
+        let required = checked.required(space);
+        for Damage { keys, .. } in confirmed.iter().filter(|one| one.space == space) {
+            // Applying the log will write the keys after the required range.
+            let keys = intersection(keys, &(0..required.range.end));
+            match required.within(&keys) {
+                Some(keys) => needed.push(Damage { space, keys }),
+                None if keys.is_empty() => {}
+                None => deletions.push(Op::DeleteRange { space, keys }),
+            }
+        }
+    }
+    Ok((needed, deletions))
 }

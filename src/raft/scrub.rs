@@ -16,7 +16,7 @@ use super::node::RaftNode;
 /// The first scrub leaves the disk to a node that has just started.
 const INITIAL_DELAY: Duration = Duration::from_secs(60);
 const BYTES_PER_S: u64 = 8 << 20;
-/// What a step through the index counts as.
+/// The number of bytes that one step through the index counts as, for pacing.
 const INDEX_STEP_BYTES: u64 = 2 << 20;
 
 /// How much of the disk's time a scrub takes.
@@ -39,10 +39,8 @@ impl ScrubPace {
 
 impl<R: Replica> RaftNode<R> {
     pub(super) fn start_scrub(&self) {
-        let (node, worker) = (
-            self.clone(),
-            Worker::per_node("scrub").initial_delay(INITIAL_DELAY),
-        );
+        let node = self.clone();
+        let worker = Worker::per_node("scrub").initial_delay(INITIAL_DELAY);
         self.workers()
             .spawn(worker, move || node.clone().scrub_daily());
     }
@@ -66,12 +64,14 @@ impl<R: Replica> RaftNode<R> {
         if let Some(segments) = self.segments().cloned() {
             blocking(move || segments.scrub_manifests()).await?;
         }
+
         // sled panics at some kinds of damage. The migration reads all of its tables.
         if !self.inner.tables.has_old_layout() {
             for space in Keyspace::TABLES {
                 self.scrub_table(space, pace, on_progress).await?;
             }
         }
+
         self.scrub_index(pace).await?;
         self.verify_log().await
     }
@@ -82,9 +82,14 @@ impl<R: Replica> RaftNode<R> {
         pace: ScrubPace,
         on_progress: &(dyn Fn(u64) + Sync),
     ) -> io::Result<()> {
-        let (mut scan, mut next) = (self.inner.checked.scan(space, 0..0, OnGap::Skip), 0);
+        let mut scan = self.inner.checked.scan(space, 0..0, OnGap::Skip);
+        let mut next = 0;
+
         while next < u64::MAX {
-            let (segments, started) = (self.segments().cloned(), Instant::now());
+            let segments = self.segments().cloned();
+            let started = Instant::now();
+
+            // Checksums do not show a missing or outdated record, so the keys are also compared with the state.
             let step = move || {
                 let verified = segments.map_or(Ok(None), |segments| segments.scrub(space, next))?;
                 let (end, bytes) = verified.unwrap_or((u64::MAX, 0));
@@ -93,6 +98,7 @@ impl<R: Replica> RaftNode<R> {
             };
             let bytes;
             (scan, next, bytes) = blocking(step).await?;
+
             on_progress(bytes);
             pace.pause(bytes, started).await;
         }
@@ -100,13 +106,16 @@ impl<R: Replica> RaftNode<R> {
     }
 
     async fn scrub_index(&self, pace: ScrubPace) -> io::Result<()> {
-        let (repairs, mut next) = (self.archive_index().repairs(), Vec::new());
+        let repairs = self.archive_index().repairs();
+        let mut next = Vec::new();
+
         loop {
-            let (index, started) = (self.archive_index().clone(), Instant::now());
+            let index = self.archive_index().clone();
+            let started = Instant::now();
             next = match blocking(move || index.scrub(&next)).await {
                 Ok(Some(next)) => next,
                 Err(error) if self.archive_index().repairs() == repairs => return Err(error),
-                // It is complete, or is being rebuilt.
+                // The end of the index is reached, or the error has started a rebuild.
                 _ => return Ok(()),
             };
             pace.pause(INDEX_STEP_BYTES, started).await;

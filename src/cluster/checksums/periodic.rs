@@ -48,21 +48,7 @@ impl StateComparison {
         if diverged.is_empty() {
             findings.clear(Check::Divergence);
         } else {
-            let members = self
-                .cluster
-                .members()
-                .into_iter()
-                .filter(|member| diverged.contains(&member.id));
-            let names = members
-                .map(|member| member.name)
-                .collect::<Vec<_>>()
-                .join(", ");
-            let message = match majority_checksum(checksums) {
-                Some(_) => format!("the state of {names} has diverged from the majority"),
-                None => {
-                    format!("the state checksums of {names} differ, and no majority agrees")
-                }
-            };
+            let message = self.describe(&diverged, checksums);
             if diverged != self.diverged {
                 tracing::error!(
                     index,
@@ -73,6 +59,22 @@ impl StateComparison {
         }
         self.diverged = diverged;
     }
+
+    fn describe(&self, diverged: &BTreeSet<NodeId>, checksums: &Checksums) -> String {
+        let names = self
+            .cluster
+            .members()
+            .into_iter()
+            .filter(|member| diverged.contains(&member.id))
+            .map(|member| member.name)
+            .collect::<Vec<_>>()
+            .join(", ");
+
+        match majority_checksum(checksums) {
+            Some(_) => format!("the state of {names} has diverged from the majority"),
+            None => format!("the state checksums of {names} differ, and no majority agrees"),
+        }
+    }
 }
 
 impl Task for StateComparison {
@@ -81,12 +83,15 @@ impl Task for StateComparison {
             self.step_down();
             return Ok(Next::After(INTERVAL));
         }
-        let (mut checksums, mut index) = (Checksums::new(), 0);
+
+        let mut checksums = Checksums::new();
+        let mut index = 0;
         for member in self.cluster.overview(true).await.members {
             let (at, checksum) = member.report.and_then(|report| report.checksum).unzip();
             index = at.unwrap_or(index);
             checksums.insert(member.id, checksum);
         }
+
         let reported = checksums.values().flatten().count();
         self.report(diverged(&checksums, &self.diverged), &checksums, index);
         if reported < 2 {

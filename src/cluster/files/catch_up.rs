@@ -39,6 +39,27 @@ struct Source {
 impl FileReplicator {
     /// Fetches files in the given order, and returns the ones that failed.
     pub(crate) async fn fetch_files(&self, files: Vec<Arc<File>>) -> HashMap<FileHash, FetchError> {
+        let sources = &self.sources();
+        let budget = &Semaphore::new(BYTES_IN_FLIGHT as usize);
+
+        let wanted: Vec<(FileHash, u64)> = files.iter().map(|f| (f.hash, f.size)).collect();
+        let mut fetches = stream::iter(wanted)
+            .map(|(hash, size)| async move {
+                let bytes = u32::try_from(size).unwrap_or(u32::MAX);
+                let _permit = budget.acquire_many(bytes.min(BYTES_IN_FLIGHT)).await;
+                (hash, self.fetch_file(sources, hash, size).await)
+            })
+            .buffer_unordered(CONCURRENT_FILES)
+            .boxed();
+
+        let mut failed = HashMap::new();
+        while let Some((hash, result)) = fetches.next().await {
+            failed.extend(result.err().map(|error| (hash, error)));
+        }
+        failed
+    }
+
+    fn sources(&self) -> Vec<Source> {
         let mut sources = Vec::new();
         for member in self.group.members() {
             if member.id != self.group.me()
@@ -50,21 +71,7 @@ impl FileReplicator {
                 });
             }
         }
-        let (sources, budget) = (&sources, &Semaphore::new(BYTES_IN_FLIGHT as usize));
-        let wanted: Vec<(FileHash, u64)> = files.iter().map(|f| (f.hash, f.size)).collect();
-        let mut fetches = stream::iter(wanted)
-            .map(|(hash, size)| async move {
-                let bytes = u32::try_from(size).unwrap_or(u32::MAX);
-                let _permit = budget.acquire_many(bytes.min(BYTES_IN_FLIGHT)).await;
-                (hash, self.fetch_file(sources, hash, size).await)
-            })
-            .buffer_unordered(CONCURRENT_FILES)
-            .boxed();
-        let mut failed = HashMap::new();
-        while let Some((hash, result)) = fetches.next().await {
-            failed.extend(result.err().map(|error| (hash, error)));
-        }
-        failed
+        sources
     }
 
     async fn fetch_file(
@@ -80,12 +87,14 @@ impl FileReplicator {
         if !store.has_space(size) {
             return Err(FetchError::Local("the disk is too full".to_owned()));
         }
+
         // The hash picks the first source, which spreads the load evenly.
         let first = usize::from(hash.0[0]) % sources.len().max(1);
         for source in sources[first..].iter().chain(&sources[..first]) {
             if source.is_unreachable.load(Ordering::Relaxed) {
                 continue;
             }
+
             let chunks = match read_range(source.client.clone(), hash, 0, size, IDLE_TIMEOUT).await
             {
                 Ok(chunks) => verified(chunks, hash, size),
@@ -96,6 +105,7 @@ impl FileReplicator {
                     continue;
                 }
             };
+
             match store.receive(size, chunks).await {
                 Ok(_) => return Ok(()),
                 Err(error @ (ReceiveError::NoSpace | ReceiveError::Disk(_))) => {

@@ -43,9 +43,11 @@ impl Inventory {
         if hashes.is_empty() {
             return Self::default();
         }
+
         let members = group.members();
         let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
         let responses = join_all(ids.iter().map(|id| query(group, *id, &hashes))).await;
+
         let responses = ids.into_iter().zip(responses);
         let stored = responses.filter_map(|(id, stored)| Some((id, stored?)));
         Self {
@@ -84,11 +86,11 @@ impl Inventory {
     pub fn under_replicated(&self, members: &[GroupMember]) -> usize {
         let voters = members.iter().filter(|member| member.voter);
         let voters: Vec<NodeId> = voters.map(|member| member.id).collect();
-        let is_short = |file: &usize| {
+        let is_under_replicated = |file: &usize| {
             let may_store = |id: &&NodeId| !self.has_answered(**id) || self.stores(**id, *file);
             voters.iter().filter(may_store).count() <= voters.len() / 2
         };
-        (0..self.hashes.len()).filter(is_short).count()
+        (0..self.hashes.len()).filter(is_under_replicated).count()
     }
 }
 
@@ -98,6 +100,7 @@ async fn query(group: &OpenraftGroup, node: NodeId, hashes: &[FileHash]) -> Opti
         store.rescan().await.ok()?;
         return Some(hashes.iter().map(|hash| store.has(hash)).collect());
     }
+
     let client = bulk_client(group, node).ok()?;
     let stored = timeout(NODE_TIMEOUT, query_peer(client, hashes)).await;
     let stored = stored.ok()?.inspect_err(|status| {
@@ -137,6 +140,7 @@ pub(crate) async fn handle_inventory(
     if !rest.is_empty() {
         return Err(Status::invalid_argument("expected hashes of 32 bytes"));
     }
+
     if request.rescan {
         let failed = |error| Status::internal(format!("cannot list the files: {error}"));
         store.rescan().await.map_err(failed)?;

@@ -100,8 +100,9 @@ impl FileReplicator {
         let mut others = voters.to_vec();
         others.retain(|voter| *voter != self.group.me());
         let mut stored = voters.len() - others.len();
+
+        // The requests are spawned, so that slower transfers continue after a quorum is reached.
         let mut pending = FuturesUnordered::new();
-        // Spawned, so that slower transfers continue after a quorum is reached.
         if let Ok(calls) = self.group.peer_client() {
             for node in others {
                 let replicator = self.clone();
@@ -109,6 +110,7 @@ impl FileReplicator {
                 pending.push(calls.runtime().spawn(request));
             }
         }
+
         while stored < quorum {
             match pending.next().await {
                 Some(Ok(Ok(()))) => stored += 1,
@@ -155,6 +157,7 @@ impl FileReplicator {
         {
             return Some(chunks.boxed());
         }
+
         let members = self.group.members().into_iter();
         for member in members.filter(|member| member.id != self.group.me()) {
             let chunks = self.read_file_at(member.id, file.hash, from, length, IDLE_TIMEOUT);
@@ -218,10 +221,12 @@ async fn read_range(
         from,
         length,
     };
+
     let limit = RESPONSE_TIMEOUT + Duration::from_secs(length / VERIFIED_BYTES_PER_S);
     let timed_out = |_| Status::deadline_exceeded("no answer in time");
     let begun = timeout(limit, client.read(request)).await;
     let chunks = begun.map_err(timed_out)??.into_inner();
+
     let next = move |mut chunks: tonic::Streaming<Piece>| async move {
         let chunk = timeout(idle_timeout, chunks.message()).await;
         let chunk = chunk.map_err(io::Error::from)?.map_err(io::Error::other)?;
@@ -233,7 +238,8 @@ async fn read_range(
 /// Passes a whole file through, but yields an error in place of the last chunk if the content does
 /// not match the hash. The reader therefore never receives a complete corrupt file.
 fn verified(chunks: ChunkStream, hash: FileHash, size: u64) -> ChunkStream {
-    let (mut context, mut remaining) = (digest::Context::new(&SHA256), size);
+    let mut context = digest::Context::new(&SHA256);
+    let mut remaining = size;
     let check = move |chunk: io::Result<Bytes>| {
         let chunk = chunk?;
         context.update(&chunk);

@@ -44,7 +44,10 @@ pub enum StoreFileError<E> {
 pub(crate) struct Uploads(Arc<Mutex<HashMap<FileHash, ChunkStream>>>);
 
 /// An upload offered to nodes with disk space. Dropping this withdraws the offer.
-struct Offer(Uploads, FileHash);
+struct Offer {
+    uploads: Uploads,
+    name: FileHash,
+}
 
 impl Uploads {
     fn lock(&self) -> MutexGuard<'_, HashMap<FileHash, ChunkStream>> {
@@ -54,7 +57,10 @@ impl Uploads {
     fn offer(&self, chunks: ChunkStream) -> Option<Offer> {
         let name = FileHash(random_bytes().ok()?);
         self.lock().insert(name, chunks);
-        Some(Offer(self.clone(), name))
+        Some(Offer {
+            uploads: self.clone(),
+            name,
+        })
     }
 
     fn take(&self, name: &FileHash) -> Option<ChunkStream> {
@@ -64,13 +70,13 @@ impl Uploads {
 
 impl Offer {
     fn is_taken(&self) -> bool {
-        !self.0.lock().contains_key(&self.1)
+        !self.uploads.lock().contains_key(&self.name)
     }
 }
 
 impl Drop for Offer {
     fn drop(&mut self) {
-        self.0.take(&self.1);
+        self.uploads.take(&self.name);
     }
 }
 
@@ -110,20 +116,31 @@ impl FileReplicator {
         size: u64,
         mut chunks: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<FileHash, StoreFileError<E>> {
-        let (feed, fed) = mpsc::channel(BUFFERED_CHUNKS);
-        let fed = ReceiverStream::new(fed).map(Ok).boxed();
-        let offer = self.uploads.offer(fed).ok_or(StoreFileError::NoQuorum)?;
+        let (sender, receiver) = mpsc::channel(BUFFERED_CHUNKS);
+        let offered = ReceiverStream::new(receiver).map(Ok).boxed();
+        let offer = self
+            .uploads
+            .offer(offered)
+            .ok_or(StoreFileError::NoQuorum)?;
+
+        // This ends only with a failure: the client's upload breaks off, or the other node takes too long.
         let feeding = async move {
             while let Some(chunk) = chunks.next().await {
                 let chunk = chunk.map_err(ReceiveError::Stream)?;
-                if feed.send_timeout(chunk, FETCH_BASE_TIMEOUT).await.is_err() {
+                if sender
+                    .send_timeout(chunk, FETCH_BASE_TIMEOUT)
+                    .await
+                    .is_err()
+                {
                     break; // the other node has stopped reading, and its response has the reason
                 }
             }
-            drop(feed);
+            drop(sender);
+
             sleep(fetch_timeout(size)).await;
             Err(StoreFileError::NoQuorum)
         };
+
         tokio::select! {
             biased;
             taken = self.find_node_with_space(&offer, size) => taken,
@@ -152,7 +169,7 @@ impl FileReplicator {
     }
 
     async fn offer_to(&self, node: NodeId, offer: &Offer, size: u64) -> Result<FileHash, Status> {
-        let upload = offer.1.to_string();
+        let upload = offer.name.to_string();
         let mut client = self.files_client(node)?;
         let taken = client.take(TakeRequest { upload, size }).await?;
         parse_name(&taken.get_ref().name)
@@ -168,6 +185,7 @@ impl FileReplicator {
         if !self.store().has_space(*size) {
             return Err(Status::resource_exhausted("not enough disk space"));
         }
+
         let chunks = self.read_file_at(node, parse_name(upload)?, 0, *size, STALL_TIMEOUT);
         let taken = self.store_upload_locally(*size, chunks.await?).await;
         taken.map_err(|error| Status::unavailable(error.to_string()))

@@ -12,10 +12,10 @@ use super::member_error;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{AdminError, Cluster};
 
-/// The progress of a compaction of all members.
 /// Lets a backup follower that is up to date fetch the last entries, so that its archive gets no gap.
 const BACKUP_FOLLOWER_GRACE: Duration = Duration::from_secs(3);
 
+/// The progress of a compaction of all members.
 pub struct Compaction {
     /// It removes what was deleted up to this log entry.
     pub index: u64,
@@ -37,13 +37,14 @@ impl Cluster {
     ) -> Result<Compaction, AdminError> {
         let members = self.group.members();
         let index = index.unwrap_or(u64::MAX).min(self.group.applied());
-        let results = join_all(
-            members
-                .iter()
-                .map(|member| timeout_at(deadline, self.compact_member(member, index))),
-        )
-        .await;
-        let (mut set_aside, mut failures, mut is_finished) = (Vec::new(), Vec::new(), true);
+        let compactions = members
+            .iter()
+            .map(|member| timeout_at(deadline, self.compact_member(member, index)));
+        let results = join_all(compactions).await;
+
+        let mut set_aside = Vec::new();
+        let mut failures = Vec::new();
+        let mut is_finished = true;
         for (GroupMember { id, .. }, result) in members.iter().zip(results) {
             match result {
                 Ok(Ok(paths)) => set_aside.extend(paths.into_iter().map(|path| (*id, path))),
@@ -53,6 +54,7 @@ impl Cluster {
                 Err(_) => is_finished = false,
             }
         }
+
         match failures.is_empty() {
             true => Ok(Compaction {
                 index,
@@ -71,6 +73,7 @@ impl Cluster {
         if member.id == self.group.me() {
             return self.compact(index).await;
         }
+
         let (calls, address) = self.route_to(member)?;
         let response = calls
             .compact(member.id, address, CompactRequest { index })
@@ -85,7 +88,8 @@ impl Cluster {
     pub(crate) async fn compact(&self, index: u64) -> Result<Vec<String>, String> {
         self.group.wait_applied(index).await;
         let mut compacted = Arc::clone(&self.storage.compacted).lock_owned().await;
-        let (node, applied) = (self.group.node().clone(), self.group.applied());
+        let node = self.group.node().clone();
+        let applied = self.group.applied();
 
         let has_followers = self
             .views
@@ -100,6 +104,7 @@ impl Cluster {
         } else {
             Duration::ZERO
         };
+
         let compaction = async move {
             if *compacted < Some(index) {
                 node.compact(grace).await?;

@@ -16,12 +16,14 @@ impl Cluster {
         if !node.has_damaged_log() {
             return Ok(());
         }
+
         let severity = match node.is_only_voter() {
             true => Severity::Critical,
             false => Severity::Degraded,
         };
         let report = |message: &str| self.findings().report(Check::Damage, severity, message);
         report("the log is damaged on disk, and is being rewritten");
+
         node.repair_log().await.inspect_err(|error| {
             report(&format!(
                 "the log is damaged on disk, and cannot be rewritten: {error}"

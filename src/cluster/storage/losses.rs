@@ -18,8 +18,11 @@ impl Cluster {
     /// # Errors
     /// A member has not answered, and may have them.
     pub async fn find_losses(&self) -> Result<Vec<Damage>, AdminError> {
+        // A member knows only the damage that it has come across. The first round collects that, and
+        // the second has every member read all of those records.
         let suspected = self.damage_of_members(&[]).await?.concat();
         let damage = self.damage_of_members(&suspected).await?;
+
         let mut losses = Vec::new();
         for space in Keyspace::TABLES {
             let keys_of = |ranges: &[TableRange]| {
@@ -30,6 +33,7 @@ impl Cluster {
                         .map(|one| one.start..one.end),
                 )
             };
+
             let mut lost = keys_of(&suspected);
             for intact in damage
                 .iter()
@@ -37,6 +41,7 @@ impl Cluster {
             {
                 lost.remove(&intact);
             }
+
             let required = self.group.node().checked_tables().required(space);
             losses.extend(
                 lost.iter()
@@ -108,6 +113,7 @@ impl Cluster {
             node.checked_tables()
                 .suspect(table_space(space)?, start..end);
         }
+
         let range = |Damage { space, keys }| TableRange {
             space: space as u32,
             start: keys.start,

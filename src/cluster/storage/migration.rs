@@ -39,15 +39,12 @@ struct Migration {
 impl Cluster {
     pub(super) fn start_migration(&self) {
         if self.group.node().segments().is_none() {
-            let (cluster, too_little) = (self.clone(), 0);
             let worker = Worker::per_node("table-migration").every(RETRY_INTERVAL);
-            self.workers().spawn(
-                worker,
-                Migration {
-                    cluster,
-                    too_little,
-                },
-            );
+            let migration = Migration {
+                cluster: self.clone(),
+                too_little: 0,
+            };
+            self.workers().spawn(worker, migration);
         }
     }
 }
@@ -71,23 +68,24 @@ impl Task for Migration {
 
 impl Migration {
     async fn attempt(&mut self) -> io::Result<Next> {
-        let (cluster, node) = (self.cluster.clone(), self.cluster.group.node().clone());
+        let cluster = self.cluster.clone();
+        let node = cluster.group.node().clone();
         if node.segments().is_some() {
             return Ok(Next::Done);
         }
         if !cluster.views.load().rules().keeps_tables_in_segments() {
             return Ok(Next::After(INTERVAL));
         }
+
         node.discard_migration().await?;
         let size = node.log_bytes();
         if size < LARGE_STORE {
             node.migrate(|_| Ok(())).await?;
             return Ok(Next::Done);
         }
-        let (spare, needed) = (
-            cluster.spare_space(),
-            (size / SIZE_DIVISOR).max(self.too_little + self.too_little / 4),
-        );
+
+        let spare = cluster.spare_space();
+        let needed = (size / SIZE_DIVISOR).max(self.too_little + self.too_little / 4);
         if spare < needed {
             let missing = (needed - spare).div_ceil(1 << 20);
             self.report(&format!(
@@ -95,6 +93,7 @@ impl Migration {
             ));
             return Ok(Next::After(SPACE_INTERVAL));
         }
+
         let migrated = self.migrate_in_turn().await;
         cluster.storage.migration.store(IDLE, Ordering::Relaxed);
         match migrated {
@@ -135,6 +134,7 @@ impl Migration {
         while !is_turn_of(cluster.group.me(), &cluster.overview(false).await) {
             sleep(TURN_INTERVAL).await;
         }
+
         cluster.storage.migration.store(RUNNING, Ordering::Relaxed);
         let mut logged = None;
         let progress = |percent: u64| {

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use hearth_base::telemetry::health::Check;
-use hearth_raft::Identity;
+use hearth_raft::{Identity, NodeId};
 use hearth_transport::Dialer;
 use hearth_transport::cluster::CheckRejoinRequest;
 
@@ -31,19 +31,22 @@ impl JoiningNode {
             // A foreign seed would agree, because the request names no cluster.
             self.check_one_cluster(&self.probe_seeds(dialer, None).await)?;
         }
+
         let request = CheckRejoinRequest {
             address: self.advertise.clone(),
             cluster: old.map(|old| old.cluster_id.into_bytes().to_vec().into()),
             node: old.map_or(0, |old| old.node_id),
             format: self.format.into(),
         };
+
         let mut reasons = Vec::new();
         for at in self.seeds.iter().filter(|at| **at != self.advertise) {
             let response = within(TIMEOUT, seed(dialer, at).check_rejoin(request.clone())).await;
-            match response.map_or_else(
-                |status| Some(status.message().to_owned()),
-                |response| response.refused,
-            ) {
+            let refusal = match response {
+                Ok(response) => response.refused,
+                Err(status) => Some(status.message().to_owned()),
+            };
+            match refusal {
                 Some(reason) => reasons.push(format!("{at}: {reason}")),
                 None => return Ok(()),
             }
@@ -61,6 +64,7 @@ impl Cluster {
         {
             return Err("it is in another cluster".to_owned());
         }
+
         let state = Reads::new(self.group.clone(), self.views.clone())
             .linearizable()
             .await;
@@ -71,35 +75,44 @@ impl Cluster {
                 state.nodes.format()
             ));
         }
+
         let members = self.overview(false).await.members;
-        let is_other = |member: &&MemberStatus| {
-            member.id != caller.node && member.address.as_ref() != Some(&caller.address)
-        };
-        let others = || {
-            members
-                .iter()
-                .filter(is_other)
-                .filter_map(|member| Some((member, member.report.as_ref()?)))
-        };
-        if others().filter(|(member, _)| member.voter).count() * 2
-            <= members.iter().filter(|member| member.voter).count()
-        {
-            return Err("the other voters that answer are no majority".to_owned());
-        }
-        if let Some((member, _)) =
-            others().find(|(_, report)| report.findings.iter().any(|one| one.is(Check::Damage)))
-        {
-            return Err(format!("{} has damaged data too", member.name));
-        }
+        check_other_members(&members, caller.node, &caller.address)?;
+
         let inventory = self.file_inventory(&state.files).await;
-        match (0..inventory.hashes.len())
-            .filter(|file| !inventory.has_any_copy(*file))
-            .count()
-        {
+        let without_copy =
+            (0..inventory.hashes.len()).filter(|file| !inventory.has_any_copy(*file));
+        match without_copy.count() {
             0 => Ok(()),
             count => Err(format!(
                 "no other node has {count} uploaded files; see `hearth file list --unavailable`"
             )),
         }
     }
+}
+
+/// Checks that the members that answer, without the caller, are a majority of the voters and have no damage.
+fn check_other_members(
+    members: &[MemberStatus],
+    caller: NodeId,
+    caller_address: &str,
+) -> Result<(), String> {
+    // A caller that cannot read its identity is known only by its address.
+    let others = members
+        .iter()
+        .filter(|member| member.id != caller && member.address.as_deref() != Some(caller_address));
+    let answering = others.filter_map(|member| Some((member, member.report.as_ref()?)));
+
+    let voters = members.iter().filter(|member| member.voter).count();
+    let answering_voters = answering.clone().filter(|(member, _)| member.voter).count();
+    if answering_voters * 2 <= voters {
+        return Err("the other voters that answer are no majority".to_owned());
+    }
+
+    for (member, report) in answering {
+        if report.findings.iter().any(|one| one.is(Check::Damage)) {
+            return Err(format!("{} has damaged data too", member.name));
+        }
+    }
+    Ok(())
 }

@@ -38,6 +38,14 @@ struct Repair {
     deleted: [KeyRanges; Keyspace::TABLES.len()],
 }
 
+/// The records that are still damaged after a round of repairs.
+#[derive(Default)]
+struct Unrepaired {
+    damage: Vec<Damage>,
+    /// Whether all other members lack those records too.
+    is_lost: bool,
+}
+
 impl Cluster {
     /// Tries to repair what this node suspects, and updates its finding.
     ///
@@ -71,77 +79,119 @@ impl Cluster {
 
 impl Task for Repair {
     async fn run(&mut self) -> RunResult {
-        let (cluster, node) = (self.cluster.clone(), self.cluster.group.node().clone());
-        let index_repairs = node.archive_index().repairs();
-        if std::mem::replace(&mut self.index_repairs, index_repairs) != index_repairs {
-            cluster.record_repair("Rebuilding the damaged archive index".to_owned());
+        self.record_index_rebuild();
+        self.cluster.repair_log().await?;
+        self.repair_snapshot().await?;
+        self.repair_manifests().await?;
+        self.delete_accepted_losses().await?;
+
+        let unrepaired = self.repair_tables().await?;
+        self.publish(unrepaired).await
+    }
+}
+
+impl Repair {
+    /// The index rebuilds itself, so this task only records the event.
+    fn record_index_rebuild(&mut self) {
+        let repairs = self.cluster.group.node().archive_index().repairs();
+        if repairs != self.index_repairs {
+            self.index_repairs = repairs;
+            self.cluster
+                .record_repair("Rebuilding the damaged archive index".to_owned());
         }
-        cluster.repair_log().await?;
-        if node.has_damaged_snapshot() {
-            tracing::error!("the snapshot file is damaged");
-            cluster.findings().report(
-                Check::Damage,
-                Severity::Degraded,
-                "the snapshot file is damaged",
-            );
-            node.take_snapshot().await?;
-            cluster.record_repair("Replaced the damaged snapshot with one from memory".to_owned());
+    }
+
+    async fn repair_snapshot(&self) -> io::Result<()> {
+        let cluster = &self.cluster;
+        let node = cluster.group.node();
+        if !node.has_damaged_snapshot() {
+            return Ok(());
         }
-        if let Some(segments) = node
-            .segments()
-            .filter(|segments| segments.has_damaged_manifest())
-        {
-            let exclusive = segments.lock().await;
-            blocking(move || exclusive.write_manifests()).await?;
-            cluster.record_repair("Rebuilt a table's damaged or outdated manifest".to_owned());
-        }
+
+        tracing::error!("the snapshot file is damaged");
+        cluster.findings().report(
+            Check::Damage,
+            Severity::Degraded,
+            "the snapshot file is damaged",
+        );
+
+        node.take_snapshot().await?;
+        cluster.record_repair("Replaced the damaged snapshot with one from memory".to_owned());
+        Ok(())
+    }
+
+    async fn repair_manifests(&self) -> io::Result<()> {
+        let segments = self.cluster.group.node().segments();
+        let Some(segments) = segments.filter(|segments| segments.has_damaged_manifest()) else {
+            return Ok(());
+        };
+
+        let exclusive = segments.lock().await;
+        blocking(move || exclusive.write_manifests()).await?;
+        self.cluster
+            .record_repair("Rebuilt a table's damaged or outdated manifest".to_owned());
+        Ok(())
+    }
+
+    async fn delete_accepted_losses(&mut self) -> io::Result<()> {
+        let node = self.cluster.group.node();
         let lost = Keyspace::TABLES.map(|space| node.checked_tables().lost(space));
         if lost != self.deleted {
             node.delete_lost().await?;
             self.deleted = lost;
         }
-        let (damage, is_lost) = self.repair_tables().await?;
+        Ok(())
+    }
+
+    /// Makes the remaining damage known to the operator, to readers of the tables and to the next start.
+    async fn publish(&mut self, Unrepaired { damage, is_lost }: Unrepaired) -> RunResult {
+        let storage = &self.cluster.storage;
+        let node = self.cluster.group.node().clone();
+
+        // Backups do not include the feed, so after a restore no node has its oldest entries. They
+        // are expired instead of being reported as damage.
         let (restored_feed, damage): (Vec<_>, Vec<_>) = damage
             .into_iter()
             .partition(|one| is_lost && self.is_start_of_feed(one));
-        cluster
-            .storage
-            .lost
-            .send_replace(if is_lost { damage.clone() } else { Vec::new() });
-        self.report(&damage, is_lost);
         let unrepaired = [&damage[..], &restored_feed].concat();
-        cluster
-            .storage
-            .restored_feed
-            .send_replace(restored_feed.into_iter().next());
         let next = if unrepaired.is_empty() {
             Next::After(INTERVAL)
         } else {
             Next::Idle
         };
+
+        storage
+            .lost
+            .send_replace(if is_lost { damage.clone() } else { Vec::new() });
+        self.report(&damage, is_lost);
+        storage
+            .restored_feed
+            .send_replace(restored_feed.into_iter().next());
         node.checked_tables().set_unrepaired(unrepaired);
+
+        // A start does not read the tables, so without this a restart would end the finding.
         if self.remembered.as_ref() != Some(&damage) {
             self.remembered =
                 blocking(move || node.remember_unrepaired(&damage).map(|()| Some(damage))).await?;
         }
         Ok(next)
     }
-}
 
-impl Repair {
-    /// Returns the damage that remains, and whether all other members lack those records too.
-    async fn repair_tables(&mut self) -> io::Result<(Vec<Damage>, bool)> {
+    /// Fetches the damaged records from the other members, each of which may have a part.
+    async fn repair_tables(&mut self) -> io::Result<Unrepaired> {
         let group = self.cluster.group.clone();
         if group.node().find_damage().await?.is_empty() {
             self.known.clear();
-            return Ok((Vec::new(), false));
+            return Ok(Unrepaired::default());
         }
+
         // A node that is behind still requires records that the others have rightly deleted.
         let is_current = Reads::new(group.clone(), self.cluster.views.clone())
             .linearizable()
             .await
             .is_ok();
         let mut damage = group.node().find_damage().await?;
+
         let is_new = |one: &&Damage| !self.known.contains(one) && !self.is_start_of_feed(one);
         let new = Vec::from_iter(damage.iter().filter(is_new).cloned());
         let peers = Vec::from_iter(
@@ -154,44 +204,41 @@ impl Repair {
             tracing::error!("{} are damaged on this node's disk", Damage::summary(&new));
             self.report(&damage, peers.is_empty());
         }
+
+        // Records count as lost only if this node is up to date and every peer has answered.
         let mut is_lost = is_current;
         for peer in &peers {
             is_lost &= self.repair_from(peer, &mut damage).await;
         }
+
+        // Damage that was found in the meantime has not been requested from any peer yet.
         self.known = group.node().find_damage().await?;
         let was_tried = |one: &Damage| {
             damage
                 .iter()
                 .any(|tried| tried.space == one.space && tried.keys.contains(&one.keys.start))
         };
-        let is_lost = is_lost && self.known.iter().all(was_tried);
-        Ok((self.known.clone(), is_lost))
+        Ok(Unrepaired {
+            damage: self.known.clone(),
+            is_lost: is_lost && self.known.iter().all(was_tried),
+        })
     }
 
     /// Leaves in `damage` what the peer has not repaired. Returns whether it has answered every request.
     async fn repair_from(&self, peer: &GroupMember, damage: &mut Vec<Damage>) -> bool {
-        let (group, mut errors) = (&self.cluster.group, 0);
+        let group = &self.cluster.group;
+        let mut errors = 0;
+
         for one in std::mem::take(damage) {
             if errors == MAX_PEER_ERRORS {
                 damage.push(one);
                 continue;
             }
-            match group
-                .node()
-                .repair(&one, |keys, index| fetch(group, peer, &one, keys, index))
-                .await
-            {
+
+            let fetch_page = |keys, index| fetch(group, peer, &one, keys, index);
+            match group.node().repair(&one, fetch_page).await {
                 Ok(repaired) => {
-                    let name = self.cluster.name_of(peer.id);
-                    match repaired.records {
-                        0 => {}
-                        _ if repaired.remaining.is_empty() => self
-                            .cluster
-                            .record_repair(format!("Repaired {one} from {name}")),
-                        count => self
-                            .cluster
-                            .record_repair(format!("Repaired {count} of the {one} from {name}")),
-                    }
+                    self.record_table_repair(&one, peer, repaired.records, &repaired.remaining);
                     damage.extend(repaired.remaining);
                 }
                 Err(error) => {
@@ -202,6 +249,22 @@ impl Repair {
             }
         }
         errors == 0
+    }
+
+    fn record_table_repair(
+        &self,
+        damage: &Damage,
+        peer: &GroupMember,
+        records: usize,
+        remaining: &[Damage],
+    ) {
+        let name = self.cluster.name_of(peer.id);
+        let text = match records {
+            0 => return,
+            _ if remaining.is_empty() => format!("Repaired {damage} from {name}"),
+            count => format!("Repaired {count} of the {damage} from {name}"),
+        };
+        self.cluster.record_repair(text);
     }
 
     /// Whether the feed lacks its oldest entries, as it does after a restore.
@@ -224,10 +287,9 @@ impl Repair {
             [] => return findings.clear(Check::Damage),
             _ => Damage::summary(damage),
         };
-        let (severity, remedy) = match (
-            is_lost || self.cluster.group.members().len() == 1,
-            is_old_layout,
-        ) {
+
+        let has_no_copy = is_lost || self.cluster.group.members().len() == 1;
+        let (severity, remedy) = match (has_no_copy, is_old_layout) {
             (true, true) => (Severity::Critical, "restore a backup"),
             (true, false) => (
                 Severity::Critical,
@@ -242,6 +304,7 @@ impl Repair {
                 "waiting for a good copy from another node",
             ),
         };
+
         findings.report(
             Check::Damage,
             severity,
@@ -262,6 +325,7 @@ async fn fetch(
         .ok()
         .zip(peer.address.as_ref())
         .ok_or(io::ErrorKind::NotConnected)?;
+
     let request = ReadTableRequest {
         space: damage.space as u32,
         start: keys.start,
@@ -273,6 +337,7 @@ async fn fetch(
         .read_table(peer.id, address, request)
         .await
         .map_err(io::Error::other)?;
+
     Ok(response
         .records
         .into_iter()
@@ -282,33 +347,23 @@ async fn fetch(
 
 /// The members that report damage which is not repaired yet.
 pub(crate) async fn damaged_members(group: &OpenraftGroup) -> Vec<NodeId> {
-    let is_damaged = |member: GroupMember| async move {
-        if member.id == group.me() {
-            return group
-                .node()
-                .findings()
-                .current()
-                .iter()
-                .any(|one| one.is(Check::Damage))
-                .then_some(member.id);
-        }
-        let status = group.peer_client().ok()?.status(
-            member.id,
-            member.address.as_ref()?,
-            StatusRequest::default(),
-            STATUS_TIMEOUT,
-        );
-        status
-            .await
-            .ok()?
-            .findings
-            .iter()
-            .any(|one| one.check == Check::Damage.name())
-            .then_some(member.id)
-    };
-    join_all(group.members().into_iter().map(is_damaged))
-        .await
-        .into_iter()
-        .flatten()
-        .collect()
+    let checks = group.members().into_iter().map(|member| async move {
+        let has_damage = reports_damage(group, &member).await?;
+        has_damage.then_some(member.id)
+    });
+    join_all(checks).await.into_iter().flatten().collect()
+}
+
+/// `None` if the member does not answer.
+async fn reports_damage(group: &OpenraftGroup, member: &GroupMember) -> Option<bool> {
+    if member.id == group.me() {
+        let findings = group.node().findings().current();
+        return Some(findings.iter().any(|one| one.is(Check::Damage)));
+    }
+
+    let calls = group.peer_client().ok()?;
+    let address = member.address.as_ref()?;
+    let status = calls.status(member.id, address, StatusRequest::default(), STATUS_TIMEOUT);
+    let findings = status.await.ok()?.findings;
+    Some(findings.iter().any(|one| one.check == Check::Damage.name()))
 }

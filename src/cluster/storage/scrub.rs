@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use hearth_base::telemetry::health::Check;
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_raft::{NodeId, ScrubPace};
-use hearth_state::files::File;
+use hearth_state::files::{File, FileHash};
 use hearth_transport::cluster::{ScrubRequest, ScrubResponse};
 use tokio::time::{Instant, timeout};
 
@@ -40,20 +40,25 @@ struct RequestedScrub(Cluster);
 
 impl Task for RequestedScrub {
     async fn run(&mut self) -> RunResult {
-        let (cluster, storage) = (&self.0, &self.0.storage);
+        let cluster = &self.0;
+        let storage = &cluster.storage;
+
         let is_requested = storage.scrub.send_if_modified(|status| {
             let is_requested = status.requested > status.begun;
             if is_requested {
-                (status.begun, status.progress) = (status.requested, ScrubResponse::default());
+                status.begun = status.requested;
+                status.progress = ScrubResponse::default();
             }
             is_requested
         });
         if !is_requested {
             return Ok(Next::Skipped);
         }
+
         let before = storage.repairs.load(Ordering::Relaxed);
         let problem = cluster.scrub_and_repair().await.err();
         let repairs = storage.repairs.load(Ordering::Relaxed) - before;
+
         storage.scrub.send_modify(|status| {
             status.progress = ScrubResponse {
                 percent: 100,
@@ -87,19 +92,17 @@ impl Cluster {
             .unwrap_or(u64::MAX)
             .min(self.views.load().index)
             .max(1);
-        let ask = |member: GroupMember| async move {
-            let failed = |reason| ScrubResponse {
-                finished: true,
-                problem: Some(format!("not checked: {reason}")),
-                ..ScrubResponse::default()
-            };
-            (
-                member.id,
-                self.scrub_member(&member, index)
-                    .await
-                    .unwrap_or_else(failed),
-            )
+
+        let failed = |reason| ScrubResponse {
+            finished: true,
+            problem: Some(format!("not checked: {reason}")),
+            ..ScrubResponse::default()
         };
+        let ask = |member: GroupMember| async move {
+            let response = self.scrub_member(&member, index).await;
+            (member.id, response.unwrap_or_else(failed))
+        };
+
         Scrub {
             index,
             members: join_all(self.group.members().into_iter().map(ask)).await,
@@ -114,6 +117,7 @@ impl Cluster {
         if member.id == self.group.me() {
             return Ok(self.scrub(index).await);
         }
+
         let (calls, address) = self.route_to(member)?;
         calls
             .scrub(member.id, address, ScrubRequest { index })
@@ -121,17 +125,20 @@ impl Cluster {
             .map_err(|status| member_error(&status))
     }
 
+    /// Requests a scrub of this node that begins after the log entry `index`, and returns its progress.
     pub(crate) async fn scrub(&self, index: u64) -> ScrubResponse {
         self.group.wait_applied(index).await;
         self.storage
             .scrub
             .send_modify(|status| status.requested = status.requested.max(index));
+
         let mut status = self.storage.scrub.subscribe();
         let _ = timeout(
             WAIT,
             status.wait_for(|status| status.begun >= index && status.progress.finished),
         )
         .await;
+
         let status = status.borrow();
         match status.begun >= index {
             true => status.progress.clone(),
@@ -143,7 +150,9 @@ impl Cluster {
     async fn replace_files(&self, mut files: Vec<Arc<File>>) -> usize {
         let kept = self.views.load().files.hashes();
         files.retain(|file| kept.contains(&file.hash));
-        let (wanted, failed) = (files.len(), self.fetch_files(files).await.len());
+
+        let wanted = files.len();
+        let failed = self.fetch_files(files).await.len();
         if wanted > failed {
             self.record_repair(format!(
                 "Fetched {} damaged or missing uploaded files",
@@ -153,16 +162,11 @@ impl Cluster {
         failed
     }
 
-    /// Fails with the damage that remains.
+    /// Verifies all of this node's data, and repairs what it can. Fails with the damage that remains.
     async fn scrub_and_repair(&self) -> Result<(), String> {
-        let (node, state) = (self.group.node(), self.views.load_full());
-        let files = BTreeMap::from_iter(
-            state
-                .files
-                .iter()
-                .map(|(_, file)| (file.hash, Arc::clone(file))),
-        );
-        drop(state);
+        let node = self.group.node();
+        let files = self.files_by_hash();
+
         let total = node.segments().map_or(0, |segments| segments.bytes())
             + files.values().map(|file| file.size).sum::<u64>();
         let done = AtomicU64::new(0);
@@ -172,25 +176,58 @@ impl Cluster {
                 .scrub
                 .send_modify(|status| status.progress.percent = percent.min(99) as u32);
         };
+
         node.scrub(ScrubPace::Urgent, &on_progress)
             .await
             .map_err(|error| error.to_string())?;
+        let lacking = self.scrub_files(files, &on_progress).await?;
+
+        let damaged_files = self.replace_files(lacking).await;
+        self.repair_now().await?;
+
+        let problems = self.remaining_problems(damaged_files);
+        if problems.is_empty() {
+            Ok(())
+        } else {
+            Err(problems.join("; "))
+        }
+    }
+
+    fn files_by_hash(&self) -> BTreeMap<FileHash, Arc<File>> {
+        let state = self.views.load_full();
+        state
+            .files
+            .iter()
+            .map(|(_, file)| (file.hash, Arc::clone(file)))
+            .collect()
+    }
+
+    /// Returns the uploaded files of which this node has no intact copy.
+    async fn scrub_files(
+        &self,
+        files: BTreeMap<FileHash, Arc<File>>,
+        on_progress: &(dyn Fn(u64) + Sync),
+    ) -> Result<Vec<Arc<File>>, String> {
         let mut lacking = Vec::new();
         for (hash, file) in files {
             let started = Instant::now();
             on_progress(file.size);
-            match node.files().scrub(hash).await {
+            match self.group.node().files().scrub(hash).await {
                 Ok(()) => hearth_base::worker::pause_after(started).await,
                 Err(error)
-                    if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData) =>
+                    if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidData) =>
                 {
+                    lacking.push(file);
+                }
+                Err(error) => {
                     return Err(format!("cannot verify the uploaded file {hash}: {error}"));
                 }
-                Err(_) => lacking.push(file),
             }
         }
-        let damaged_files = self.replace_files(lacking).await;
-        self.repair_now().await?;
+        Ok(lacking)
+    }
+
+    fn remaining_problems(&self, damaged_files: usize) -> Vec<String> {
         let findings = self.findings().current();
         let mut problems = Vec::from_iter(
             findings
@@ -198,18 +235,15 @@ impl Cluster {
                 .filter(|one| one.is(Check::Damage))
                 .map(|one| one.message.clone()),
         );
+
         if damaged_files > 0 {
             problems.push(format!(
                 "{damaged_files} uploaded files are damaged or missing; see `hearth file list --unavailable`"
             ));
         }
-        if node.has_old_layout() {
+        if self.group.node().has_old_layout() {
             problems.push("the tables are not checked until they are migrated".to_owned());
         }
-        if problems.is_empty() {
-            Ok(())
-        } else {
-            Err(problems.join("; "))
-        }
+        problems
     }
 }

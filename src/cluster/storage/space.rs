@@ -29,16 +29,27 @@ const COMPACTION_PAUSE: Duration = Duration::from_secs(10);
 
 impl NodeReport {
     fn lacks_reserve(&self) -> bool {
-        self.disk[0] < self.disk_reserve || self.inodes[0] < self.inode_reserve()
+        self.free_bytes() < self.disk_reserve || self.free_inodes() < self.inode_reserve()
     }
 
     fn is_near_reserve(&self) -> bool {
-        (self.disk_reserve > 0 && self.disk[0] < self.disk_reserve + NEAR_BYTES)
-            || self.inodes[0] < 2 * self.inode_reserve()
+        (self.disk_reserve > 0 && self.free_bytes() < self.disk_reserve + NEAR_BYTES)
+            || self.free_inodes() < 2 * self.inode_reserve()
+    }
+
+    fn free_bytes(&self) -> u64 {
+        let [free, _] = self.disk;
+        free
+    }
+
+    fn free_inodes(&self) -> u64 {
+        let [free, _] = self.inodes;
+        free
     }
 
     fn inode_reserve(&self) -> u64 {
-        (self.inodes[1] / RESERVE_DIVISOR).min(MAX_INODE_RESERVE)
+        let [_, total] = self.inodes;
+        (total / RESERVE_DIVISOR).min(MAX_INODE_RESERVE)
     }
 }
 
@@ -56,10 +67,10 @@ impl Overview {
 impl Cluster {
     pub(super) fn start_space_checks(&self) {
         let cluster = self.clone();
+        let worker = Worker::per_node("disk-space").every(INTERVAL);
         self.workers()
-            .spawn(Worker::per_node("disk-space").every(INTERVAL), move || {
-                cluster.clone().check_space()
-            });
+            .spawn(worker, move || cluster.clone().check_space());
+
         let cluster = self.clone();
         let worker = Worker::per_node("log-compaction").every(COMPACTION_PAUSE);
         self.workers()
@@ -92,11 +103,10 @@ impl Cluster {
 
     async fn check_space(self) -> RunResult {
         let overview = self.overview(false).await;
+
         let is_out = overview.is_out_of_space();
-        match (
-            self.storage.is_out_of_space.swap(is_out, Ordering::Relaxed),
-            is_out,
-        ) {
+        let was_out = self.storage.is_out_of_space.swap(is_out, Ordering::Relaxed);
+        match (was_out, is_out) {
             (false, true) => tracing::error!(
                 "too few voters have disk space left; refusing writes that add data"
             ),
@@ -105,6 +115,7 @@ impl Cluster {
             }
             _ => {}
         }
+
         let mut reports = overview
             .members
             .iter()
@@ -113,6 +124,7 @@ impl Cluster {
         self.storage
             .is_short_of_space
             .store(is_short, Ordering::Relaxed);
+
         Ok(match reports.any(NodeReport::is_near_reserve) {
             true => Next::After(SHORT_INTERVAL),
             false => Next::Idle,
@@ -132,6 +144,7 @@ impl Cluster {
         {
             return Ok(Next::After(Duration::from_secs(1)));
         }
+
         node.compact_log().await?;
         Ok(Next::Idle)
     }

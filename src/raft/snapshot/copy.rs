@@ -38,10 +38,12 @@ impl SnapshotStore {
         self.delete_older_than(&published.file.path)?;
         // A snapshot that repairs another can have the same name.
         delete(published.file.path.with_extension(COPY_EXTENSION))?;
+
         // The node may have gained peers since the last call of `keep_copy`.
         if published.meta.last_membership.voter_ids().count() > 1 {
             return Ok(());
         }
+
         // The next call of `keep_copy` tries again.
         if let Err(error) = self.update_copy() {
             tracing::warn!(%error, "cannot write the second copy of the snapshot");
@@ -59,10 +61,12 @@ impl SnapshotStore {
             (false, true) => return delete(path),
             _ => return Ok(()),
         }
+
         if process::disk(&self.dir).is_some_and(|[free, _]| free < file.size + RESERVED_SPACE) {
             let text = "the disk has no room for a second copy of the snapshot";
             return Err(io::Error::new(io::ErrorKind::StorageFull, text));
         }
+
         let (temporary, mut copy) = self.create_temporary()?;
         let mut write = || {
             // `fs::copy` could let both files share their blocks.

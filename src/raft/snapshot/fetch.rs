@@ -67,18 +67,21 @@ impl NeededSnapshot {
         let mut chunks = in_time(client.fetch_snapshot(request)).await?.into_inner();
         let head = in_time(chunks.message()).await?;
         let head = head.ok_or_else(|| FetchFailure::Peer("it has sent no snapshot".to_owned()))?;
+
         let meta = codec::decode_meta(&head.meta)?;
         let fits = |last: &LogId| last.index >= self.purged && !conflicts(self.committed, *last);
         let Some(last) = meta.last_log_id.filter(fits) else {
             let text = "its snapshot contradicts entries that this node has committed";
             return Err(FetchFailure::Peer(text.to_owned()));
         };
+
         let _lock = lock(dir).map_err(io::Error::other)?;
         let store = block_in_place(|| SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)))?;
         let mut receiver = SnapshotReceiver::begin(&store, head.length)?;
         while let Some(next) = in_time(chunks.message()).await? {
             block_in_place(|| receiver.add_file_part(&next.chunk))?;
         }
+
         block_in_place(|| {
             let file = receiver.finish(&meta)?;
             let received = store.import(&meta, &file)?;
@@ -107,6 +110,7 @@ impl<R: Replica> RaftNode<R> {
                 "it has applied the log up to entry {applied}, but {index} is needed"
             )));
         }
+
         let mut snapshot = self.intact_snapshot(index).await?;
         if snapshot.is_none() {
             self.take_snapshot().await?;
@@ -114,6 +118,7 @@ impl<R: Replica> RaftNode<R> {
         }
         let StoredSnapshot { meta, file } =
             snapshot.ok_or_else(|| io::Error::other("its snapshot is damaged too"))?;
+
         let head = FetchSnapshotResponse {
             meta: codec::encode_meta(&meta)?,
             length: file.size(),

@@ -209,7 +209,8 @@ impl SnapshotStore {
                 }
                 Err(error) => with_path(&path, &error),
             };
-            // A read error may pass, so it is no reason to do without this snapshot.
+
+            // A read error may be transient, so it is no reason to start without this snapshot.
             let has_copy = || {
                 has_extension(&path, EXTENSION)
                     && StoredSnapshot::read(&path.with_extension(COPY_EXTENSION)).is_ok()
@@ -247,6 +248,7 @@ impl SnapshotStore {
             .damaged
             .iter()
             .try_for_each(|(path, _)| delete(path.clone()))?;
+
         if let Some(StoredSnapshot { file, .. }) = &mut state.newest
             && has_extension(&file.path, COPY_EXTENSION)
         {
@@ -309,11 +311,13 @@ impl SnapshotStore {
     ) -> io::Result<UnpublishedSnapshot> {
         from.verify(meta)?;
         let meta = meta.clone();
+
         let is_here = from.path.parent() == Some(&self.dir);
         if is_here && has_extension(&from.path, TEMP_EXTENSION) {
             let path = from.path.clone();
             return Ok(UnpublishedSnapshot { meta, path });
         }
+
         let (path, mut file) = self.create_temporary()?;
         io::copy(&mut from.bytes(), &mut file)?;
         file.sync_all()?;
@@ -337,15 +341,18 @@ impl SnapshotStore {
             fs::remove_file(&file.path)?;
             return Ok(StoredSnapshot { meta, file });
         }
+
         let published = self.dir.join(file_name(meta.last_log_id));
         fs::rename(path, &published)?;
         File::open(&self.dir)?.sync_all()?;
+
         let snapshot = StoredSnapshot {
             meta,
             file: SnapshotFile::open(published)?,
         };
         state.newest = Some(snapshot.clone());
         drop(state);
+
         self.replace_older(&snapshot)?;
         Ok(snapshot)
     }
@@ -356,11 +363,13 @@ impl SnapshotStore {
             state.last_number += 1;
             state.last_number
         };
-        // A cleanup job may have deleted it.
+
+        // An operator's cleanup job may have deleted the directory.
         if !self.dir.try_exists()? {
             create_private_dir(&self.dir)?;
             File::open(self.dir.join(".."))?.sync_all()?;
         }
+
         let path = self.dir.join(format!("{number}.{TEMP_EXTENSION}"));
         let file = OpenOptions::new()
             .write(true)

@@ -68,16 +68,15 @@ impl ClusterManager {
             let reason = "A loss cannot be accepted until the cluster writes store format 5; finish the upgrade";
             return Err(ServiceError::Temporary(reason.to_owned()));
         }
+
         let lost = self.backend.cluster.find_losses().await?;
         for loss in Vec::from_iter(lost.iter().filter_map(Damage::as_loss)) {
             // A retry finds other losses, so their position in the list cannot identify them.
             let number = loss.keys.start * Table::ALL.len() as u64 + loss.table as u64;
-            self.accept(
-                &caller.nth(usize::try_from(number).map_err(ServiceError::internal)?),
-                loss,
-            )
-            .await?;
+            let step = caller.nth(usize::try_from(number).map_err(ServiceError::internal)?);
+            self.accept(&step, loss).await?;
         }
+
         self.backend
             .cluster
             .repair_now()
@@ -114,27 +113,25 @@ impl ClusterManager {
 
     /// Writes to the log what a restore or a recovery has left out.
     async fn record_losses(self: Arc<Self>) -> RunResult {
-        let (cluster, state) = (&self.backend.cluster, self.backend.local());
-        if let Some(gap) = cluster
-            .feed_before_restore()
-            .filter(|gap| gap.keys.end > state.changes.keys().start)
+        let cluster = &self.backend.cluster;
+        let state = self.backend.local();
+
+        // Backups do not include the feed.
+        if let Some(gap) = cluster.feed_before_restore()
+            && gap.keys.end > state.changes.keys().start
         {
             tracing::info!("no node has the {gap}, as after a restore; they expire");
-            self.backend
-                .execute(Request::as_node(
-                    self.feed.expiry_before(gap.keys.end).await?,
-                ))
-                .await?;
+            let expiry = self.feed.expiry_before(gap.keys.end).await?;
+            self.backend.execute(Request::as_node(expiry)).await?;
         }
+
+        // `hearth recover` runs on a stopped node, so it leaves the losses that it accepts in a file.
         let node = cluster.group().node().clone();
         let (losses, node) = blocking(move || Ok((node.unrecorded_losses()?, node))).await?;
         if !losses.is_empty() && state.rules().records_losses() {
             for loss in losses {
-                self.accept(
-                    &Caller::new("hearth recover", Ipv4Addr::LOCALHOST.into(), "recovery"),
-                    loss,
-                )
-                .await?;
+                let caller = Caller::new("hearth recover", Ipv4Addr::LOCALHOST.into(), "recovery");
+                self.accept(&caller, loss).await?;
             }
             blocking(move || node.clear_unrecorded_losses()).await?;
         }
