@@ -43,7 +43,8 @@ impl Period {
 
 impl fmt::Display for Period {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (from, to) = (self.from.to_stamp(), self.to.to_stamp());
+        let from = self.from.to_stamp();
+        let to = self.to.to_stamp();
         let Self {
             cluster,
             first_index,

@@ -94,7 +94,8 @@ impl Segment {
             SegmentKind::Idle => "idle",
             SegmentKind::Gap => "gap",
         };
-        let (first, last, time) = (self.first, self.last, compact(self.time));
+        let Self { first, last, .. } = self;
+        let time = compact(self.time);
         format!("{cluster}/log/{first:020}-{last:020}-{time}.{extension}")
     }
 }

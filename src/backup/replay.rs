@@ -335,7 +335,9 @@ impl<'a> Restoration<'a> {
         &mut self,
         consume: impl FnOnce(&mut dyn Iterator<Item = Result<Record, BackupError>>) -> T,
     ) -> Result<(T, Shortfall), ArchiveError> {
-        let (archive, cluster, state) = (self.archive, self.chain.cluster, &self.replay.state);
+        let archive = self.archive;
+        let cluster = self.chain.cluster;
+        let state = &self.replay.state;
         let required = Required::of(state);
 
         let mut lacking = state.files.hashes();

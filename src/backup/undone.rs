@@ -144,7 +144,8 @@ fn groups_and_rooms(restored: &State, latest: &State, domain: &Domain) -> Vec<St
         let Some(later) = latest.rooms.get(&address.service, &address.room) else {
             continue;
         };
-        let (before, after) = (&room.affiliations, &later.affiliations);
+        let before = &room.affiliations;
+        let after = &later.affiliations;
         let address = address.jid();
 
         for banned in after.list(Affiliation::Outcast) {
@@ -205,7 +206,8 @@ fn restrictions(
     after: Account,
     domain: &Domain,
 ) -> impl Iterator<Item = &'static str> {
-    let ((restored, name, user), (latest, later_name, later)) = (before, after);
+    let (restored, name, user) = before;
+    let (latest, later_name, later) = after;
 
     let is_locked = latest.lockouts.contains(later_name) && !restored.lockouts.contains(name);
     // A login can replace the hash of the same password, which does not count as a modification.
@@ -245,7 +247,8 @@ fn restrictions(
 }
 
 fn removed_messages(restored: &State, latest: &State) -> Option<String> {
-    let (before, after) = (&restored.messages, &latest.messages);
+    let before = &restored.messages;
+    let after = &latest.messages;
     let stored = restored.table_keys(Table::Archive);
 
     let erased = after

@@ -83,8 +83,11 @@ impl Verification {
 
         for (period, to) in periods.iter().zip(next_starts.chain(timeline.end_time())) {
             if period.to < to && timeline.log_end() > Some(period.last_index) {
-                let (cluster, from) = (timeline.cluster, period.to);
-                self.gaps.push(Gap { cluster, from, to });
+                self.gaps.push(Gap {
+                    cluster: timeline.cluster,
+                    from: period.to,
+                    to,
+                });
             }
         }
     }
@@ -98,7 +101,9 @@ impl Verification {
         let mut covered = oldest.index;
         for segment in &timeline.segments {
             if segment.first > covered + 1 {
-                let (cluster, first, last) = (timeline.cluster, covered + 1, segment.first - 1);
+                let cluster = timeline.cluster;
+                let first = covered + 1;
+                let last = segment.first - 1;
                 self.problems.push(format!(
                     "{cluster}/log: the file with the log entries {first} to {last} is missing"
                 ));

@@ -44,7 +44,8 @@ impl Follower {
             self.mark_gap(after, timeline.end_time(), &end)?;
             after = end.last;
         } else {
-            let (cluster, target) = (end.cluster, &self.writer.target);
+            let cluster = end.cluster;
+            let target = &self.writer.target;
             self.cluster.say(&format!(
                 "following cluster {cluster} from log index {after} to {target}, as {archive_id}"
             ));

@@ -89,16 +89,20 @@ impl<R: Read> BlockReader<R> {
     }
 
     fn next_block(&mut self) -> io::Result<()> {
-        let (mut header, mut read) = ([0; 8], 0);
+        let mut header = [0; 8];
+        let mut read = 0;
         while read < header.len() {
             read += self.read_some(&mut header[read..])?;
         }
-        let [a, b, c, d, rest @ ..] = header;
+
+        let [a, b, c, d, complement @ ..] = header;
         let length = u32::from_be_bytes([a, b, c, d]);
-        let is_valid = u32::from_be_bytes(rest) == !length;
+        let is_valid = u32::from_be_bytes(complement) == !length;
+        // The empty block must be the end of the input.
         if !is_valid || (length == 0 && self.input.read(&mut [0])? != 0) {
             return Err(io::ErrorKind::InvalidData.into());
         }
+
         self.left = Some(length).filter(|length| *length > 0);
         Ok(())
     }
@@ -115,6 +119,7 @@ impl<R: Read> Read for BlockReader<R> {
         let Some(left) = self.left else {
             return Ok(0);
         };
+
         let max = buf.len().min(left as usize);
         let n = self.read_some(&mut buf[..max])?;
         self.left = Some(left - u32::try_from(n).unwrap_or(left));

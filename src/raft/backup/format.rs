@@ -94,6 +94,7 @@ impl Record {
                 bytes,
             });
         }
+
         let mut value = Bytes::from(bytes);
         if number == FILE_TAG {
             let hash = value.first_chunk().copied();
@@ -101,6 +102,7 @@ impl Record {
             let chunk = value.split_off(hash.0.len());
             return Ok(Self::File { hash, chunk });
         }
+
         let key = value.first_chunk::<8>().copied();
         let key = key.ok_or(io::ErrorKind::InvalidData)?;
         Ok(Self::Table {
@@ -120,12 +122,14 @@ impl<W: Write> BackupWriter<W> {
     pub fn begin(mut out: W, header: &BackupHeader) -> io::Result<Self> {
         let json = serde_json::to_vec(header)?;
         let length = u32::try_from(json.len()).map_err(io::Error::other)?;
+
         let mut bytes = [&MAGIC[..], &CONTAINER_VERSION.to_be_bytes()].concat();
         bytes.extend(length.to_be_bytes());
         bytes.extend((!length).to_be_bytes());
         bytes.extend(json);
         bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
         out.write_all(&bytes)?;
+
         let blocks = BlockWriter::new(out);
         Ok(Self(SnapshotWriter::begin(
             blocks,
@@ -159,6 +163,13 @@ impl<W: Write> BackupWriter<W> {
     }
 }
 
+/// The header fields that every release can read.
+#[derive(Deserialize)]
+struct Writer {
+    release: String,
+    format: u32,
+}
+
 /// Reads the header and returns it with its length in bytes.
 ///
 /// # Errors
@@ -169,34 +180,35 @@ pub(crate) fn read_header(input: &mut impl Read) -> Result<(BackupHeader, u64), 
     if bytes != MAGIC {
         return Err(BackupError::NotABackup);
     }
-    let (mut container, mut length, mut complement) = ([0; 2], [0; 4], [0; 4]);
+
+    let mut container = [0; 2];
+    let mut length = [0; 4];
+    let mut complement = [0; 4];
     for part in [&mut container[..], &mut length, &mut complement] {
         read_exactly(input, part)?;
         bytes.extend_from_slice(part);
     }
-    let is_known = container == CONTAINER_VERSION.to_be_bytes();
-    let (from, is_valid) = (bytes.len(), complement == length.map(|byte| !byte));
-    let to = from + u32::from_be_bytes(length) as usize;
-    if !is_valid || to > HEADER_MAX {
-        return Err(BackupError::Damaged(from as u64));
+
+    let json_start = bytes.len();
+    let json_end = json_start + u32::from_be_bytes(length) as usize;
+    if complement != length.map(|byte| !byte) || json_end > HEADER_MAX {
+        return Err(BackupError::Damaged(json_start as u64));
     }
-    bytes.resize(to + 4, 0);
-    read_exactly(input, &mut bytes[from..])?;
+
+    bytes.resize(json_end + 4, 0);
+    read_exactly(input, &mut bytes[json_start..])?;
     let damaged = || BackupError::Damaged(bytes.len() as u64);
-    if crc32fast::hash(&bytes[..to]).to_be_bytes() != bytes[to..] {
+    if crc32fast::hash(&bytes[..json_end]).to_be_bytes() != bytes[json_end..] {
         return Err(damaged());
     }
-    /// The header fields that every release can read.
-    #[derive(Deserialize)]
-    struct Writer {
-        release: String,
-        format: u32,
-    }
-    let json = &bytes[from..to];
+
+    // The version is checked only now, so that the error can name the release that wrote the backup.
+    let json = &bytes[json_start..json_end];
     let writer: Writer = serde_json::from_slice(json).map_err(|_| damaged())?;
-    if !is_known || writer.format > NEWEST.into() {
+    if container != CONTAINER_VERSION.to_be_bytes() || writer.format > NEWEST.into() {
         return Err(BackupError::NewerFormat(writer.release));
     }
+
     let header = serde_json::from_slice(json).map_err(|_| damaged())?;
     Ok((header, bytes.len() as u64))
 }

@@ -84,15 +84,18 @@ pub fn restore(
         dir: dir.to_owned(),
         error,
     };
+
     let is_new = !dir.try_exists().map_err(disk)?;
     fs::create_dir_all(dir).map_err(disk)?;
     let _lock = lock_empty_dir(dir)?;
+
     let staging = dir.join(STAGING_DIR);
     let restored = fill(&staging, source, records).and_then(|cluster| {
         chown_to_dir_owner(dir, &staging).map_err(disk)?;
         publish(dir, &staging).map_err(disk)?;
         Ok(cluster)
     });
+
     if restored.is_err() {
         let _ = clear(dir); // report the original error
         if is_new {
@@ -114,6 +117,8 @@ fn lock_empty_dir(dir: &Path) -> Result<File, RestoreError> {
         Err(TryLockError::WouldBlock) => return Err(RestoreError::InUse(dir.to_owned())),
         Err(TryLockError::Error(error)) => return Err(disk(error)),
     }
+
+    // The identity file is published last, so a staging directory without it is from a killed restore.
     let is_complete = dir
         .join(identity::IDENTITY_FILE)
         .try_exists()
@@ -121,6 +126,7 @@ fn lock_empty_dir(dir: &Path) -> Result<File, RestoreError> {
     if !is_complete && dir.join(STAGING_DIR).try_exists().map_err(disk)? {
         clear(dir).map_err(disk)?;
     }
+
     match contents(dir).map_err(disk)?.is_empty() {
         true => Ok(lock),
         false => Err(RestoreError::NotEmpty(dir.to_owned())),
@@ -145,6 +151,7 @@ fn clear(dir: &Path) -> io::Result<()> {
     })
 }
 
+/// Writes a complete data directory to `dir`, and returns the new cluster's id.
 fn fill(
     dir: &Path,
     source: RestorePoint,
@@ -158,20 +165,24 @@ fn fill(
         .enable_time()
         .build()
         .map_err(disk)?;
+
     let cache_bytes = Store::default().page_cache_bytes();
     let data = DataDir::open(dir, &Engine::Sled { cache_bytes }, || {
         let identity = Identity::restored(BOOTSTRAP_NODE_ID, Some(source.cluster))?;
         Ok(identity.rewound(RewindCause::Restore, Some(source.time)))
     })?;
+
     let written = write(dir, &data, source.index, records, &runtime);
     let stopped = runtime.block_on(data.writer.stop());
     written?;
     stopped.map_err(disk)?;
+
     // Written last: without it, a node does not start on the directory.
     data.identity.write(dir).map_err(disk)?;
     Ok(data.identity.cluster_id)
 }
 
+/// Writes the records as a snapshot at `index`, tables and files. The log makes this node the only voter.
 fn write(
     dir: &Path,
     data: &DataDir,
@@ -191,23 +202,22 @@ fn write(
         last_log_id: Some(last),
         last_membership: StoredMembership::new(Some(last), members),
     };
+
     let mut records = records.peekable();
     let tables = Tables::new(Arc::clone(&data.reader));
     if matches!(records.peek(), Some(Ok(Record::State { bytes, .. })) if needs_segments(bytes)) {
         runtime.block_on(tables.migrate_if_empty(&data.writer))?;
     }
-    let state = std::iter::from_fn(|| {
-        let next = records.next_if(|next| matches!(next, Ok(Record::State { .. })));
-        match next?.ok()? {
-            Record::State { collection, bytes } => Some((collection, bytes)),
-            Record::Table { .. } | Record::File { .. } => None,
-        }
-    });
-    let snapshot = data.snapshots.write(&meta, state)?;
+
+    // A backup has the state first, then the tables, then the files.
+    let snapshot = data.snapshots.write(&meta, state_records(&mut records))?;
     write_tables(&tables, &data.writer, &mut records, runtime)?;
     write_files(FileStore::open(dir)?, records)?;
+
+    // The only voter has no peer from which to fetch a lost snapshot.
     data.snapshots.keep_copy(true)?;
     data.snapshots.publish(snapshot)?;
+
     let mut ops = data.log.force_membership(&voters, me, last)?;
     ops.push(Op::Put {
         space: Keyspace::Meta,
@@ -215,6 +225,19 @@ fn write(
         value: data.identity.fingerprint(),
     });
     Ok(runtime.block_on(data.writer.write(ops))?)
+}
+
+/// Takes the state records at the front. An error stays in `records`, for the next reader.
+fn state_records(
+    records: &mut Peekable<impl Iterator<Item = Result<Record, BackupError>>>,
+) -> impl Iterator<Item = (u8, Vec<u8>)> {
+    std::iter::from_fn(|| {
+        let next = records.next_if(|next| matches!(next, Ok(Record::State { .. })));
+        match next?.ok()? {
+            Record::State { collection, bytes } => Some((collection, bytes)),
+            Record::Table { .. } | Record::File { .. } => None,
+        }
+    })
 }
 
 fn write_tables(
@@ -232,7 +255,9 @@ fn write_tables(
         }))?;
         runtime.block_on(tables.wait_for_room(writer))
     };
-    let (mut ops, mut size) = (Vec::new(), 0);
+
+    let mut ops = Vec::new();
+    let mut size = 0;
     while let Some(record) = records.next_if(|next| !matches!(next, Ok(Record::File { .. }))) {
         let Record::Table { space, key, value } = record? else {
             let reason = "state records follow the table records".to_owned();
@@ -245,6 +270,7 @@ fn write_tables(
             submit(std::mem::take(&mut ops))?;
         }
     }
+
     submit(ops)?;
     Ok(runtime.block_on(tables.flush(writer, FlushScope::All))?)
 }
@@ -266,7 +292,8 @@ fn write_files(
 
 /// The node may run as a different user from the one who restores.
 fn chown_to_dir_owner(dir: &Path, staging: &Path) -> io::Result<()> {
-    let (wanted, own) = (fs::metadata(dir)?, fs::metadata(staging)?);
+    let wanted = fs::metadata(dir)?;
+    let own = fs::metadata(staging)?;
     if (wanted.uid(), wanted.gid()) == (own.uid(), own.gid()) || own.uid() != 0 {
         return Ok(());
     }

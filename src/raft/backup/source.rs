@@ -128,6 +128,7 @@ impl Backup {
         out: impl Write,
     ) -> io::Result<()> {
         let mut writer = BackupWriter::begin(out, header)?;
+
         for (collection, record) in state.records() {
             writer.state(collection, &record)?;
         }
@@ -135,6 +136,7 @@ impl Backup {
             self.write_table(&mut writer, table, state)?;
         }
         self.write_files(&mut writer, state.files())?;
+
         writer.finish()
     }
 
@@ -145,7 +147,8 @@ impl Backup {
         writer: &mut BackupWriter<impl Write>,
         hashes: impl IntoIterator<Item = FileHash>,
     ) -> io::Result<()> {
-        let (mut skipped, mut repairable) = (Vec::new(), Vec::new());
+        let mut skipped = Vec::new();
+        let mut repairable = Vec::new();
         for hash in hashes {
             let was_stored = self.files.has(&hash);
             if !self.files.copy(&hash, |chunk| writer.file(&hash, chunk))? {
@@ -153,19 +156,28 @@ impl Backup {
                 repairable.extend(was_stored.then_some(hash));
             }
         }
-        let deadline = Instant::now() + REPAIR_TIMEOUT;
-        while !repairable.is_empty() && Instant::now() < deadline {
-            thread::sleep(REPAIR_POLL_INTERVAL);
-            repairable.retain(|hash| !self.files.has(hash));
-        }
+
+        // A copy that has just turned out to be corrupt is being replaced from a peer.
+        self.wait_for_files(repairable);
+
         let mut missing = 0_u64;
         for hash in skipped {
             missing += u64::from(!self.files.copy(&hash, |chunk| writer.file(&hash, chunk))?);
         }
+
         if missing > 0 {
             tracing::warn!(missing, "the backup is missing some uploaded files");
         }
         Ok(())
+    }
+
+    /// Waits until this node has these files, for at most [`REPAIR_TIMEOUT`].
+    fn wait_for_files(&self, mut hashes: Vec<FileHash>) {
+        let deadline = Instant::now() + REPAIR_TIMEOUT;
+        while !hashes.is_empty() && Instant::now() < deadline {
+            thread::sleep(REPAIR_POLL_INTERVAL);
+            hashes.retain(|hash| !self.files.has(hash));
+        }
     }
 
     /// Writes the records that the state requires. Skips those that cannot be repaired, which a reader detects.
@@ -175,11 +187,13 @@ impl Backup {
         table: Table,
         state: &impl FrozenState,
     ) -> io::Result<()> {
-        let (space, required) = (keyspace_of(table), state.required_keys(table));
-        for page in self
+        let space = keyspace_of(table);
+        let required = state.required_keys(table);
+        let pages = self
             .checked
-            .scan(space, required.range.clone(), OnGap::AwaitRepair)
-        {
+            .scan(space, required.range.clone(), OnGap::AwaitRepair);
+
+        for page in pages {
             for (key, value) in page? {
                 if required.within(&(key..key + 1)).is_some() {
                     writer.table(space, key, &value)?;

@@ -49,9 +49,11 @@ where
     let (chunks, sent) = mpsc::channel(QUEUE_CAPACITY);
     let is_complete = Arc::new(AtomicBool::new(false));
     let done = Arc::clone(&is_complete);
+
     let run = move || {
         let own = getpriority_process(None).unwrap_or(0);
         let _ = setpriority_process(None, own + NICE_INCREMENT); // best effort
+
         match write(ChunkSender::new(chunks.clone(), progress)) {
             Ok(()) => done.store(true, Ordering::Release),
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
@@ -62,6 +64,7 @@ where
         drop(chunks); // last, because this ends the stream
     };
     thread::Builder::new().name(name.into()).spawn(run)?;
+
     let end = async move {
         let is_complete = is_complete.load(Ordering::Acquire);
         (!is_complete).then(|| Err(io::Error::other("the download was aborted")))

@@ -27,6 +27,7 @@ impl StoppedNode {
         let Some(disk) = log.disk().filter(|disk| disk.is_segmented() && can_replay) else {
             return Ok(Vec::new());
         };
+
         snapshot_state(&self.data.snapshots)
             .and_then(|state| find_damage(disk.segments(), state, snapshot_end(&self.data), log))
             .map_err(|error| OpenError::disk(&self.dir, error))
@@ -49,16 +50,14 @@ pub(super) fn find_damage(
     snapshot_end: Option<LogId>,
     log: &dyn TableReader,
 ) -> io::Result<Vec<Damage>> {
-    let mut last = snapshot.clone();
-    replay(
-        log,
-        &mut last,
-        snapshot_end.map_or(0, |id| id.index + 1)..u64::MAX,
-        &[],
-    )?;
+    let mut at_log_end = snapshot.clone();
+    let first_index = snapshot_end.map_or(0, |id| id.index + 1);
+    replay(log, &mut at_log_end, first_index..u64::MAX, &[])?;
+
     let checked = CheckedTables::new(Tables::new(Arc::clone(segments) as _), move |table| {
         snapshot.required_keys(table)
     });
+
     let mut damage = Vec::new();
     for table in Table::ALL {
         let space = keyspace_of(table);
@@ -72,7 +71,9 @@ pub(super) fn find_damage(
         {
             gaps.insert(unreadable.keys);
         }
-        let (before, after) = (checked.required(space), last.required_keys(table));
+
+        let before = checked.required(space);
+        let after = at_log_end.required_keys(table);
         damage.extend(
             gaps.iter()
                 .filter_map(|keys| after.within(&before.within(&keys)?))

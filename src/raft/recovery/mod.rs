@@ -57,7 +57,11 @@ impl StoppedNode {
     /// [`StoppedNode::open`] with another log engine.
     pub(super) fn open_with(dir: &Path, engine: &Engine) -> Result<Self, OpenError> {
         let identity_missing = || OpenError::IdentityMissing(dir.to_owned());
-        let (mut is_half_recovered, mut unfinished_skip) = (false, None);
+
+        // A recovery writes the new identity to the log first, and to the identity file afterwards.
+        // If it was interrupted in between, the identity in the log counts.
+        let mut is_half_recovered = false;
+        let mut unfinished_skip = None;
         let data = DataDir::open_as(dir, engine, |saved, log| {
             let (saved, in_log) = saved
                 .zip(log.identity.as_deref())
@@ -66,6 +70,7 @@ impl StoppedNode {
             unfinished_skip = log
                 .skipped
                 .filter(|index| skip::identity_after_skip(&saved, *index).fingerprint() == in_log);
+
             let identity = if is_half_recovered {
                 saved.in_cluster_of(in_log)
             } else {
@@ -73,11 +78,13 @@ impl StoppedNode {
             };
             identity.ok_or_else(identity_missing)
         })?;
+
         let members = newest_membership(&data).map_err(|error| OpenError::disk(dir, error))?;
         let is_only_voter = members.voter_ids().eq([data.identity.node_id]);
         if is_half_recovered && unfinished_skip.is_none() && !is_only_voter {
             return Err(identity_missing());
         }
+
         Ok(Self {
             dir: dir.to_owned(),
             data,
@@ -108,7 +115,8 @@ impl StoppedNode {
 
     /// The last entry of the log, or of the snapshot if that reaches further.
     pub fn last(&self) -> Option<LogId> {
-        let (log, snapshot) = (self.data.log.last(), snapshot_end(&self.data));
+        let log = self.data.log.last();
+        let snapshot = snapshot_end(&self.data);
         if log.map(|id| id.index) < snapshot.map(|id| id.index) {
             snapshot
         } else {
@@ -154,6 +162,7 @@ impl StoppedNode {
         if self.is_half_recovered {
             return Ok(identity.clone());
         }
+
         let me = identity.node_id;
         if self.voters() == [me] {
             return Err(OpenError::NothingToRecover(format!(
@@ -163,19 +172,26 @@ impl StoppedNode {
         let last = self.last().ok_or_else(|| {
             OpenError::NothingToRecover(format!("node {me} has no data to recover"))
         })?;
-        let written = async {
-            let renamed = identity.in_new_cluster()?;
-            let address = self.members.get_node(&me).cloned();
-            let voters = BTreeMap::from([(me, address.unwrap_or_else(|| BasicNode::new("")))]);
-            let mut ops = self.data.log.force_membership(&voters, me, last)?;
-            ops.push(put_identity(META_IDENTITY, &renamed));
-            ops.push(put_identity(META_RECOVERED, identity));
-            self.data.writer.write(ops).await?;
-            Ok(renamed)
-        };
-        written
+
+        self.write_sole_membership(last)
             .await
             .map_err(|error| OpenError::disk(&self.dir, error))
+    }
+
+    /// Makes this node the only voter after the entry `last`, and returns its identity in the new cluster.
+    async fn write_sole_membership(&self, last: LogId) -> io::Result<Identity> {
+        let old = self.identity();
+        let new = old.in_new_cluster()?;
+
+        let me = old.node_id;
+        let address = self.members.get_node(&me).cloned();
+        let voters = BTreeMap::from([(me, address.unwrap_or_else(|| BasicNode::new("")))]);
+
+        let mut ops = self.data.log.force_membership(&voters, me, last)?;
+        ops.push(put_identity(META_IDENTITY, &new));
+        ops.push(put_identity(META_RECOVERED, old));
+        self.data.writer.write(ops).await?;
+        Ok(new)
     }
 }
 
@@ -210,6 +226,7 @@ fn newest_membership(data: &DataDir) -> io::Result<Membership> {
                 .map(|snapshot| snapshot.meta.last_membership.membership().clone())
                 .unwrap_or_default());
         };
+
         indexes.end = *first;
         for (index, bytes) in &entries {
             if let EntryPayload::Membership(members) = codec::decode_entry(*index, bytes)?.payload {

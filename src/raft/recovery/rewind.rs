@@ -62,42 +62,51 @@ impl StoppedNode {
         let mut state = snapshot.clone();
         let first = snapshot_end(&self.data).map_or(0, |id| id.index + 1);
         replay(&*self.data.reader, &mut state, first..index, skipped)?;
-        let mut deletions = Vec::new();
-        for table in Table::ALL {
-            let (space, end) = (keyspace_of(table), state.table_keys(table).end);
-            let reader = &self.data.reader;
-            if let Some((last, _)) = reader
-                .range(space, end..u64::MAX, Order::Descending, 1)?
-                .pop()
-            {
-                let keys = end..last + 1;
-                deletions.push(Op::DeleteRange { space, keys });
-            }
-        }
+
+        let deletions = self.deletions_after(&state)?;
         if self.has_records(&state, &snapshot)? {
             return Ok(Some(deletions));
         }
-        // Later entries may have deleted them, and then do so on every node.
+
+        // Later entries may have deleted the missing records, and then do so on every node.
         let end = self.committed().map_or(0, |index| index + 1);
         replay(&*self.data.reader, &mut state, index..end, skipped)?;
         Ok(self.has_records(&state, &snapshot)?.then_some(deletions))
     }
 
+    /// The deletions of all records that are newer than `state`.
+    fn deletions_after(&self, state: &State) -> io::Result<Vec<Op>> {
+        let mut deletions = Vec::new();
+        for table in Table::ALL {
+            let space = keyspace_of(table);
+            let end = state.table_keys(table).end;
+            let mut newest = self
+                .data
+                .reader
+                .range(space, end..u64::MAX, Order::Descending, 1)?;
+            if let Some((last, _)) = newest.pop() {
+                let keys = end..last + 1;
+                deletions.push(Op::DeleteRange { space, keys });
+            }
+        }
+        Ok(deletions)
+    }
+
     /// Whether the disk has every record that `state` refers to and that replaying the log from the
     /// snapshot does not write again.
     fn has_records(&self, state: &State, snapshot: &State) -> io::Result<bool> {
-        let (state, tables) = (state.clone(), Tables::new(Arc::clone(&self.data.reader)));
+        let state = state.clone();
+        let tables = Tables::new(Arc::clone(&self.data.reader));
         // The log writes its tombstones again too.
         let checked = CheckedTables::new(tables, move |table| {
             state.required_keys(table).in_any_version()
         });
-        // The new cluster id ends all feed cursors, as a restore does.
+
+        // The feed is not checked: the new cluster id ends all its cursors, as a restore does.
         for table in crate::backup::TABLES {
             let mut scan = checked.scan(keyspace_of(table), 0..0, OnGap::Skip);
-            if !scan
-                .find_missing(0..snapshot.table_keys(table).end)?
-                .is_empty()
-            {
+            let missing = scan.find_missing(0..snapshot.table_keys(table).end)?;
+            if !missing.is_empty() {
                 return Ok(false);
             }
         }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use hearth_base::clock::Timestamp;
 use hearth_base::config::Store;
 use hearth_base::sync::Mutex;
-use hearth_state::Table;
+use hearth_state::{State, Table};
 use hearth_store::engine::{
     Batch, Disk, Keyspace, LogEngine, Op, PAGE_BYTES, SledEngine, TableReader, catch_sled_panic,
 };
@@ -71,18 +71,22 @@ async fn write_tables(dir: &Path, segments: &Arc<Segments>) -> io::Result<()> {
 pub async fn salvage(dir: &Path, is_dry_run: bool) -> Result<Salvage, OpenError> {
     let _lock = lock(dir)?;
     let aside = set_aside::create_dir(dir).map_err(|error| OpenError::disk(dir, error))?;
+
     let mut is_replaced = false;
-    let salvage = run(dir, &aside, is_dry_run, &mut is_replaced).await;
+    let salvage = salvage_into(dir, &aside, is_dry_run, &mut is_replaced).await;
     if !is_replaced {
         let _ = fs::remove_dir_all(&aside); // it has only the new log
     }
+
     salvage.map_err(|error| match error.kind() {
         io::ErrorKind::Unsupported => OpenError::NothingToRecover(error.to_string()),
         _ => OpenError::disk(dir, error),
     })
 }
 
-async fn run(
+/// Builds the new log in `aside`, and swaps it with the damaged one. Sets `is_replaced` before it moves
+/// anything to `aside`, which must then be kept even after an error.
+async fn salvage_into(
     dir: &Path,
     aside: &Path,
     is_dry_run: bool,
@@ -94,28 +98,26 @@ async fn run(
             format!("nothing can be saved, because {why}; restore a backup"),
         )
     };
+
     let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR))?;
     let snapshot = snapshots.newest().and_then(|one| one.meta.last_log_id);
     let new_log = copy_log(&dir.join(LOG_DIR), &aside.join(NEW_LOG_DIR), snapshot)?;
     let log = || new_log.lock();
+
     let last = log().last.as_ref().map(|entry| entry.log_id).or(snapshot);
     let last = last
         .ok_or_else(|| hopeless("neither a snapshot nor the beginning of the log is readable"))?;
-    if !log()
-        .is_segmented
-        .unwrap_or_else(|| dir.join(TABLES_DIR).exists())
-    {
+    let is_segmented = log().is_segmented;
+    if !is_segmented.unwrap_or_else(|| dir.join(TABLES_DIR).exists()) {
         return Err(hopeless(
             "the tables are in the damaged file, as before store format 4",
         ));
     }
+
     let segments = Segments::open(&dir.join(TABLES_DIR), true)?;
-    // Replaying the saved log writes the records after the snapshot again. Those of lost entries must not stay behind.
     let state = snapshot_state(&snapshots)?;
-    for table in Table::ALL {
-        let (space, keys) = (keyspace_of(table), state.table_keys(table).end..u64::MAX);
-        segments.apply(&Op::DeleteRange { space, keys })?;
-    }
+    delete_records_after(&state, &segments)?;
+
     let damage = find_damage(&segments, state, snapshot, &*log().engine.reader())?;
     let data_until = data_until(&*log().engine.reader(), &snapshots);
     let salvage = Salvage {
@@ -128,15 +130,14 @@ async fn run(
     if is_dry_run {
         return Ok(salvage);
     }
-    let identity = finish_log(
-        &mut log().engine,
-        unless_damaged(Identity::read(dir))?.flatten(),
-        last,
-    )?;
+
+    let old_identity = unless_damaged(Identity::read(dir))?.flatten();
+    let identity = finish_log(&mut log().engine, old_identity, last)?;
     let identity = identity.rewound(RewindCause::Recovery, data_until);
 
     write_tables(dir, &segments).await?;
     known_gaps::accept(dir, &salvage.damage)?;
+
     *is_replaced = true;
     if snapshot.is_none() {
         set_aside::move_path(&dir.join(SNAPSHOTS_DIR), &aside.join(SNAPSHOTS_DIR))?;
@@ -153,21 +154,34 @@ async fn run(
     identity.write(dir).map(|()| salvage)
 }
 
+/// Replaying the saved log writes the records after the snapshot again. Those of lost entries must not stay behind.
+fn delete_records_after(snapshot: &State, segments: &Segments) -> io::Result<()> {
+    for table in Table::ALL {
+        segments.apply(&Op::DeleteRange {
+            space: keyspace_of(table),
+            keys: snapshot.table_keys(table).end..u64::MAX,
+        })?;
+    }
+    Ok(())
+}
+
 /// Copies the entries after the snapshot, up to the first that is missing or damaged.
 fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<Mutex<NewLog>>> {
     let cache_bytes = Store::default().page_cache_bytes();
     let mut engine = SledEngine::open(new, cache_bytes)?;
     if let Some(snapshot) = snapshot {
-        let (space, key, value) = (Keyspace::Meta, META_PURGED, codec::encode_log_id(snapshot)?);
-        engine.write(Batch {
-            ops: vec![Op::Put { space, key, value }],
-        })?;
+        let purged = Op::Put {
+            space: Keyspace::Meta,
+            key: META_PURGED,
+            value: codec::encode_log_id(snapshot)?,
+        };
+        engine.write(Batch { ops: vec![purged] })?;
     }
-    let (last, is_segmented) = (None, None);
+
     let log = Arc::new(Mutex::new(NewLog {
         engine,
-        last,
-        is_segmented,
+        last: None,
+        is_segmented: None,
     }));
     if !SledEngine::exists(old) {
         return Ok(log);
@@ -176,7 +190,8 @@ fn copy_log(old: &Path, new: &Path, snapshot: Option<LogId>) -> io::Result<Arc<M
 
     // The damage may be in sled's page table, which only saves it from reading its whole file.
     for uses_page_table in [true, false] {
-        let (path, shared) = (old.to_owned(), Arc::clone(&log));
+        let path = old.to_owned();
+        let shared = Arc::clone(&log);
         let copy = move || {
             SledEngine::salvage(&path, cache_bytes, uses_page_table, |reader| {
                 copy_entries(reader, snapshot, &shared)
@@ -199,18 +214,20 @@ fn copy_entries(
         let is_segmented = Disk::has_segments(reader)?;
         lock().is_segmented.get_or_insert(is_segmented);
     }
+
     let last = lock().last.as_ref().map(|entry| entry.log_id).or(snapshot);
     let mut next = last.map_or(0, |id| id.index + 1);
     loop {
         // A page fails as a whole, so its first entry is tried alone.
         let page = |limit| reader.page(Keyspace::Log, next..u64::MAX, limit, PAGE_BYTES);
-        let (records, mut ops, mut last) =
-            (page(READ_BATCH).or_else(|_| page(1))?, Vec::new(), None);
-        for ((key, value), _) in records
-            .into_iter()
-            .zip(next..)
-            .take_while(|((key, _), expected)| key == expected)
-        {
+        let records = page(READ_BATCH).or_else(|_| page(1))?;
+
+        let mut ops = Vec::new();
+        let mut last = None;
+        for ((key, value), expected) in records.into_iter().zip(next..) {
+            if key != expected {
+                break;
+            }
             last = Some(codec::decode_entry(key, &value)?);
             ops.push(Op::Put {
                 space: Keyspace::Log,
@@ -221,6 +238,7 @@ fn copy_entries(
         let Some(last) = last else {
             return Ok(());
         };
+
         next = last.log_id.index + 1;
         let mut log = lock();
         log.engine.write(Batch { ops })?;
@@ -234,6 +252,7 @@ fn finish_log(engine: &mut SledEngine, old: Option<Identity>, last: LogId) -> io
         || Identity::restored(BOOTSTRAP_NODE_ID, None),
         Identity::in_new_cluster,
     )?;
+
     let voters = [(identity.node_id, BasicNode::new(""))].into();
     let log = RecoveredLog::read(&*engine.reader(), CacheLimits::default())?;
     let mut ops = log.force_membership(&voters, identity.node_id, last)?;
@@ -242,6 +261,7 @@ fn finish_log(engine: &mut SledEngine, old: Option<Identity>, last: LogId) -> io
         put_identity(META_IDENTITY, &identity),
     ]);
     ops.extend(old.map(|old| put_identity(META_RECOVERED, &old)));
+
     engine.write(Batch { ops })?;
     engine.sync()?;
     engine.close();

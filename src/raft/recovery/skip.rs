@@ -58,6 +58,7 @@ impl StoppedNode {
             let text = format!("cannot skip entry {index}: {reason}");
             Err(OpenError::NothingToRecover(text))
         };
+
         let mut plan = SkipPlan {
             index,
             entries: Vec::new(),
@@ -71,6 +72,7 @@ impl StoppedNode {
         if self.is_half_recovered {
             return Err(self.unfinished());
         }
+
         let is_only_voter = self.voters() == [self.identity().node_id];
         let remedy = match is_only_voter {
             true => "restore a backup from before the entry",
@@ -81,6 +83,7 @@ impl StoppedNode {
         if snapshot_end(&self.data).is_some_and(|end| end.index >= index) {
             return refuse(&format!("it is part of this node's snapshot; {remedy}"));
         }
+
         let Some(entry) = self.describe(index..index.saturating_add(1))?.pop() else {
             return match is_only_voter {
                 true => refuse("the log ends before it"),
@@ -93,7 +96,9 @@ impl StoppedNode {
         if entry.needs_newer_release() {
             return refuse("a newer release has written it; run that release");
         }
+
         self.find_with_retries(&mut plan).map_err(disk)?;
+
         // The commit index reaches the disk before the table writes of the entries up to it.
         if self.committed() >= Some(index) {
             let Some(deletions) = self.rewind_tables(index, &plan.blanked).map_err(disk)? else {
@@ -132,6 +137,7 @@ impl StoppedNode {
         let disk = |error| OpenError::disk(&self.dir, error);
         let changed = self.blank_entries(plan).await;
         self.data.writer.stop().await.map_err(disk)?;
+
         let identity = changed.map_err(disk)?;
         Crash::clear(&self.dir).map_err(disk)?;
         identity.write(&self.dir).map_err(disk)?;
@@ -144,14 +150,11 @@ impl StoppedNode {
         if plan.is_done {
             return Ok(self.identity().clone());
         }
+
         if !plan.table_deletions.is_empty() {
-            // Later messages get other numbers. The node rebuilds the index from the archive.
-            delete_index(&self.dir)?;
-            self.data.writer.write(plan.table_deletions).await?;
-            Tables::new(Arc::clone(&self.data.reader))
-                .flush(&self.data.writer, FlushScope::All)
-                .await?;
+            self.delete_table_records(plan.table_deletions).await?;
         }
+
         let mut ops = Vec::new();
         for log_id in plan.blanked {
             let payload = EntryPayload::Blank;
@@ -161,6 +164,7 @@ impl StoppedNode {
                 value: codec::encode_entry(&Entry { log_id, payload })?,
             });
         }
+
         let identity = identity_after_skip(self.identity(), plan.index);
         ops.push(put_identity(META_IDENTITY, &identity));
         ops.push(put_identity(META_RECOVERED, self.identity()));
@@ -169,7 +173,18 @@ impl StoppedNode {
             key: META_SKIPPED,
             value: Bytes::copy_from_slice(&plan.index.to_be_bytes()),
         });
+
         self.data.writer.write(ops).await?;
         Ok(identity)
+    }
+
+    async fn delete_table_records(&self, deletions: Vec<Op>) -> io::Result<()> {
+        // Later messages get other numbers. The node rebuilds the index from the archive.
+        delete_index(&self.dir)?;
+
+        self.data.writer.write(deletions).await?;
+        Tables::new(Arc::clone(&self.data.reader))
+            .flush(&self.data.writer, FlushScope::All)
+            .await
     }
 }

@@ -58,17 +58,17 @@ impl TableCheck {
     }
 
     fn add(&mut self, key: u64, value: &[u8]) -> Result<(), BackupError> {
-        if key < self.next
-            || self
-                .required
-                .within(&(key..key.saturating_add(1)))
-                .is_none()
-        {
+        let is_required = self
+            .required
+            .within(&(key..key.saturating_add(1)))
+            .is_some();
+        if key < self.next || !is_required {
             let table = keyspace_of(self.table).name();
             return Err(contradiction(format!(
                 "record {key} of the {table} table is out of place"
             )));
         }
+
         self.gaps.extend(
             self.required
                 .gaps(&(self.next..key + 1), std::iter::once((key, value))),
@@ -173,32 +173,37 @@ impl<R: Read> Inspection<R> {
 
     fn inspect_record(&mut self, record: &Record) -> Result<(), BackupError> {
         match record {
-            Record::State { collection, bytes } => self.state(*collection, bytes),
-            Record::Table { space, key, value } => self.table_record(*space, *key, value),
-            Record::File { hash, chunk } => self.file(hash, chunk),
+            Record::State { collection, bytes } => self.inspect_state(*collection, bytes),
+            Record::Table { space, key, value } => self.inspect_table_record(*space, *key, value),
+            Record::File { hash, chunk } => self.inspect_file_chunk(hash, chunk),
         }
     }
 
-    fn state(&mut self, collection: u8, bytes: &[u8]) -> Result<(), BackupError> {
+    /// Decodes one record of the state, and notes what it requires of the rest of the backup.
+    fn inspect_state(&mut self, collection: u8, bytes: &[u8]) -> Result<(), BackupError> {
         self.checksum.add(collection, bytes);
+
         let mut partial = State::default();
         partial
             .restore(collection, bytes)
             .map_err(|error| contradiction(format!("a record of the state: {error}")))?;
+
         for check in &mut self.tables {
             check.required.merge(partial.required_keys(check.table));
         }
         self.expected_files.extend(partial.files.hashes());
+
         for ids in partial.audit.skipped().iter() {
             self.skipped_entries.insert(ids);
         }
         if partial.audit.last() > 0 {
-            (self.last_audit_link, self.audit) = (partial.audit.expired(), partial.audit);
+            self.last_audit_link = partial.audit.expired();
+            self.audit = partial.audit;
         }
         Ok(())
     }
 
-    fn entry(&mut self, key: u64, value: &[u8]) -> Result<(), BackupError> {
+    fn inspect_audit_entry(&mut self, key: u64, value: &[u8]) -> Result<(), BackupError> {
         let Link { id: last, hash } = self.last_audit_link;
         let entry = Entry::decode(value)
             .map_err(|error| contradiction(format!("audit entry {key}: {error}")))?;
@@ -206,6 +211,7 @@ impl<R: Read> Inspection<R> {
             let what = format!("audit entry {key} does not follow from the one before it");
             return Err(contradiction(what));
         }
+
         self.last_audit_link = Link {
             id: key,
             hash: entry.hash,
@@ -213,7 +219,12 @@ impl<R: Read> Inspection<R> {
         Ok(())
     }
 
-    fn table_record(&mut self, space: Keyspace, key: u64, value: &[u8]) -> Result<(), BackupError> {
+    fn inspect_table_record(
+        &mut self,
+        space: Keyspace,
+        key: u64,
+        value: &[u8],
+    ) -> Result<(), BackupError> {
         let check = self
             .tables
             .iter_mut()
@@ -221,8 +232,9 @@ impl<R: Read> Inspection<R> {
         check
             .ok_or_else(|| contradiction("a record belongs to no table"))?
             .add(key, value)?;
+
         match space {
-            Keyspace::Audit => self.entry(key, value),
+            Keyspace::Audit => self.inspect_audit_entry(key, value),
             Keyspace::Payloads => encoding::decode::<String>(value)
                 .map(drop)
                 .map_err(|error| contradiction(format!("payload {key}: {error}"))),
@@ -230,7 +242,7 @@ impl<R: Read> Inspection<R> {
         }
     }
 
-    fn file(&mut self, hash: &FileHash, chunk: &[u8]) -> Result<(), BackupError> {
+    fn inspect_file_chunk(&mut self, hash: &FileHash, chunk: &[u8]) -> Result<(), BackupError> {
         let mut bytes = match self.current_file.take() {
             Some((same, bytes)) if same == *hash => bytes,
             other => {
@@ -244,13 +256,15 @@ impl<R: Read> Inspection<R> {
         Ok(())
     }
 
-    fn end(&mut self) -> Result<(), BackupError> {
+    fn inspect_end(&mut self) -> Result<(), BackupError> {
         check_file(self.current_file.take())?;
+
         for check in &mut self.tables {
             check
                 .gaps
                 .extend(check.required.within(&(check.next..u64::MAX)));
         }
+
         let Link { id, hash } = self.last_audit_link;
         match id == self.audit.last() && hash != *self.audit.head() {
             true => Err(contradiction(format!(
@@ -274,7 +288,7 @@ impl<R: Read> Iterator for Inspection<R> {
             None if self.is_finished => return None,
             None => {
                 self.is_finished = true;
-                return self.end().err().map(Err);
+                return self.inspect_end().err().map(Err);
             }
         };
         let inspected = record.and_then(|record| self.inspect_record(&record).map(|()| record));

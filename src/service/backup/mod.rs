@@ -87,19 +87,9 @@ impl BackupManager {
         is_local: bool,
     ) -> BoxFuture<'a, Result<Download, ServiceError>> {
         Box::pin(async move {
-            // A backup exposes all data, so the audit log must record who took it.
-            let text = AuditText::new("read a backup of everything");
-            let audited = self.backend.execute(Request::audited(
-                caller,
-                text,
-                Command::Audit(audit::Command::WriteEntry),
-            ));
-            match audited.await {
-                Err(ServiceError::Unavailable(reason)) if is_local => {
-                    tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
-                }
-                audited => audited?,
-            }
+            self.audit_backup(caller, is_local).await?;
+
+            // This pauses the deletion of table records, so it has to precede the read of the state.
             let backup = self.backend.backups.begin().ok_or_else(too_many_backups)?;
             let state = match is_local {
                 true => self.backend.local(),
@@ -108,6 +98,7 @@ impl BackupManager {
             if !is_local {
                 self.files.await_files(&state).await?;
             }
+
             let time = Timestamp::now();
             let head = BackupHeader {
                 release: hearth_base::version::VERSION.to_owned(),
@@ -118,12 +109,28 @@ impl BackupManager {
                 domain: self.backend.domain().to_string(),
                 counts: counts(&state),
             };
+
             let chunks = backup.stream(head, state).map_err(ServiceError::internal)?;
             Ok(Download {
                 name: file_name(time),
                 chunks: chunks.boxed(),
             })
         })
+    }
+
+    /// A backup exposes all data, so the audit log must record who took it. Only a local backup, which
+    /// has to work without a quorum, may go unrecorded.
+    async fn audit_backup(&self, caller: &Caller, is_local: bool) -> Result<(), ServiceError> {
+        let text = AuditText::new("read a backup of everything");
+        let request = Request::audited(caller, text, Command::Audit(audit::Command::WriteEntry));
+
+        match self.backend.execute(request).await {
+            Err(ServiceError::Unavailable(reason)) if is_local => {
+                tracing::warn!(%reason, by = caller.name, "a backup is not in the audit log");
+                Ok(())
+            }
+            audited => audited,
+        }
     }
 
     /// Raises the `backup` finding until the next complete backup.

@@ -26,6 +26,7 @@ pub(crate) struct Recover {
 impl Recover {
     pub(crate) fn run(self) -> Result<(), Failure> {
         check_is_data_dir(&self.data_dir)?;
+
         let node = match StoppedNode::open(&self.data_dir) {
             Err(OpenError::Damaged { reason, .. }) if self.skip_entry.is_none() => {
                 return self.salvage(&reason);
@@ -38,6 +39,7 @@ impl Recover {
             }
             node => node?,
         };
+
         describe(&node)?;
         match self.skip_entry {
             Some(index) => self.skip(node, index),
@@ -48,6 +50,7 @@ impl Recover {
     fn salvage(&self, reason: &str) -> Result<(), Failure> {
         print_stdout(&format!("damage    {reason}\n"))?;
         let salvage = block_on(hearth_raft::salvage(&self.data_dir, !self.yes))?;
+
         let last = salvage.last_entry.map_or_else(
             || format!("entry {}, the end of the snapshot", salvage.last_index),
             |entry| entry.to_string(),
@@ -57,6 +60,7 @@ impl Recover {
             data_until(salvage.data_until)
         ))?;
         list_lost(&salvage.damage)?;
+
         print_stdout(&match salvage.set_aside {
             Some(aside) => format!(
                 "this node is now the only member of a new cluster. Start it as usual. The old log is in {}\n",
@@ -74,6 +78,7 @@ impl Recover {
                 "dry run, nothing was changed; with --yes the loss of these records would be accepted, and all others kept\n",
             );
         }
+
         block_on(node.accept_losses(damage))?;
         print_stdout("the loss is accepted. Start the node as usual\n")
     }
@@ -89,12 +94,14 @@ impl Recover {
                 Damage::summary(&damage)
             ))?;
         }
+
         if !self.yes {
             close(node)?;
             return print_stdout(
                 "dry run, nothing was changed; with --yes this node would become the only member of a new cluster, which rejects the nodes of the old one\n",
             );
         }
+
         let me = node.identity().node_id;
         let cluster = block_on(node.recover())?;
         print_stdout(&format!(
@@ -110,6 +117,7 @@ impl Recover {
                 return Err(error.into());
             }
         };
+
         match plan.entries.split_first() {
             None if plan.is_done => {
                 print_stdout(&format!("skip      entry {index} is already skipped\n"))?
@@ -124,12 +132,14 @@ impl Recover {
                 }
             }
         }
+
         if !self.yes {
             close(node)?;
             return print_stdout(&format!(
                 "dry run, nothing was changed; with --yes this node would discard entry {index} permanently\n"
             ));
         }
+
         let lacks_entry = plan.entries.is_empty() && !plan.is_done;
         let cluster = block_on(node.skip(plan))?;
         if lacks_entry {
@@ -181,6 +191,7 @@ fn describe(node: &StoppedNode) -> Result<(), Failure> {
         node.identity().cluster_id,
         list(&node.voters())
     ))?;
+
     let end = node.last().map_or_else(
         || "none".to_owned(),
         |LogId { leader_id, index }| {
@@ -194,6 +205,7 @@ fn describe(node: &StoppedNode) -> Result<(), Failure> {
         "last log  {end}\n{}",
         data_until(node.data_until())
     ))?;
+
     if let Some(index) = node.last_crash().and_then(|crash| crash.index()) {
         for entry in node.describe(index..index.saturating_add(1))? {
             print_stdout(&format!("crashed   at {entry}\n"))?;

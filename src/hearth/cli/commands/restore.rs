@@ -75,7 +75,8 @@ impl Restore {
                 error => error.into(),
             })?;
 
-        let (missing_records, missing_files) = (records.missing_records(), records.missing_files());
+        let missing_records = records.missing_records();
+        let missing_files = records.missing_files();
         drop(records); // clears the progress line
 
         let what = format!("the backup of {}", point.time.to_stamp());
