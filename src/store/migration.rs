@@ -30,7 +30,7 @@ impl Tables {
         let Some(disk) = self.disk() else {
             return Ok(());
         };
-        let _only = disk.migration.lock().await;
+        let _migration_lock = disk.migration.lock().await;
         match disk.is_segmented() {
             true => Ok(()),
             false => discard(disk).await,
@@ -63,10 +63,11 @@ impl Tables {
         let Some(disk) = self.disk() else {
             return Ok(());
         };
-        let _only = disk.migration.lock().await;
+        let _migration_lock = disk.migration.lock().await;
         if disk.is_segmented() {
             return Ok(());
         }
+
         if let Err(error) = self.copy(disk, writer, progress).await {
             discard(disk).await?;
             return Err(error);
@@ -83,17 +84,20 @@ impl Tables {
         discard(disk).await?;
         let exclusive = disk.segments().lock().await;
         blocking(move || exclusive.write_manifests()).await?;
+
         let stored = stored_keys(disk).await?;
         let total: u64 = stored.iter().map(|keys| keys.end - keys.start).sum();
         let mut done = 0;
         for (space, keys) in Keyspace::TABLES.into_iter().zip(stored) {
             let mut next = 0;
             while next < u64::MAX {
-                let (started, shared) = (Instant::now(), Arc::clone(disk));
+                let started = Instant::now();
+                let shared = Arc::clone(disk);
                 next = blocking(move || copy_step(&shared, space, next)).await?;
-                progress(
-                    (done + next.clamp(keys.start, keys.end) - keys.start) * 100 / total.max(1),
-                )?;
+
+                let copied = done + next.clamp(keys.start, keys.end) - keys.start;
+                progress(copied * 100 / total.max(1))?;
+
                 if disk.segments().is_due() {
                     self.flush(writer, FlushScope::Due).await?;
                 }
@@ -103,6 +107,7 @@ impl Tables {
             }
             done += keys.end - keys.start;
         }
+
         self.flush(writer, FlushScope::All).await
     }
 }
@@ -113,11 +118,13 @@ fn copy_step(disk: &Disk, space: Keyspace, from: u64) -> io::Result<u64> {
     let records = disk
         .sled
         .page(space, from..u64::MAX, usize::MAX, STEP_BYTES)?;
+
     let bytes: usize = records.iter().map(|(_, value)| value.len()).sum();
     let next = records
         .last()
         .filter(|_| bytes >= STEP_BYTES)
         .map_or(u64::MAX, |(last, _)| last + 1);
+
     for (key, value) in records {
         disk.segments().apply(&Op::Put { space, key, value })?;
     }
@@ -140,7 +147,8 @@ async fn stored_keys(disk: &Arc<Disk>) -> io::Result<Vec<Range<u64>>> {
 }
 
 async fn discard(disk: &Arc<Disk>) -> io::Result<()> {
-    let (exclusive, disk) = (disk.segments().lock().await, Arc::clone(disk));
+    let exclusive = disk.segments().lock().await;
+    let disk = Arc::clone(disk);
     let discard = move || {
         *disk.copied() = None;
         exclusive.clear()

@@ -148,11 +148,14 @@ impl Tables {
         let mut packed = BytesMut::with_capacity(packed_bytes);
         let mut keys = Vec::with_capacity(puts.len());
         let mut ops = Vec::with_capacity(puts.len());
+
         let mut staged = self.staged_mut();
         let number = staged.next_number;
         staged.next_number += 1;
+
         for put in puts {
-            let (space, key) = (keyspace_of(put.table), put.key);
+            let space = keyspace_of(put.table);
+            let key = put.key;
             let value = pack(&mut packed, stored_value(put));
             staged.values.insert(space, key, (number, value.clone()));
             keys.push((space, key));
@@ -170,6 +173,7 @@ impl Tables {
         if ops.is_empty() {
             return writer.check();
         }
+
         let tables = self.clone();
         let written = Box::new(move || tables.unstage(number, &keys));
         self.submit(writer, || Job {
@@ -181,7 +185,8 @@ impl Tables {
         .await
     }
 
-    /// Hands a job to the writer. It comes before the writes of every log entry that `prepare` does not see in the state.
+    /// Hands a job to the writer. If `prepare` does not see a log entry in the state, the job is queued
+    /// before that entry's table writes.
     pub(crate) async fn submit(
         &self,
         writer: &Writer,
@@ -215,10 +220,12 @@ impl Tables {
         let Some(disk) = self.disk() else {
             return Ok(());
         };
+
         let mut exclusive = disk.segments().lock().await;
         if !exclusive.freeze(scope) {
             return Ok(());
         }
+
         // The tables must not get ahead of the commit index on disk.
         writer.lazy_barrier().await?;
         blocking(move || exclusive.flush()).await
@@ -277,12 +284,14 @@ impl TableReader for Tables {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
+
         let mut last = None;
         let mut all = self.with_staged(space, keys.clone(), || {
             let stored = self.engine.page(space, keys, limit, max_bytes)?;
             last = stored.last().map(|(key, _)| *key);
             Ok(stored)
         })?;
+
         // The engine may have further records before the next staged one.
         all.retain(|(key, _)| last.is_none_or(|last| *key <= last));
         all.truncate(limit);
@@ -310,11 +319,13 @@ impl Tables {
             .range(space, keys)
             .map(|(key, (_, value))| (*key, value.clone()))
             .collect();
+
         let mut stored = read()?;
         if staged.is_empty() {
             stored.sort_by_key(|(key, _)| *key);
             return Ok(stored);
         }
+
         let mut all: BTreeMap<u64, Bytes> = stored.into_iter().collect();
         all.extend(staged);
         Ok(all.into_iter().collect())

@@ -91,8 +91,13 @@ impl Disk {
         let (done, mut result) = oneshot::channel();
         self.defragmentations.add(Request { first_entry, done });
         loop {
-            let (space, key) = (Keyspace::Meta, META_UNUSED);
-            writer.write_lazily(vec![Op::Delete { space, key }]).await?;
+            // The engine starts and finishes a defragmentation only before a write.
+            let no_op = Op::Delete {
+                space: Keyspace::Meta,
+                key: META_UNUSED,
+            };
+            writer.write_lazily(vec![no_op]).await?;
+
             if let Ok(result) = tokio::time::timeout(POLL_INTERVAL, &mut result).await {
                 return result
                     .map_err(|_| io::Error::other("the defragmentation was interrupted"))?;
@@ -165,6 +170,7 @@ impl DiskEngine {
         if is_segmented {
             sled.forget_tables();
         }
+
         let disk = Disk {
             sled: sled.reader(),
             segments: Segments::open(&dir.with_file_name(TABLES_DIR), is_segmented)?,
@@ -179,6 +185,7 @@ impl DiskEngine {
     }
 
     fn write_old_layout(&mut self, batch: Batch) -> io::Result<()> {
+        // During a migration, a write to records that are copied already goes to both layouts.
         let copied = self.disk.copied();
         let is_copied = |op: &&Op| match op {
             Op::Put { space, key, .. } => Some((*space, *key)) < *copied,
@@ -192,6 +199,7 @@ impl DiskEngine {
         {
             self.disk.segments.apply(op)?;
         }
+
         let switches = batch.ops.contains(&Disk::segmented_marker());
         self.sled.write(batch)?;
         if switches {
@@ -211,6 +219,7 @@ impl LogEngine for DiskEngine {
         if !self.disk.is_segmented() {
             return self.write_old_layout(batch);
         }
+
         let (tables, ops): (Vec<Op>, Vec<Op>) =
             batch.ops.into_iter().partition(|op| op.space().is_table());
         if !ops.is_empty() {

@@ -67,7 +67,8 @@ impl Engine {
         verify: fn(&dyn TableReader) -> io::Result<T>,
     ) -> io::Result<(Box<dyn LogEngine>, T)> {
         let attempt = || {
-            let (engine, path) = (self.clone(), dir.to_owned());
+            let engine = self.clone();
+            let path = dir.to_owned();
             let open = move || {
                 let engine = engine.open(&path)?;
                 let verified = verify(&*engine.reader())?;
@@ -75,6 +76,8 @@ impl Engine {
             };
             catch_sled_panic(open).inspect_err(|_| SledEngine::clean_up(dir))
         };
+
+        // The outer error is a panic of sled, and the inner one an error of `open` or `verify`.
         match attempt() {
             Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidData => attempt()?,
             Ok(result) => result,

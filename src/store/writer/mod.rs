@@ -56,6 +56,14 @@ pub struct Job {
     pub done: Option<Callback>,
 }
 
+/// When a queued job is written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Urgency {
+    Immediate,
+    /// Together with the next immediate job, or after a short wait for one.
+    Lingering,
+}
+
 /// A handle to the writer thread. Clones share it.
 #[derive(Clone)]
 pub struct Writer {
@@ -89,6 +97,7 @@ impl Writer {
         let queue = Arc::new(ClosingQueue::default());
         let failure = Arc::new(OnceLock::new());
         let delay = Arc::new(FlushDelay::default());
+
         let thread = WriterThread {
             delay: Arc::clone(&delay),
             engine,
@@ -100,6 +109,7 @@ impl Writer {
             .name("raft-log".to_owned())
             .spawn(move || thread.run())?;
         let thread = Arc::new(Mutex::new(Some(handle)));
+
         Ok(Self {
             queue,
             capacity: Arc::new(Semaphore::new(QUEUE_BYTES as usize)),
@@ -115,14 +125,18 @@ impl Writer {
     /// # Errors
     /// The writer has failed or is stopped.
     pub async fn submit(&self, job: Job) -> io::Result<()> {
-        let is_urgent = job.durable;
-        self.enqueue(job, is_urgent).await
+        let urgency = match job.durable {
+            true => Urgency::Immediate,
+            false => Urgency::Lingering,
+        };
+        self.enqueue(job, urgency).await
     }
 
-    async fn enqueue(&self, job: Job, is_urgent: bool) -> io::Result<()> {
+    async fn enqueue(&self, job: Job, urgency: Urgency) -> io::Result<()> {
         let bytes: usize = job.ops.iter().map(Op::size).sum();
         let charge = Part::LogQueue.charge();
         charge.set(bytes);
+
         // Charging a minimum per job bounds the number of jobs.
         let permits = u32::try_from(bytes)
             .unwrap_or(QUEUE_BYTES)
@@ -135,17 +149,18 @@ impl Writer {
             .await
             .map_err(|_| self.stopped_error())?;
         self.check()?;
-        if self.queue.0.push(QueuedJob {
+
+        let queued = QueuedJob {
             job,
             bytes,
-            is_urgent,
+            is_urgent: urgency == Urgency::Immediate,
             _permits: permits,
             _charge: charge,
-        }) {
-            Ok(())
-        } else {
-            Err(self.stopped_error())
+        };
+        if !self.queue.0.push(queued) {
+            return Err(self.stopped_error());
         }
+        Ok(())
     }
 
     /// Writes and waits until it is durable.
@@ -158,7 +173,7 @@ impl Writer {
             durable: true,
             ..Job::default()
         };
-        self.wait(job, true).await
+        self.wait(job, Urgency::Immediate).await
     }
 
     /// Writes together with the next durable job, or a moment later, and waits until it is written.
@@ -170,7 +185,7 @@ impl Writer {
             ops,
             ..Job::default()
         };
-        self.wait(job, false).await
+        self.wait(job, Urgency::Lingering).await
     }
 
     /// Like [`Writer::barrier`], but lingers to share the sync of the next durable job.
@@ -179,16 +194,16 @@ impl Writer {
             durable: true,
             ..Job::default()
         };
-        self.wait(job, false).await
+        self.wait(job, Urgency::Lingering).await
     }
 
-    async fn wait(&self, mut job: Job, is_urgent: bool) -> io::Result<()> {
+    async fn wait(&self, mut job: Job, urgency: Urgency) -> io::Result<()> {
         let (sender, receiver) = oneshot::channel();
         let done: Callback = Box::new(move |result| {
             let _ = sender.send(result); // the caller may have given up
         });
         job.done = Some(done);
-        self.enqueue(job, is_urgent).await?;
+        self.enqueue(job, urgency).await?;
         receiver.await.map_err(|_| self.stopped_error())?
     }
 
@@ -256,11 +271,13 @@ impl<E: LogEngine> WriterThread<E> {
             }
             self.delay.end(has_synced);
         }
+
         self.sync();
         self.probe();
         self.engine.close();
     }
 
+    /// Writes the jobs as one batch, syncs it if any of them is durable, and completes them in order.
     fn commit(&mut self, mut jobs: Vec<QueuedJob>) {
         failpoint("log-write");
 
@@ -270,6 +287,7 @@ impl<E: LogEngine> WriterThread<E> {
         for queued in &mut jobs {
             ops.append(&mut queued.job.ops);
         }
+
         let started = Instant::now();
         self.write(ops);
         if self.failure.get().is_none() {
@@ -277,20 +295,17 @@ impl<E: LogEngine> WriterThread<E> {
                 .filter_map(|queued| queued.job.written.take())
                 .for_each(|hook| hook());
         }
+
         if durable {
             self.sync();
-        }
-        if durable {
             FLUSH_TIME.record_duration(started.elapsed());
             FLUSH_JOBS.record(jobs.len() as u64);
         }
+
         for queued in jobs {
             if let Some(done) = queued.job.done {
-                done(
-                    self.failure
-                        .get()
-                        .map_or(Ok(()), |failure| Err(failure.error())),
-                );
+                let failure = self.failure.get();
+                done(failure.map_or(Ok(()), |failure| Err(failure.error())));
             }
         }
     }

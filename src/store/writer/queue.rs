@@ -93,15 +93,17 @@ impl Queue {
         if state.closed {
             return false;
         }
+
         state.bytes += queued.bytes;
         state.urgent_jobs += usize::from(queued.is_urgent);
         state.jobs.push_back(queued);
+
         let wake = match state.thread {
             ThreadState::Running => false,
             ThreadState::Lingering => state.is_due(),
             ThreadState::Idle => true,
         };
-        self.release(state, wake);
+        self.unlock(state, wake);
         true
     }
 
@@ -109,20 +111,21 @@ impl Queue {
     pub(crate) fn close(&self) {
         let mut state = self.state();
         state.closed = true;
-        self.release(state, true);
+        self.unlock(state, true);
     }
 
     /// Waits for the next batch. It is empty after `max_idle`
     /// without a job, and `None` once the queue is closed and empty.
     pub(crate) fn take(&self, max_idle: Duration) -> Option<Vec<QueuedJob>> {
         let mut state = self.state();
-        let mut until = Instant::now() + LINGER;
+        let mut linger_until = Instant::now() + LINGER;
         loop {
             if state.is_due() {
                 let taken = state.take();
                 return (!taken.is_empty()).then_some(taken);
             }
-            let left = until.saturating_duration_since(Instant::now());
+
+            let left = linger_until.saturating_duration_since(Instant::now());
             if !left.is_zero() {
                 state.thread = ThreadState::Lingering;
                 state = self.arrived.wait_timeout(state, left).0;
@@ -134,7 +137,7 @@ impl Queue {
                     state.thread = ThreadState::Running;
                     return Some(Vec::new());
                 }
-                until = Instant::now() + LINGER;
+                linger_until = Instant::now() + LINGER;
             } else {
                 return Some(state.take());
             }
@@ -142,7 +145,7 @@ impl Queue {
         }
     }
 
-    fn release(&self, mut state: MutexGuard<'_, State>, wake: bool) {
+    fn unlock(&self, mut state: MutexGuard<'_, State>, wake: bool) {
         if wake {
             // One wakeup is enough: the thread checks all jobs.
             state.thread = ThreadState::Running;

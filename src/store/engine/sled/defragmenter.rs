@@ -118,18 +118,16 @@ impl Defragmenter {
     pub(crate) fn forget_tables(&mut self) {
         self.stop();
         self.end = Bound::Excluded(IVec::from(&[Keyspace::TABLES[0] as u8]));
-        (self.min_used, self.due_at) = (0, MIN_LENGTH);
+        self.min_used = 0;
+        self.due_at = MIN_LENGTH;
     }
 
     /// Tells those who have requested the last copy how it has ended.
     pub(crate) fn answer(&mut self, result: &io::Result<()>) {
         for request in self.waiting.drain(..) {
             let result = result.as_ref().copied();
-            drop(
-                request
-                    .done
-                    .send(result.map_err(|error| io::Error::new(error.kind(), error.to_string()))),
-            );
+            let result = result.map_err(|error| io::Error::new(error.kind(), error.to_string()));
+            drop(request.done.send(result));
         }
     }
 
@@ -174,21 +172,38 @@ impl Defragmenter {
 
     fn advance(&mut self, db: &Arc<Db>, length: u64) -> io::Result<Option<Replacement>> {
         if self.running.is_none() {
-            self.waiting = std::mem::take(&mut self.requests.lock());
-            let has_shrunk = length >= MIN_LENGTH && self.deleted >= length / DELETED_DIVISOR;
-            if !self.waiting.is_empty() {
-                self.running = Some(self.start(db, u64::MAX)?);
-            } else if length >= self.due_at || has_shrunk && self.due_at != u64::MAX {
-                (self.due_at, self.deleted) = (due_after(length), 0);
-                if self.min_used <= length / MAX_AMPLIFICATION {
-                    self.running = Some(self.start(db, length / MAX_AMPLIFICATION)?);
-                }
-            }
+            self.start_if_due(db, length)?;
         }
+
         match self.running.take_if(|running| running.thread.is_finished()) {
             Some(ended) => self.finish(ended, length),
             None => Ok(None),
         }
+    }
+
+    fn start_if_due(&mut self, db: &Arc<Db>, length: u64) -> io::Result<()> {
+        // A requested copy is made however little it frees.
+        self.waiting = std::mem::take(&mut self.requests.lock());
+        if !self.waiting.is_empty() {
+            self.running = Some(self.start(db, u64::MAX)?);
+            return Ok(());
+        }
+
+        let is_enabled = self.due_at != u64::MAX;
+        let has_shrunk = length >= MIN_LENGTH && self.deleted >= length / DELETED_DIVISOR;
+        let is_due = length >= self.due_at || (has_shrunk && is_enabled);
+        if !is_due {
+            return Ok(());
+        }
+        self.due_at = due_after(length);
+        self.deleted = 0;
+
+        // Measuring reads most of the store, so it is skipped if the lower bound already exceeds the limit.
+        let limit = length / MAX_AMPLIFICATION;
+        if self.min_used <= limit {
+            self.running = Some(self.start(db, limit)?);
+        }
+        Ok(())
     }
 
     /// Like [`Self::poll`], but makes a new copy and waits for it.
@@ -207,6 +222,7 @@ impl Defragmenter {
         let Some(copy) = copy else {
             return Ok(None);
         };
+
         ended.task.catch_up(&copy)?;
         let after = copy.length()?;
         self.due_at = due_after(after);
@@ -234,7 +250,9 @@ impl Defragmenter {
             end: self.end.clone(),
             changed: Mutex::new(Some(BTreeSet::new())),
         });
-        let (shared, cache_bytes) = (Arc::clone(&task), self.cache_bytes);
+
+        let shared = Arc::clone(&task);
+        let cache_bytes = self.cache_bytes;
         let thread = thread::Builder::new()
             .name("defragmenter".into())
             .spawn(move || shared.run(limit, cache_bytes))?;
@@ -284,9 +302,11 @@ impl CopyTask {
         if used > limit {
             return Ok((used, None));
         }
+
         self.require_free_space(used * EXPECTED_AMPLIFICATION)?;
         let copy = Replacement::create(&self.dir, cache_bytes)?;
         self.copy_keys(&copy, std::iter::once(commit_record::KEY.to_vec()))?;
+
         let mut from = self.start.clone();
         while let Some(last) = self.copy_step(&copy, from)? {
             self.require_free_space(0)?;
@@ -295,6 +315,7 @@ impl CopyTask {
             self.copy_keys(&copy, changed.take_while(|key| **key <= *last))?;
             from = Bound::Excluded(last);
         }
+
         for _ in 0..MAX_CATCH_UPS {
             self.require_free_space(0)?;
             self.catch_up(&copy)?;
@@ -343,7 +364,8 @@ impl CopyTask {
     }
 
     fn require_free_space(&self, bytes: u64) -> io::Result<()> {
-        let (free, needed) = (free_bytes(&self.dir)? >> 20, (bytes + RESERVED_SPACE) >> 20);
+        let free = free_bytes(&self.dir)? >> 20;
+        let needed = (bytes + RESERVED_SPACE) >> 20;
         if free < needed {
             let reason = format!("the disk has {free} MiB free, but a copy needs {needed} MiB");
             return Err(io::Error::new(io::ErrorKind::StorageFull, reason));

@@ -22,17 +22,18 @@ pub(super) fn intact_range(segment: &[u8]) -> Option<std::ops::Range<i64>> {
     if u32::from_le_bytes(*checksum) != !crc32fast::hash(positions) {
         return None;
     }
+
     let start = i64::from_le_bytes(*positions.first_chunk()?) ^ i64::MAX;
-    let (number, whole) = (
-        u64::try_from(start / SEGMENT).ok()?,
-        start..start.checked_add(SEGMENT)?,
-    );
+    let number = u64::try_from(start / SEGMENT).ok()?;
+    let whole = start..start.checked_add(SEGMENT)?;
+
     while let Some((kind, after)) = message(rest, number) {
         if kind == PADDING {
             return Some(whole);
         }
         rest = after;
     }
+
     let end = start + i64::try_from(segment.len() - rest.len()).ok()?;
     let has_room = whole.end - end > i64::try_from(MAX_MSG_HEADER_LEN).ok()?;
     Some(if has_room { start..end } else { whole })
@@ -41,18 +42,24 @@ pub(super) fn intact_range(segment: &[u8]) -> Option<std::ops::Range<i64>> {
 /// The kind of the first message and the bytes after it, if it is intact and belongs to this segment.
 fn message(bytes: &[u8], segment: u64) -> Option<(u8, &[u8])> {
     let (checksum, bytes) = bytes.split_first_chunk()?;
+
     // sled's decoder panics at the end of its input.
     let mut padded = [0; MAX_MSG_HEADER_LEN];
     let available = bytes.len().min(padded.len());
     padded[..available].copy_from_slice(&bytes[..available]);
+
     let (kind, mut fields) = padded.split_first()?;
     let mut number = || u64::deserialize(&mut fields).ok();
-    let (length, found, _page) = (number()?, number()?, number()?);
+    let length = number()?;
+    let found_segment = number()?;
+    let _page = number()?;
+
     let (header, bytes) = bytes.split_at_checked(padded.len() - fields.len())?;
     let (body, rest) = bytes.split_at_checked(usize::try_from(length).ok()?)?;
+
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(body);
     hasher.update(header);
-    (found == segment && u32::from_le_bytes(*checksum) == !hasher.finalize())
+    (found_segment == segment && u32::from_le_bytes(*checksum) == !hasher.finalize())
         .then_some((*kind, rest))
 }

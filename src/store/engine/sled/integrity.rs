@@ -86,6 +86,11 @@ impl Expected {
 
     fn check(&self, dir: &Path, is_wanted: impl Fn() -> bool) -> io::Result<()> {
         let synced_end = self.synced_end.load(Ordering::SeqCst);
+        self.check_other_files(dir)?;
+        self.check_segments(dir, synced_end, is_wanted)
+    }
+
+    fn check_other_files(&self, dir: &Path) -> io::Result<()> {
         for (name, expected) in &self.others {
             if checksum(&dir.join(name))? != *expected {
                 return Err(damaged(format_args!(
@@ -94,8 +99,21 @@ impl Expected {
                 )));
             }
         }
+        Ok(())
+    }
+
+    /// Checks that sled's main file is intact up to the position `synced_end`.
+    fn check_segments(
+        &self,
+        dir: &Path,
+        synced_end: i64,
+        is_wanted: impl Fn() -> bool,
+    ) -> io::Result<()> {
         let corrupt = |slot| damaged(format_args!("segment {slot} of the log is corrupt"));
-        let (mut end, mut hole) = (self.recovered_end, None);
+        let mut end = self.recovered_end;
+        // The first zeroed segment that the recovery did not leave that way.
+        let mut hole = None;
+
         let segments = segments(open_uncached(&dir.join("db"))?);
         for (slot, bytes) in segments.take_while(|_| is_wanted()).enumerate() {
             let bytes = bytes?;
@@ -108,6 +126,7 @@ impl Expected {
                 }
                 continue;
             };
+
             // sled may not have written a new segment yet, but then no later one in the file is synced.
             if let Some(hole) = hole.filter(|_| intact.start < synced_end) {
                 return Err(corrupt(hole));
@@ -117,6 +136,7 @@ impl Expected {
             }
             end = end.max(intact.end);
         }
+
         if end < synced_end {
             return Err(damaged("the end of the log is missing"));
         }
@@ -140,7 +160,8 @@ fn checksum(path: &Path) -> io::Result<u32> {
 
 /// Ends after a short segment, because a file that grows would be read from the middle of that one.
 fn segments(file: File) -> impl Iterator<Item = io::Result<Vec<u8>>> {
-    let (size, mut is_at_end) = (usize::try_from(SEGMENT).unwrap_or(0), false);
+    let size = usize::try_from(SEGMENT).unwrap_or(0);
+    let mut is_at_end = false;
     std::iter::from_fn(move || {
         if is_at_end {
             return None;
@@ -206,12 +227,14 @@ impl LogIntegrity {
         let Some(expected) = self.expected.load_full() else {
             return Ok(());
         };
+
         let is_current = || {
             self.expected
                 .load()
                 .as_ref()
                 .is_some_and(|now| Arc::ptr_eq(now, &expected))
         };
+
         let check = || expected.check(&self.dir, is_current);
         match check().or_else(|_| check()) {
             Err(error) if is_current() && is_damage(&error) => {

@@ -119,6 +119,7 @@ impl SledEngine {
         if is_new && DurableWatermark::open(dir)?.is_some() {
             return Err(damaged("the log is gone, but its watermark file exists"));
         }
+
         let copy = opening::prepare(dir, !is_new)?;
         let watermark = DurableWatermark::open(dir)?;
         let opened = copy.as_ref().map_or(dir, |copy| &copy.dir);
@@ -129,22 +130,8 @@ impl SledEngine {
         let db = open_sled(opened, cache_bytes)?;
         let file = sync_files(opened, &db, is_new)?;
         let mut commit = CommitRecord::read(&db)?;
-        let watermark = match watermark {
-            Some(watermark) => watermark,
-            None if db.is_empty() => DurableWatermark::create(dir)?,
-            None => {
-                return Err(damaged(
-                    "the watermark file, which records how much of the log was synced, is gone",
-                ));
-            }
-        };
-        if commit.batch < watermark.batches() {
-            return Err(damaged(format_args!(
-                "the log ends at batch {}, but {} were synced",
-                commit.batch,
-                watermark.batches()
-            )));
-        }
+        let watermark = check_watermark(dir, watermark, &db, &commit)?;
+
         let db = OpenDb::new(db, file);
         let expected = Expected::of_recovered(opened, db.synced_end()?)?;
         delete_uncommitted(&db, &commit)?;
@@ -244,6 +231,7 @@ impl SledEngine {
     fn store(&mut self, changes: RecordChanges) -> io::Result<()> {
         let (commit_key, commit) = self.commit.encode()?;
         let keys = self.defragmenter.is_running().then(|| changes.keys());
+
         match changes {
             // Cheaper than a sled batch, and as safe: after a crash nothing reads beyond the ends
             // in the commit record.
@@ -258,6 +246,7 @@ impl SledEngine {
                 self.db.apply(records)?;
             }
         }
+
         if let Some(mut keys) = keys {
             keys.push(commit_key.to_vec());
             self.defragmenter.changed(keys);
@@ -272,7 +261,7 @@ impl SledEngine {
         self.page_cache.set_file_length(length);
         let ready = self.defragmenter.poll(&self.db.db()?, length);
         match ready {
-            // Otherwise the copy may be deleted too, and the next sync makes another.
+            // If the files were deleted, the copy may be gone too. The next sync then makes another.
             Some(replacement) if self.has_files()? => self.switch_to(replacement),
             _ => Ok(()),
         }
@@ -300,6 +289,7 @@ impl SledEngine {
             return Ok(());
         }
         tracing::error!("files of the log were deleted or replaced; writing them again");
+
         let mut restored = self.restore();
         for _ in 1..RESTORE_ATTEMPTS {
             restored = restored.or_else(|_| {
@@ -307,6 +297,7 @@ impl SledEngine {
                 self.restore()
             });
         }
+
         restored.map_err(|error| {
             let text = format!(
                 "files in {} were deleted, and cannot be written again: {error}",
@@ -321,11 +312,13 @@ impl SledEngine {
             DirBuilder::new().mode(0o700).create(&self.dir)?;
             File::open(self.dir.join(".."))?.sync_all()?;
         }
+
         // First, so that a start after a crash rejects an older file in place of sled's.
         let mut watermark = DurableWatermark::create(&self.dir)?;
         watermark.set(self.watermark.batches())?;
         watermark.sync()?;
         self.watermark = watermark;
+
         let copy = self
             .defragmenter
             .copy_now(&self.db.db()?, self.db.length()?)?;
@@ -363,6 +356,7 @@ impl LogEngine for SledEngine {
         let mut writes = WriteSet::new(&db, ends);
         for op in batch.ops {
             match op {
+                // The metadata is stored inside the commit record.
                 Op::Put {
                     space: Keyspace::Meta,
                     key,
@@ -381,10 +375,12 @@ impl LogEngine for SledEngine {
                 Op::DeleteRange { space, keys } => writes.delete(space, keys)?,
             }
         }
+
         let layout = writes.moves_values().then(|| Arc::clone(&self.layout));
         let changes = writes.into_changes()?;
         let (added, removed) = changes.sizes(&db)?;
         self.defragmenter.count(added, removed);
+
         let _exclusive = layout.as_deref().map(RwLock::write);
         self.commit.batch += 1;
         self.store(changes)
@@ -416,6 +412,7 @@ impl LogEngine for SledEngine {
         if self.db.db().is_err() {
             return;
         }
+
         self.integrity.set_expected(None);
         self.defragmenter.stop();
         if let Err(error) = self.watermark.sync() {
@@ -464,6 +461,33 @@ fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
         File::open(dir)?.sync_all()?;
     }
     Ok(file)
+}
+
+/// Checks that sled has recovered every batch that was synced. An empty store gets a new watermark.
+fn check_watermark(
+    dir: &Path,
+    watermark: Option<DurableWatermark>,
+    db: &::sled::Db,
+    commit: &CommitRecord,
+) -> io::Result<DurableWatermark> {
+    let watermark = match watermark {
+        Some(watermark) => watermark,
+        None if db.is_empty() => DurableWatermark::create(dir)?,
+        None => {
+            return Err(damaged(
+                "the watermark file, which records how much of the log was synced, is gone",
+            ));
+        }
+    };
+
+    if commit.batch < watermark.batches() {
+        return Err(damaged(format_args!(
+            "the log ends at batch {}, but {} were synced",
+            commit.batch,
+            watermark.batches()
+        )));
+    }
+    Ok(watermark)
 }
 
 /// Deletes what an unfinished batch appended.

@@ -122,21 +122,25 @@ fn copy_contents(path: &Path, target: &File) -> io::Result<()> {
             format!("cannot {verb} {}: {error}", path.display()),
         )
     };
+
     let source = File::open(path)?;
-    let (length, mut buffer) = (source.metadata()?.len(), vec![0; COPY_CHUNK]);
+    let length = source.metadata()?.len();
+    let mut buffer = vec![0; COPY_CHUNK];
     for offset in (0..length).step_by(COPY_CHUNK) {
         let rest = usize::try_from(length - offset).unwrap_or(COPY_CHUNK);
         let chunk = &mut buffer[..rest.min(COPY_CHUNK)];
         source
             .read_exact_at(chunk, offset)
             .map_err(|error| failed("read", error))?;
-        // A hole stays one.
+
+        // Zeros are skipped, so that a sparse file stays sparse.
         if chunk.iter().any(|byte| *byte != 0) {
             target
                 .write_all_at(chunk, offset)
                 .map_err(|error| failed("copy", error))?;
         }
     }
+
     target.set_len(length)?;
     target.sync_all()
 }
@@ -159,7 +163,9 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCop
         Err(TryLockError::WouldBlock) => return Err(in_use(dir)),
         Err(TryLockError::Error(error)) => return Err(error),
     }
-    delete_unfinished(dir)?;
+
+    // An earlier process may have crashed in the middle of any of these.
+    delete_unfinished_page_tables(dir)?;
     delete_copy(dir)?;
     switch::finish(dir)?;
     replacement::delete_unfinished(dir)?;
@@ -174,6 +180,7 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<Option<StoreCop
         }
         return StoreCopy::create(dir).map(Some);
     }
+
     tracing::warn!(
         mebibytes = length >> 20,
         "the disk has no room for a copy of the log, so it is recovered in place"
@@ -236,7 +243,9 @@ pub(super) fn require_space_to_salvage(dir: &Path) -> io::Result<()> {
 
 /// Checks that sled can open a file of this length, and returns the space that is free besides.
 fn require_space(dir: &Path, length: u64) -> io::Result<u64> {
-    let (needed, free) = (STARTUP_SPACE + length / PAGE_TABLE_RATIO, free_bytes(dir)?);
+    let needed = STARTUP_SPACE + length / PAGE_TABLE_RATIO;
+    let free = free_bytes(dir)?;
+
     free.checked_sub(needed).ok_or_else(|| {
         let text = format!(
             "its disk has {} KiB free, but startup needs {} KiB; nothing was changed: free up disk space and start again",
@@ -255,7 +264,7 @@ pub(super) fn free_bytes(dir: &Path) -> io::Result<u64> {
 
 /// sled mistakes an unfinished page table snapshot for a corrupt one. It is never needed, because a
 /// complete one gets renamed.
-fn delete_unfinished(dir: &Path) -> io::Result<()> {
+fn delete_unfinished_page_tables(dir: &Path) -> io::Result<()> {
     for file in fs::read_dir(dir)? {
         let file = file?;
         if file

@@ -44,7 +44,8 @@ pub(super) enum RecordChanges {
 impl RecordChanges {
     /// The size of the records to write, and of those in `db` that they replace or delete.
     pub(super) fn sizes(&self, db: &::sled::Db) -> io::Result<(u64, u64)> {
-        let (mut added, mut removed) = (0, 0);
+        let mut added = 0;
+        let mut removed = 0;
         match self {
             Self::Append(records) => added = records.iter().map(|(_, new)| stored_size(new)).sum(),
             Self::Update(records) => {
@@ -107,6 +108,7 @@ impl<'a> WriteSet<'a> {
         }
         self.only_appends = false;
         self.new_values.remove_range(space, &keys);
+
         // Records do not overlap. So only the first and the last one may hold keys outside the
         // range.
         let outermost = [
@@ -156,12 +158,14 @@ impl<'a> WriteSet<'a> {
         let Some((first, stored)) = found else {
             return Ok(None);
         };
+
         let record_key = record::record_key(space, first);
         let record = match self.old_records.get(&record_key) {
             Some(None) => return Ok(None),
             Some(Some(changed)) => record::decode(&record_key, changed)?,
             None => record::decode(&record_key, &stored)?,
         };
+
         let keys = match &record {
             Record::Block(values) => values.len() as u64,
             Record::Value(_) | Record::Chunked(_) => 1,
@@ -182,6 +186,7 @@ impl<'a> WriteSet<'a> {
             }
         }
         while values.pop_if(|value| value.is_none()).is_some() {}
+
         let key = record::record_key(space, first);
         let record = if values.is_empty() {
             None
@@ -203,6 +208,7 @@ impl<'a> WriteSet<'a> {
         if self.only_appends {
             return Ok(RecordChanges::Append(new_records));
         }
+
         let mut records = self.old_records;
         records.extend(
             new_records
@@ -223,6 +229,7 @@ fn encode_values(values: AppendMap<Bytes>) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>
     let mut records = Vec::new();
     let mut values = values.into_entries().peekable();
     let mut block: Vec<Option<Bytes>> = Vec::new();
+
     while let Some(((space, first), value)) = values.next() {
         let mut size = value.len() + BLOCK_OVERHEAD;
         block.clear();
@@ -234,6 +241,7 @@ fn encode_values(values: AppendMap<Bytes>) -> io::Result<Vec<(Vec<u8>, Vec<u8>)>
             size += next.len() + BLOCK_OVERHEAD;
             block.push(Some(next));
         }
+
         let key = record::record_key(space, first);
         let record = match &block[..] {
             [Some(value)] if value.len() <= MAX_RECORD => record::encode_value(&key, value),
