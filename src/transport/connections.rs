@@ -92,7 +92,8 @@ impl Dialer {
         // Split the timeout, so that an unresponsive address leaves time for the others.
         let per_address_timeout =
             DIAL_TIMEOUT / u32::try_from(addresses.len()).unwrap_or(u32::MAX).max(1);
-        let mut last = timed_out();
+
+        let mut last_error = timed_out();
         for to in addresses {
             match timeout(per_address_timeout, self.tcp(*to)).await {
                 Ok(Ok(stream)) => {
@@ -100,11 +101,11 @@ impl Dialer {
                         .connect(name, stream)
                         .await;
                 }
-                Ok(Err(error)) => last = error,
-                Err(_) => last = timed_out(),
+                Ok(Err(error)) => last_error = error,
+                Err(_) => last_error = timed_out(),
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
     async fn tcp(&self, to: SocketAddr) -> io::Result<TcpStream> {
@@ -128,11 +129,14 @@ impl Dialer {
 
     /// Like [`Self::channel`], with a flow-control window of `window` bytes.
     pub fn channel_with_window(&self, address: &str, expected: PeerName, window: u32) -> Channel {
-        let (dialer, address) = (self.clone(), address.to_owned());
+        let dialer = self.clone();
+        let address = address.to_owned();
         let connector = tower::service_fn(move |_| {
-            let (dialer, address) = (dialer.clone(), address.clone());
+            let dialer = dialer.clone();
+            let address = address.clone();
             async move { dialer.dial(&address, expected).await.map(TokioIo::new) }
         });
+
         Endpoint::from_static("http://node.hearth")
             .http2_keep_alive_interval(KEEP_ALIVE)
             .keep_alive_timeout(KEEP_ALIVE)
@@ -255,7 +259,10 @@ async fn accept(
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
-        let (acceptor, ready, failures) = (acceptor.clone(), ready.clone(), failures.clone());
+
+        let acceptor = acceptor.clone();
+        let ready = ready.clone();
+        let failures = failures.clone();
         let handshake = tokio::spawn(async move {
             match timeout(HANDSHAKE_TIMEOUT, tls_handshake(acceptor, stream)).await {
                 Ok(Ok(incoming)) => drop(ready.send(Ok(incoming)).await),
@@ -272,9 +279,9 @@ async fn accept(
 async fn tls_handshake(acceptor: TlsAcceptor, stream: TcpStream) -> io::Result<Incoming> {
     stream.set_nodelay(true)?;
     let stream = acceptor.accept(stream).await?;
-    let node = stream
-        .get_ref()
-        .1
+
+    let (_, connection) = stream.get_ref();
+    let node = connection
         .peer_certificates()
         .and_then(|chain| node_of(chain.first()?));
     Ok(Incoming {

@@ -105,17 +105,18 @@ impl Credentials {
         secret: &Secret,
         other: Option<&Secret>,
     ) -> Result<Arc<Self>, CredentialsError> {
-        let (key, other) = (
-            authority_key(secret)?,
-            other.map(authority_key).transpose()?,
-        );
-        let (params, mut roots) = (authority_params(), RootCertStore::empty());
+        let key = authority_key(secret)?;
+        let other = other.map(authority_key).transpose()?;
+
+        let params = authority_params();
+        let mut roots = RootCertStore::empty();
         for key in std::iter::once(&key).chain(&other) {
             let certificate = params.self_signed(key).map_err(certificate_error)?;
             roots
                 .add(certificate.der().clone())
                 .map_err(certificate_error)?;
         }
+
         let authority = Issuer::new(params, key);
         let current = ArcSwap::from_pointee(issue(&authority, None)?);
         let provider = Arc::new(hearth_base::tls::provider());
@@ -278,6 +279,7 @@ fn issue(
         .map(|name| name.to_string());
     let mut params =
         CertificateParams::new(names.collect::<Vec<_>>()).map_err(certificate_error)?;
+
     let today = DateTime::<Utc>::from_timestamp_millis(at.millis())
         .ok_or_else(|| certificate_error("the clock is out of range"))?;
     params.not_before = day(today - Duration::days(BACKDATE_DAYS));
@@ -289,6 +291,7 @@ fn issue(
         ExtendedKeyUsagePurpose::ClientAuth,
         ExtendedKeyUsagePurpose::ServerAuth,
     ];
+
     let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).map_err(certificate_error)?;
     let certificate = params
         .signed_by(&key, authority)
