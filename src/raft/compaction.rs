@@ -152,6 +152,7 @@ impl LogGrowth {
             };
         }
         drop(counts);
+
         self.covered_index.send_replace(last);
         self.taken.notify_one();
         // The entries applied meanwhile may already be enough for the next one.
@@ -175,7 +176,9 @@ impl LogGrowth {
 
     fn is_due(&self) -> bool {
         let counts = self.counts();
-        let (applied, covered) = (counts.applied, counts.covered);
+        let Counts {
+            applied, covered, ..
+        } = *counts;
         let growth = LogSize {
             bytes: applied.bytes - covered.bytes,
             entries: applied.entries - covered.entries,

@@ -48,7 +48,10 @@ impl Crash {
     pub(super) fn read(dir: &Path) -> Option<Self> {
         let text = fs::read_to_string(dir.join(FILE)).ok()?;
         let mut numbers = text.split_whitespace().map(|word| word.parse().ok());
-        let (first, last, count) = (numbers.next()??, numbers.next()??, numbers.next()??);
+        let first = numbers.next()??;
+        let last = numbers.next()??;
+        let count = numbers.next()??;
+
         (count > 0).then_some(Self {
             entries: first..=last,
             count,
@@ -91,12 +94,15 @@ impl ApplyTracker {
     /// be written.
     pub(crate) fn open(dir: &Path, log_end: u64) -> Self {
         let path = dir.join(FILE);
-        let (has_crashed, previous) = (path.exists(), Crash::read(dir));
+        let has_crashed = path.exists();
+        let previous = Crash::read(dir);
+
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(false).mode(0o600);
         let file = options.open(&path).inspect_err(|error| {
             tracing::warn!(%error, "cannot open {}; a crash loop will not be reported", path.display());
         });
+
         Self {
             dir: dir.to_owned(),
             file: file.ok(),
@@ -116,31 +122,34 @@ impl ApplyTracker {
         let Some(crash) = &self.previous else {
             return Ok(());
         };
+
         let entry = match crash.index() {
             Some(index) => log.try_get_log_entries(index..=index).await?.pop(),
             None => None,
         };
         let Some(entry) = entry.as_ref().map(EntryInfo::of) else {
-            let (first, last) = (crash.entries.start(), crash.entries.end());
+            let first = crash.entries.start();
+            let last = crash.entries.end();
             tracing::warn!(
                 "the previous run ended while applying log entries {first} to {last}; applying them one at a time"
             );
             return Ok(());
         };
+
         if entry.needs_newer_release() {
             return Ok(());
         }
-        let (index, crashes) = (entry.index, crash.count);
         if !crash.is_repeated() {
             tracing::info!("the previous run ended while applying log {entry}");
             return Ok(());
         }
-        let (command, author) = (entry.command.as_str(), entry.author.as_deref());
+
+        let index = entry.index;
         tracing::error!(
             index,
-            command,
-            author,
-            crashes,
+            command = entry.command.as_str(),
+            author = entry.author.as_deref(),
+            crashes = crash.count,
             "the previous run ended while applying log {entry}; if this repeats, stop all nodes and run `hearth recover --data-dir {} --skip-entry {index}` on each (see \"Crash loop\" in the troubleshooting guide)",
             self.dir.display()
         );
@@ -160,9 +169,11 @@ impl ApplyTracker {
         if self.file.is_none() || first > self.tracked_until {
             return false;
         }
+
         let earlier = self.previous.as_ref();
         let earlier = earlier.filter(|crash| crash.entries.contains(&first));
         let count = earlier.map_or(0, |crash| crash.count).saturating_add(1);
+
         self.is_applying.store(true, Ordering::Relaxed);
         self.write(first, last, count).await;
         true
@@ -184,10 +195,8 @@ impl ApplyTracker {
 
     /// All records have the same length, so one write replaces the previous record. A stalled file system blocks it.
     async fn write(self: &Arc<Self>, first: u64, last: u64, count: u64) {
-        let (tracker, record) = (
-            Arc::clone(self),
-            format!("{first:20} {last:20} {count:20}\n"),
-        );
+        let tracker = Arc::clone(self);
+        let record = format!("{first:20} {last:20} {count:20}\n");
         let write = move || {
             tracker
                 .file

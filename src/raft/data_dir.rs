@@ -160,6 +160,7 @@ impl DataDir {
         })
     }
 
+    /// Verifies the directory, calls `once_verified`, and starts the writer.
     fn open_then(
         dir: &Path,
         engine: &Engine,
@@ -169,39 +170,45 @@ impl DataDir {
         let disk = |error| OpenError::disk(dir, error);
         fs::create_dir_all(dir).map_err(disk)?;
         let lock = lock(dir)?;
+
         let saved = Identity::read(dir).map_err(disk)?;
-        if saved.is_none() && dir.join(STAGING_DIR).try_exists().map_err(disk)? {
+        let is_new = saved.is_none();
+        if is_new && dir.join(STAGING_DIR).try_exists().map_err(disk)? {
             return Err(OpenError::HalfRestored(dir.to_owned()));
         }
+        // Checked before the engine is opened, which would create an empty log.
         if let Some(identity) = &saved
             && !engine.has_store(&dir.join(LOG_DIR))
         {
             return Err(log_missing(dir, identity));
         }
+
         for part in [LOG_DIR, SNAPSHOTS_DIR, INDEX_DIR, FILES_DIR] {
             create_private_dir(&dir.join(part)).map_err(disk)?;
         }
-        if saved.is_none() {
+        if is_new {
             sync_with_ancestors(dir).map_err(disk)?;
         }
+
         let snapshots = SnapshotStore::open(&dir.join(SNAPSHOTS_DIR)).map_err(disk)?;
         let read = |reader: &dyn TableReader| RecoveredLog::read(reader, CacheLimits::default());
         let (mut engine, mut log) = engine
             .open_verified(&dir.join(LOG_DIR), read)
             .map_err(disk)?;
         let reader = engine.reader();
-        let is_new = saved.is_none();
-        if is_new
-            && !(log.is_empty() && snapshots.newest().is_none() && snapshots.damage().is_none())
-        {
+
+        if is_new && has_data(&log, &snapshots) {
             return Err(OpenError::IdentityMissing(dir.to_owned()));
         }
         let identity = decide(saved, &log)?;
+
         check_snapshot(dir, &snapshots, &log, &*reader)?;
         let covered = snapshots.newest().and_then(|kept| kept.meta.last_log_id);
         log.check_end(covered).map_err(disk)?;
+
         once_verified(&mut *engine, &mut log, &snapshots).map_err(disk)?;
         snapshots.delete_leftovers().map_err(disk)?;
+
         let writer = Writer::start(engine).map_err(disk)?;
         Ok(Self {
             lock: Arc::new(lock),
@@ -215,7 +222,13 @@ impl DataDir {
     }
 }
 
-/// Makes a verified directory ready for Raft, which vouches for its log before it writes anything.
+/// Whether a node has used the directory. A damaged snapshot shows that too.
+fn has_data(log: &RecoveredLog, snapshots: &SnapshotStore) -> bool {
+    !log.is_empty() || snapshots.newest().is_some() || snapshots.damage().is_some()
+}
+
+/// Makes a verified directory ready for Raft. This cannot wait for the first write, because Raft
+/// reports the entries of its log as durable before it writes anything.
 fn activate(
     engine: &mut dyn LogEngine,
     log: &mut RecoveredLog,
@@ -224,13 +237,18 @@ fn activate(
     let last = snapshots
         .newest()
         .and_then(|newest| newest.meta.last_log_id);
-    let ops = last.map_or(Ok(Vec::new()), |last| log.continue_after(last))?;
+    let ops = match last {
+        Some(last) => log.continue_after(last)?,
+        None => Vec::new(),
+    };
+
     engine.activate()?;
     if !ops.is_empty() {
         engine.write(Batch { ops })?;
         engine.sync()?;
         *log = RecoveredLog::read(&*engine.reader(), CacheLimits::default())?;
     }
+
     snapshots.discard_damaged()
 }
 
@@ -301,6 +319,7 @@ fn check_snapshot(
     let Some((purged, committed)) = log.purged().zip(log.committed_or_purged()) else {
         return Ok(());
     };
+
     let gap = match snapshots.newest().and_then(|kept| kept.meta.last_log_id) {
         Some(covered) if covered.index >= purged => return Ok(()),
         Some(covered) => format!("the snapshot ends at {}", covered.index),
@@ -310,10 +329,12 @@ fn check_snapshot(
         .damage()
         .unwrap_or_else(|| format!("the log begins after entry {purged}, but {gap}"));
     let dir = dir.to_owned();
+
     // Another node's snapshot may refer to records that this one lacks, and tables in sled cannot be repaired.
     if reader.disk().is_some_and(|disk| !disk.is_segmented()) {
         return Err(OpenError::Damaged { dir, reason });
     }
+
     let needed = NeededSnapshot { purged, committed };
     Err(OpenError::SnapshotMissing {
         dir,

@@ -37,9 +37,11 @@ impl DivergenceGuard {
 
     /// Logs the first finding and returns the task that saves it. Later findings are ignored.
     pub(crate) fn record(&self, finding: String) -> Option<JoinHandle<io::Result<()>>> {
-        let (dir, reason) = (self.dir.clone(), explain(&self.dir, &finding));
+        let reason = explain(&self.dir, &finding);
         self.reason.set(reason.clone()).ok()?;
         tracing::error!("{reason}");
+
+        let dir = self.dir.clone();
         Some(spawn_blocking(move || save(&dir, &finding)))
     }
 }

@@ -215,15 +215,19 @@ impl<R: Replica> RaftNode<R> {
         let Some(running) = self.inner.running.lock().await.take() else {
             return Ok(());
         };
+
         self.inner.workers.shutdown().await;
         let shutdown = self.inner.raft.shutdown().await.map_err(io::Error::other);
         for task in &running.tasks {
             task.abort();
         }
+
         let index = self.inner.index.clone();
         let _ = tokio::task::spawn_blocking(move || index.close()).await; // the index can be rebuilt
         let written = self.inner.writer.stop().await;
         self.inner.tracker.close();
+
+        // This releases the lock of the directory, so it comes after the engine is closed.
         drop(running);
         shutdown.and(written)
     }

@@ -86,25 +86,29 @@ impl<R: Replica> Raft for RaftService<R> {
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Responses>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let (requests, error) = decode(node.clone(), request.into_inner());
+        let (requests, error) = decode_appends(node.clone(), request.into_inner());
         let responses = node.raft().stream_append(Box::pin(requests));
         let responses =
             responses.map(|response| response.map(convert::append_response).map_err(stopped));
+
+        // If a request was invalid, its error follows the responses to the earlier ones.
         let error = stream::once(error).filter_map(|error| async { error.ok().map(Err) });
         Ok(Response::new(Box::pin(responses.chain(error))))
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let own = node
+        let own_vote = node
             .raft()
             .with_raft_state(|state| *state.vote_ref())
             .await
             .map_err(stopped)?;
-        let request = convert::from_vote_request(request.into_inner(), Some(own))?;
-        let (term, last) = (request.vote.leader_id.term, request.last_log_id);
+        let request = convert::from_vote_request(request.into_inner(), Some(own_vote))?;
+        let term = request.vote.leader_id.term;
+        let candidate_last = request.last_log_id;
+
         let response = node.raft().vote(request).await.map_err(stopped)?;
-        if !response.vote_granted && response.last_log_id > last {
+        if !response.vote_granted && response.last_log_id > candidate_last {
             node.election_hints().candidate_refused(term);
         }
         Ok(Response::new(convert::vote_response(&response)))
@@ -177,6 +181,7 @@ impl<R: Replica> Raft for RaftService<R> {
         request: Request<Streaming<SnapshotPart>>,
     ) -> Result<Response<SnapshotResponse>, Status> {
         let (node, from) = self.authorize(&request)?;
+
         let mut parts = request.into_inner();
         let Some(Part::Head(head)) = parts.message().await?.and_then(|part| part.part) else {
             return Err(Status::invalid_argument(
@@ -192,18 +197,22 @@ impl<R: Replica> Raft for RaftService<R> {
             bytes = head.length,
             "receiving a snapshot"
         );
+
         let check = Arc::new(node.check_snapshot(&vote, meta.last_log_id)?);
-        let snapshot = receive(node, head.length, meta.clone(), parts, Arc::clone(&check)).await?;
+        let snapshot =
+            receive_snapshot(node, head.length, meta.clone(), parts, Arc::clone(&check)).await?;
         let snapshot = snapshot.map_err(|error| {
             tracing::warn!(from, %error, "refused a snapshot");
             Status::aborted(format!("the snapshot cannot be stored: {error}"))
         })?;
+
         let response = node
             .raft()
             .install_full_snapshot(vote, Snapshot { meta, snapshot })
             .await
             .map_err(stopped)?;
         check.installed()?;
+
         let node = node.clone();
         blocking(move || node.end_transfer())
             .await
@@ -216,7 +225,7 @@ impl<R: Replica> Raft for RaftService<R> {
 
 /// Decodes requests until the connection breaks, or a request is invalid or shows that this node
 /// has diverged. The error is sent to the returned receiver.
-fn decode<R: Replica>(
+fn decode_appends<R: Replica>(
     node: RaftNode<R>,
     incoming: Streaming<AppendRequest>,
 ) -> (
@@ -228,9 +237,9 @@ fn decode<R: Replica>(
         (node, incoming, sender),
         |(node, mut incoming, sender)| async move {
             let message = incoming.message().await;
-            match message
-                .and_then(|request| request.map(|one| decode_and_check(&node, one)).transpose())
-            {
+            let decoded = message
+                .and_then(|request| request.map(|one| decode_and_check(&node, one)).transpose());
+            match decoded {
                 Ok(Some(request)) => Some((request, (node, incoming, sender))),
                 Ok(None) => None,
                 Err(status) => {
@@ -256,7 +265,7 @@ fn decode_and_check<R: Replica>(
 
 /// Writes an incoming snapshot to disk and verifies it. The outer error is a connection error; the
 /// inner one is a snapshot or disk error.
-async fn receive<R: Replica>(
+async fn receive_snapshot<R: Replica>(
     node: &RaftNode<R>,
     length: u64,
     meta: SnapshotMeta,
@@ -266,7 +275,8 @@ async fn receive<R: Replica>(
     let (forward, received) = mpsc::channel(SNAPSHOT_QUEUE_CAPACITY);
     let node = node.clone();
     let writing =
-        tokio::task::spawn_blocking(move || write(&node, length, &meta, received, &check));
+        tokio::task::spawn_blocking(move || write_snapshot(&node, length, &meta, received, &check));
+
     while let Some(part) = timeout(TRANSFER_DEADLINE, parts.message())
         .await
         .map_err(|_| progress::stalled())??
@@ -275,11 +285,14 @@ async fn receive<R: Replica>(
             break;
         }
     }
+
+    // The blocking task reads until the channel is closed.
     drop(forward);
     writing.await.map_err(stopped)
 }
 
-fn write<R: Replica>(
+/// Stores the snapshot's file, and then the table records that follow it. Blocks.
+fn write_snapshot<R: Replica>(
     node: &RaftNode<R>,
     length: u64,
     meta: &SnapshotMeta,
@@ -287,6 +300,7 @@ fn write<R: Replica>(
     check: &SnapshotCheck<R>,
 ) -> io::Result<SnapshotFile> {
     let mut parts = std::iter::from_fn(|| parts.blocking_recv().map(|part| part.part)).peekable();
+
     let mut file = SnapshotReceiver::begin(node.snapshots(), length)?;
     while let Some(Some(Part::File(bytes))) =
         parts.next_if(|part| matches!(part, Some(Part::File(_))))
@@ -294,19 +308,17 @@ fn write<R: Replica>(
         file.add_file_part(&bytes)?;
     }
     let snapshot = file.finish(meta)?;
+
     let mut tables = TableReceiver::begin(node, &snapshot)?;
     for part in parts {
         match part {
             Some(Part::Records(part)) => {
                 let space = table_space(part.space)?;
-                let records = Vec::from_iter(
-                    part.records
-                        .into_iter()
-                        .map(|record| (record.key, record.value)),
-                );
-                records
-                    .iter()
-                    .try_for_each(|(key, value)| check.record(space, *key, value))?;
+                let records = part.records.into_iter();
+                let records: Vec<_> = records.map(|record| (record.key, record.value)).collect();
+                for (key, value) in &records {
+                    check.record(space, *key, value)?;
+                }
                 tables.add(space, records)?;
             }
             Some(Part::End(true)) => return tables.save().map(|()| snapshot),
@@ -317,6 +329,8 @@ fn write<R: Replica>(
             }
         }
     }
+
+    // Keep what has arrived, so that the next transfer can resume from there.
     tables.save()?;
     Err(engine::damaged("the snapshot is truncated"))
 }

@@ -97,6 +97,16 @@ impl StartMode {
         }
     }
 
+    fn raft_config(&self, identity: &Identity) -> Result<Config, String> {
+        let mut config = raft_config(&identity.cluster_id.to_string())?;
+        if matches!(self, Self::Standalone) {
+            // A standalone node sends no heartbeats, but elects itself at the first tick, which scales
+            // with this interval.
+            config.heartbeat_interval = 200;
+        }
+        Ok(config)
+    }
+
     /// This node's entry in the initial membership, if it bootstraps the cluster.
     fn bootstrap_member(&self, identity: &Identity) -> Option<BasicNode> {
         if identity.node_id != BOOTSTRAP_NODE_ID {
@@ -151,11 +161,16 @@ pub(super) async fn open_with<R: Replica>(
     mode: StartMode,
 ) -> Result<RaftNode<R>, OpenError> {
     check_not_diverged(dir)?;
-    let (path, new_identity) = (dir.to_owned(), mode.new_identity());
+
+    let path = dir.to_owned();
+    let new_identity = mode.new_identity();
     let opened =
         tokio::task::spawn_blocking(move || DataDir::open(&path, &engine, || new_identity)).await;
     let data = opened.map_err(|e| OpenError::Raft(e.to_string()))??;
-    let (writer, lock) = (data.writer.clone(), Arc::clone(&data.lock));
+
+    // After a failed start, the directory must stay locked until the writer has closed the engine.
+    let writer = data.writer.clone();
+    let lock = Arc::clone(&data.lock);
     let node = start(dir, data, config, replica, mode).await;
     if node.is_err() {
         // Releases the directory for another attempt.
@@ -165,6 +180,7 @@ pub(super) async fn open_with<R: Replica>(
     node
 }
 
+/// Restores the state from an opened directory, and starts openraft and the background tasks.
 async fn start<R: Replica>(
     dir: &Path,
     data: DataDir,
@@ -188,6 +204,7 @@ async fn start<R: Replica>(
         save_identity(dir, &writer, &identity).await.map_err(disk)?;
     }
     let files = FileStore::open(dir).map_err(disk)?;
+
     let growth = Arc::new(LogGrowth::new(
         CompactionPolicy::new(config),
         config.kept_log_bytes,
@@ -198,6 +215,7 @@ async fn start<R: Replica>(
     let mut log = LogStore::open(log, Arc::clone(&reader), writer.clone())
         .await
         .map_err(disk)?;
+
     let tables = Tables::new(reader);
     let checked = checked_tables(dir, tables.clone(), &replica).map_err(disk)?;
     let deps = Dependencies {
@@ -213,20 +231,19 @@ async fn start<R: Replica>(
         expired: ExpiredRanges::default(),
         payloads: watch::Sender::default(),
     };
+    let newest_snapshot = deps.snapshots.newest();
+    let snapshot_end = newest_snapshot.and_then(|newest| newest.meta.last_log_id);
+
     let peer_addresses = PeerAddresses::default();
-    let snapshot = deps.snapshots.newest();
-    let snapshot = snapshot.and_then(|newest| newest.meta.last_log_id);
     let network = mode.network(&identity, &deps, peer_addresses.clone());
-    let mut raft_config = raft_config(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
-    if matches!(mode, StartMode::Standalone) {
-        // A standalone node sends no heartbeats, but elects itself at the first tick, which scales
-        // with this interval.
-        raft_config.heartbeat_interval = 200;
-    }
+    let raft_config = mode.raft_config(&identity).map_err(OpenError::Raft)?;
     let divergence = DivergenceGuard::new(dir, log.clone());
+
+    // Report the last crash first, because the replay may crash at the same entry.
     tracker.report(&mut log).await.map_err(disk)?;
     let mut machine = StateMachine::new(deps.clone()).with_tracker(Arc::clone(&tracker));
     machine.recover(&mut log).await.map_err(disk)?;
+
     let raft = Raft::new(
         identity.node_id,
         Arc::new(raft_config),
@@ -236,6 +253,7 @@ async fn start<R: Replica>(
     )
     .await
     .map_err(|e| OpenError::Raft(e.to_string()))?;
+
     let role_changes = role_changes::watch(raft.server_metrics());
     let tasks = vec![
         tokio::spawn(take_snapshots(raft.clone(), Arc::clone(&growth))),
@@ -246,9 +264,12 @@ async fn start<R: Replica>(
             peer_addresses.clone(),
         )),
     ];
-    let (metrics, me) = (raft.server_metrics(), identity.node_id);
+
+    let metrics = raft.server_metrics();
+    let me = identity.node_id;
     let workers = Workers::new(move || metrics.borrow_watched().current_leader == Some(me));
     start_table_workers(&workers, &deps);
+
     let running = Running { _lock: lock, tasks };
     let inner = Inner {
         dir: dir.to_owned(),
@@ -279,20 +300,29 @@ async fn start<R: Replica>(
     let node = RaftNode {
         inner: Shared::new(inner),
     };
+
     if let Err(error) = initialize_and_wait(&node, &mode).await {
         let _ = node.close().await;
         return Err(error);
     }
+
     node.start_upkeep();
-    log_restored(&node, snapshot, started);
+    log_restored(&node, snapshot_end, started);
     Ok(node)
 }
 
 /// Starts the workers that index the tables and delete records that the state no longer refers to.
 fn start_table_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
-    let (tables, writer, expired) = (&deps.tables, &deps.writer, &deps.expired);
+    let Dependencies {
+        tables,
+        writer,
+        expired,
+        ..
+    } = deps;
+
     let indexer = Indexer::new(deps.index.clone(), writer.clone());
     workers.spawn(Worker::per_node("archive-index"), indexer);
+
     for (name, space, retained) in [
         ("archive-cleanup", Keyspace::Archive, deps.index.archived()),
         ("audit-cleanup", Keyspace::Audit, expired.audit.subscribe()),
@@ -305,9 +335,11 @@ fn start_table_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
         let expiry = Expiry::new(tables.clone(), space, retained, writer.clone());
         workers.spawn(Worker::per_node(name), expiry);
     }
+
     let erased = expired.messages.subscribe();
     let eraser = Eraser::new(tables.clone(), deps.index.clone(), writer.clone(), erased);
     workers.spawn(Worker::per_node("message-erasure"), eraser);
+
     let known = deps.replica.table_keys(Table::Payloads).end;
     let used = deps.payloads.subscribe();
     let sweeper = PayloadSweeper::new(tables.clone(), writer.clone(), used, known);
@@ -324,7 +356,9 @@ async fn save_identity(dir: &Path, writer: &Writer, identity: &Identity) -> io::
             value: identity.fingerprint(),
         }])
         .await?;
-    let (dir, identity) = (dir.to_owned(), identity.clone());
+
+    let dir = dir.to_owned();
+    let identity = identity.clone();
     tokio::task::spawn_blocking(move || identity.write(&dir))
         .await
         .map_err(io::Error::other)?
@@ -374,6 +408,7 @@ async fn purge_log<R: Replica>(raft: Raft<R>, growth: Arc<LogGrowth>) {
     let mut snapshots = growth.covered_index();
     while snapshots.changed().await.is_ok() {
         let covered = *snapshots.borrow_and_update();
+
         // openraft purges only up to the last snapshot that it knows of.
         let is_known = raft
             .wait(None)
@@ -385,6 +420,7 @@ async fn purge_log<R: Replica>(raft: Raft<R>, growth: Arc<LogGrowth>) {
         if is_known.is_err() {
             return;
         }
+
         if let Some(index) = growth.purgeable()
             && raft.trigger().purge_log(index).await.is_err()
         {
@@ -415,14 +451,18 @@ async fn initialize_and_wait<R: Replica>(
     node: &RaftNode<R>,
     mode: &StartMode,
 ) -> Result<(), OpenError> {
-    let (raft, identity) = (node.raft(), node.identity());
+    let raft = node.raft();
+    let identity = node.identity();
+
     if let Some(member) = mode.bootstrap_member(identity) {
         let members = BTreeMap::from([(identity.node_id, member)]);
         match raft.initialize(members).await {
+            // `NotAllowed` means that an earlier start has initialized it.
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
             Err(error) => return Err(OpenError::Raft(error.to_string())),
         }
     }
+
     let failed = |error: String| OpenError::Raft(node.fatal_error_or(error));
     let me = identity.node_id;
     let is_only_voter = raft

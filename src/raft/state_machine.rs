@@ -83,7 +83,7 @@ impl<R> Clone for Dependencies<R> {
 
 impl<R: Replica> Dependencies<R> {
     /// Notifies the indexer and the cleanup workers of the table ranges that the state refers to.
-    fn note_tables(&self) {
+    fn publish_table_ranges(&self) {
         let archived = self.replica.table_keys(Table::Archive);
         self.index.set_archived(archived);
         self.expired.update(&self.replica.freeze());
@@ -139,6 +139,7 @@ impl<R: Replica> StateMachine<R> {
         if let Some(StoredSnapshot { meta, file }) = self.deps.snapshots.newest() {
             self.install_snapshot(&meta, file).await?;
         }
+
         let next = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
         let indexes = next(self.applied.last_log_id)..next(log.read_committed().await?);
         self.log = Some(log.clone());
@@ -177,6 +178,7 @@ impl<R: Replica> StateMachine<R> {
                 batch.proposals.push((entry.log_id.index, payload.0));
             }
         }
+
         self.applied.last_log_id = Some(entry.log_id);
         batch.last = Some(entry.log_id);
         batch.size.entries += 1;
@@ -185,7 +187,8 @@ impl<R: Replica> StateMachine<R> {
             .extend(responder.map(|responder| (entry.log_id.index, responder)));
     }
 
-    /// Whether the next entry may join the batch.
+    /// Whether the next entry may join the batch. An entry that may have caused a crash is applied
+    /// alone, so that another crash identifies it.
     fn can_grow(&self, batch: &EntryBatch) -> bool {
         let is_suspect = |index| self.tracker.is_suspect(index);
         let last = batch.last.map_or(0, |id| id.index);
@@ -201,16 +204,19 @@ impl<R: Replica> StateMachine<R> {
         let Some(last) = batch.last else {
             return Ok(());
         };
+
         let started = Instant::now();
         let mut part = Part {
             indexes: (last.index + 1).saturating_sub(batch.size.entries)..=last.index,
             proposals: batch.proposals,
             responders: batch.responders,
         };
+
         let mut table_bytes = 0;
         while !part.indexes.is_empty() {
             part = self.apply_part(part, &mut table_bytes).await?;
         }
+
         let size = LogSize {
             table_bytes,
             apply_time: started.elapsed(),
@@ -221,11 +227,14 @@ impl<R: Replica> StateMachine<R> {
     }
 
     /// Applies and publishes as many entries as the replica takes at once, and returns the others. Adds the size of
-    /// their table writes to `total`.
-    async fn apply_part(&self, mut part: Part, total: &mut u64) -> io::Result<Part> {
-        let (started, first, last) = (Instant::now(), *part.indexes.start(), *part.indexes.end());
+    /// their table writes to `total_table_bytes`.
+    async fn apply_part(&self, mut part: Part, total_table_bytes: &mut u64) -> io::Result<Part> {
+        let started = Instant::now();
+        let first = *part.indexes.start();
+        let last = *part.indexes.end();
         hearth_base::telemetry::trace::note_apply_start(first, last);
         let is_tracked = self.tracker.begin(first, last).await;
+
         let proposals = std::mem::take(&mut part.proposals);
         let completion = BatchCompletion {
             tables: self.deps.tables.clone(),
@@ -241,12 +250,16 @@ impl<R: Replica> StateMachine<R> {
             rest,
             ..
         } = applied.await.map_err(log_fatal)?;
+
+        // These entries may concern clients of other nodes, so the leader must not hold back their commit.
         if self.deps.replica.has_urgent_entries(first) {
             self.deps.commit_demand.record_for_all();
         }
+
         APPLY_TIME.record_duration(started.elapsed());
-        *total += table_bytes as u64;
+        *total_table_bytes += table_bytes as u64;
         APPLY_ENTRIES.record(rest.indexes.start() - first);
+
         let writer = &self.deps.writer;
         let mut written = self.deps.tables.queue(writer, table_writes).await;
         if is_tracked {
@@ -257,7 +270,8 @@ impl<R: Replica> StateMachine<R> {
             self.tracker.finish().await;
         }
         written?;
-        self.deps.note_tables();
+
+        self.deps.publish_table_ranges();
         Ok(rest)
     }
 }
@@ -286,6 +300,7 @@ impl BatchObserver for BatchCompletion {
         let last = *self.rest.indexes.end();
         self.rest.indexes = unapplied.first().map_or(last + 1, |(index, _)| *index)..=last;
         self.rest.proposals = unapplied;
+
         let count: usize = applied.iter().map(|applied| applied.table.len()).sum();
         let mut puts: Vec<TablePut> = Vec::with_capacity(count);
         for applied in applied {
@@ -296,8 +311,10 @@ impl BatchObserver for BatchCompletion {
     }
 
     fn published(mut self) -> Self {
-        let (next, responders) = (*self.rest.indexes.start(), &mut self.rest.responders);
+        let next = *self.rest.indexes.start();
         self.progress.reached(next - 1);
+
+        let responders = &mut self.rest.responders;
         let count = responders.partition_point(|(index, _)| *index < next);
         responders
             .drain(..count)
@@ -343,6 +360,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         meta: &SnapshotMeta,
         snapshot: SnapshotFile,
     ) -> io::Result<()> {
+        // A snapshot from another node comes with table records, unlike the one loaded at startup.
         let old_ends = snapshot
             .is_received()
             .then(|| Table::ALL.map(|table| (table, self.deps.replica.table_keys(table).end)));
@@ -350,17 +368,20 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
             self.deps.index.invalidate();
             self.deps.expired.record_import();
         }
+
         let store = Arc::clone(&self.deps.snapshots);
         let announced = meta.clone();
         let stored = blocking(move || make_newest(&store, &announced, &snapshot)).await?;
         let index = meta.last_log_id.map_or(0, |id| id.index);
         restore(Arc::clone(&self.deps.replica), index, stored.file.clone()).await?;
+
         self.deps.progress.reached(index);
         self.applied = meta.clone();
         self.deps
             .growth
             .installed_snapshot(index, stored.file.size());
-        self.deps.note_tables();
+        self.deps.publish_table_ranges();
+
         // The sender may have lacked some of the new records.
         for (table, end) in old_ends.into_iter().flatten() {
             self.deps.checked.suspect(keyspace_of(table), end..u64::MAX);
@@ -429,10 +450,12 @@ impl<R: Replica> SnapshotBuilder<R> {
             .tables
             .flush(&self.deps.writer, FlushScope::All)
             .await?;
+
         let state = frozen
             .take()
             .ok_or_else(|| io::Error::other("this snapshot builder has already been used"))?;
-        let (store, meta) = (Arc::clone(&self.deps.snapshots), self.meta.clone());
+        let store = Arc::clone(&self.deps.snapshots);
+        let meta = self.meta.clone();
         let write = move || {
             let payloads = UsedPayloads {
                 numbers: state.payloads(),
@@ -442,13 +465,14 @@ impl<R: Replica> SnapshotBuilder<R> {
             Ok((written, payloads, state))
         };
         let (written, payloads, state) = blocking(write).await?;
+
+        // Put the state back before an error is returned, because the caller may try again.
         *frozen = Some(state);
         let unpublished = written?;
+
         let store = Arc::clone(&self.deps.snapshots);
-        Ok((
-            blocking(move || store.publish(unpublished)).await?,
-            payloads,
-        ))
+        let stored = blocking(move || store.publish(unpublished)).await?;
+        Ok((stored, payloads))
     }
 }
 
@@ -486,6 +510,7 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
                 written => break written?,
             }
         };
+
         self.deps.payloads.send_replace(payloads);
         let last = self.meta.last_log_id.map_or(0, |id| id.index);
         self.deps

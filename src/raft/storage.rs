@@ -97,7 +97,9 @@ impl<R: Replica> RaftNode<R> {
     /// # Errors
     /// The node has stopped.
     pub async fn take_snapshot(&self) -> io::Result<u64> {
-        let (mut covered, applied) = (self.inner.growth.covered_index(), self.progress().applied());
+        let mut covered = self.inner.growth.covered_index();
+        let applied = self.progress().applied();
+
         loop {
             self.raft()
                 .trigger()
@@ -130,11 +132,11 @@ impl<R: Replica> RaftNode<R> {
                 .purge_log(index)
                 .await
                 .map_err(io::Error::other)?;
+
             let tables = self.inner.tables.clone();
-            if blocking(move || tables.range(Keyspace::Log, 0..index + 1, Order::Descending, 1))
-                .await?
-                .is_empty()
-            {
+            let find_remaining =
+                move || tables.range(Keyspace::Log, 0..index + 1, Order::Descending, 1);
+            if blocking(find_remaining).await?.is_empty() {
                 return self.defragment().await;
             }
             sleep(POLL_INTERVAL).await;
@@ -147,24 +149,24 @@ impl<R: Replica> RaftNode<R> {
     /// # Errors
     /// The disk failed, or the node has stopped.
     pub async fn compact(&self, grace: Duration) -> io::Result<()> {
-        let (tables, writer, state) = (
-            &self.inner.tables,
-            &self.inner.writer,
-            self.inner.replica.freeze(),
-        );
-        let (erased, firsts) = (
-            state.erased(),
-            Table::ALL.map(|table| (table, state.table_keys(table).start)),
-        );
+        let tables = &self.inner.tables;
+        let writer = &self.inner.writer;
+
+        let state = self.inner.replica.freeze();
+        let erased = state.erased();
+        let first_keys = Table::ALL.map(|table| (table, state.table_keys(table).start));
         drop(state);
+
         delete_erased(tables, &self.inner.index, writer, &erased).await?;
         // Payloads do not expire in order.
-        for (table, first) in firsts
+        for (table, first) in first_keys
             .into_iter()
             .filter(|(table, _)| *table != Table::Payloads)
         {
             delete_expired(tables, writer, keyspace_of(table), first).await?;
         }
+
+        // Each snapshot reports which payloads are still in use.
         self.take_snapshot().await?;
         let used = self.inner.payloads.borrow().clone();
         sweep_all(tables, writer, &used).await?;
@@ -181,14 +183,13 @@ impl<R: Replica> RaftNode<R> {
     /// The disk failed.
     pub async fn set_aside(&self) -> io::Result<Vec<PathBuf>> {
         let node = self.clone();
-        let finish = move || {
+        let list = move || {
             let mut remaining = set_aside::list(&node.inner.dir)?;
-            remaining.extend(
-                node.segments()
-                    .map_or(Ok(Vec::new()), |segments| segments.quarantined())?,
-            );
+            if let Some(segments) = node.segments() {
+                remaining.extend(segments.quarantined()?);
+            }
             Ok(remaining)
         };
-        blocking(finish).await
+        blocking(list).await
     }
 }

@@ -25,6 +25,7 @@ impl<R: Replica> RaftNode<R> {
             Worker::per_node("table-flush").every(FLUSH_INTERVAL),
             move || node.clone().flush_due(),
         );
+
         let expiry = LogExpiry {
             node: self.clone(),
             due: self.progress().applied(),
@@ -33,6 +34,7 @@ impl<R: Replica> RaftNode<R> {
         let hourly = Worker::per_node("snapshots").every(SNAPSHOT_INTERVAL);
         self.workers()
             .spawn(hourly.initial_delay(SNAPSHOT_INTERVAL), expiry);
+
         let compaction = IndexCompaction {
             node: self.clone(),
             first: self.inner.replica.table_keys(Table::Archive).start,
@@ -41,6 +43,7 @@ impl<R: Replica> RaftNode<R> {
             Worker::per_node("index-compaction").every(INDEX_INTERVAL),
             compaction,
         );
+
         self.start_scrub();
     }
 
@@ -63,15 +66,18 @@ struct LogExpiry<R: Replica> {
 
 impl<R: Replica> Task for LogExpiry<R> {
     async fn run(&mut self) -> RunResult {
-        let (node, applied) = (&self.node, self.node.progress().applied());
+        let node = &self.node;
+        let applied = node.progress().applied();
         if *node.inner.growth.covered_index().borrow() < applied {
             node.take_snapshot().await?;
         }
-        // In the old layout, that would copy the tables.
+
+        // A purge rewrites sled's file, which in the old layout would copy the tables too.
         if self.purged < self.due && node.segments().is_some() {
             node.purge_log(self.due).await?;
             self.purged = self.due;
         }
+
         self.due = applied;
         Ok(Next::Idle)
     }
@@ -86,7 +92,8 @@ struct IndexCompaction<R: Replica> {
 impl<R: Replica> Task for IndexCompaction<R> {
     async fn run(&mut self) -> RunResult {
         let kept = self.node.inner.replica.table_keys(Table::Archive);
-        if kept.start.saturating_sub(self.first) > MIN_EXPIRED_MESSAGES.max(kept.end - kept.start) {
+        let expired = kept.start.saturating_sub(self.first);
+        if expired > MIN_EXPIRED_MESSAGES.max(kept.end - kept.start) {
             let index = self.node.archive_index().clone();
             blocking(move || index.compact()).await?;
             self.first = kept.start;

@@ -74,6 +74,7 @@ impl LogStore {
             writer: writer.clone(),
             space: Keyspace::Log,
         };
+
         let purger = Purger::start(deleter, recovered.not_deleted);
         let shared = Shared {
             log: RwLock::new(recovered.log),
@@ -143,6 +144,7 @@ impl Log {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
         }
+
         self.next = index + 1;
         self.last = Some(entry.log_id);
         self.outline.push(&entry);
@@ -175,6 +177,7 @@ impl Log {
         if self.last.is_none_or(|last| last.index <= upto.index) {
             self.last = Some(upto);
         }
+
         let removed = first..end.min(self.next).max(first);
         self.first = self.first.max(end);
         self.next = self.next.max(end);
@@ -241,6 +244,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
         let values = codec::encode_entries(&entries)?;
+
         let mut ops = Vec::with_capacity(entries.len());
         let (next, truncations) = {
             let mut log = self.log_mut();
@@ -254,6 +258,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             }
             (log.next, log.cache.truncations())
         };
+
+        // The cache must keep the entries until they can be read from the engine.
         let store = self.clone();
         let written = Box::new(move || store.log_mut().cache.set_written(next, truncations));
         let done: Callback = Box::new(move |result| callback.io_completed(result));
@@ -291,8 +297,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         let (removed, purged) = {
             let mut log = self.log_mut();
-            (log.purge(log_id), log.purged.unwrap_or(log_id))
+            let removed = log.purge(log_id);
+            (removed, log.purged.unwrap_or(log_id))
         };
+
         let ops = vec![put_meta(META_PURGED, codec::encode_log_id(purged)?)];
         self.shared
             .writer
@@ -301,6 +309,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 ..Job::default()
             })
             .await?;
+
         self.shared.purger.delete(removed);
         Ok(())
     }

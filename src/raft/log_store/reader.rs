@@ -5,7 +5,7 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
-use futures_util::stream::BoxStream;
+use futures_util::stream::{BoxStream, TryReadyChunksError};
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use hearth_store::engine::{Keyspace, TableReader, damaged};
 
@@ -44,6 +44,7 @@ impl LogStore {
                 newer: Vec::new(),
             };
         }
+
         let split = log.cache.start().clamp(from, to);
         CacheLookup {
             older: from..split,
@@ -63,21 +64,17 @@ impl LogStore {
             if older.is_empty() {
                 return Ok(newer);
             }
+
             let engine = Arc::clone(&self.shared.engine);
             let wanted = older.clone();
             let read =
                 tokio::task::spawn_blocking(move || read_engine(&*engine, wanted, max_bytes))
                     .await
                     .map_err(io::Error::other)??;
+
             match read {
                 Read::All(mut entries, left) => {
-                    let newer = newer.into_iter().scan(left, |left, entry| {
-                        let size = entry_size(&entry);
-                        let fits = size <= *left;
-                        *left = left.saturating_sub(size);
-                        fits.then_some(entry)
-                    });
-                    entries.extend(newer);
+                    entries.extend(entries_within(newer, left));
                     return Ok(entries);
                 }
                 Read::Limited(entries) => return Ok(entries),
@@ -94,6 +91,16 @@ impl LogStore {
         let log = self.log();
         log.first <= range.start && range.end <= log.next
     }
+}
+
+/// The first entries that together fit into `max_bytes`.
+fn entries_within(entries: Vec<Entry>, max_bytes: usize) -> impl Iterator<Item = Entry> {
+    entries.into_iter().scan(max_bytes, |left, entry| {
+        let size = entry_size(&entry);
+        let fits = size <= *left;
+        *left = left.saturating_sub(size);
+        fits.then_some(entry)
+    })
 }
 
 /// The result of a read from the engine.
@@ -114,6 +121,7 @@ fn read_engine(engine: &dyn TableReader, range: Range<u64>, max_bytes: usize) ->
         if left == 0 && !entries.is_empty() {
             return Ok(Read::Limited(entries));
         }
+
         let records = engine.page(Keyspace::Log, at..range.end, READ_BATCH, left)?;
         if records.is_empty() {
             return Ok(Read::Hole(at));
@@ -170,7 +178,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + Send,
     {
-        let (range, log) = (indexes(&range), self.log());
+        let range = indexes(&range);
+        let log = self.log();
         let entries = log
             .outline
             .get(range.start.max(log.first)..range.end.min(log.next));
@@ -203,10 +212,12 @@ impl LogStore {
         let store = self.clone();
         let chunks = entries
             .try_ready_chunks(APPLY_CHUNK)
-            .map_err(|error| error.1);
+            .map_err(|TryReadyChunksError(_, error)| error);
+
         let restored = chunks.map_ok(move |chunk| {
             let first = chunk.first().map_or(0, |(entry, _)| entry.log_id.index);
             let stored = store.entries(first..first + chunk.len() as u64);
+            // Padded, so that missing entries are an error instead of ending the `zip` early.
             let stored = stored.map(Some).chain(stream::repeat_with(|| None));
             stream::iter(chunk)
                 .zip(stored)

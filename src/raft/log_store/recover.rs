@@ -56,18 +56,19 @@ impl RecoveredLog {
     /// The disk failed, or the log is corrupt.
     pub fn read(engine: &dyn TableReader, limits: CacheLimits) -> io::Result<Self> {
         let get = |key| engine.get(Keyspace::Meta, key);
-        let position = |key| -> io::Result<Option<LogId>> {
+        let get_log_id = |key| -> io::Result<Option<LogId>> {
             get(key)?
                 .map(|bytes| codec::decode_log_id(&bytes))
                 .transpose()
         };
-        let purged = position(META_PURGED)?;
+
+        let purged = get_log_id(META_PURGED)?;
         let first = purged.map_or(0, |id| id.index + 1);
         let mut log = Log {
             vote: get(META_VOTE)?
                 .map(|bytes| codec::decode_vote(&bytes))
                 .transpose()?,
-            committed: position(META_COMMITTED)?,
+            committed: get_log_id(META_COMMITTED)?,
             purged,
             last: purged,
             first,
@@ -76,6 +77,7 @@ impl RecoveredLog {
             outline: Outline::default(),
         };
         let parts = log.load(engine)?;
+
         let oldest = engine.range(Keyspace::Log, 0..first, Order::Ascending, 1)?;
         let skipped = get(META_SKIPPED)?
             .map(|bytes| <[u8; 8]>::try_from(&bytes[..]).map_err(damaged))
@@ -135,11 +137,14 @@ impl RecoveredLog {
     /// # Errors
     /// The snapshot contradicts a committed entry.
     pub(crate) fn continue_after(&self, last: LogId) -> io::Result<Vec<Op>> {
-        let (log, after) = (&self.log, last.index + 1);
+        let log = &self.log;
+        let after = last.index + 1;
+
         let own = log.outline.get(last.index..after.min(log.next));
         if last.index < log.first || own.first().is_some_and(|own| own.log_id == last) {
             return Ok(Vec::new());
         }
+
         if log
             .committed
             .is_some_and(|committed| conflicts(committed, last))
@@ -148,11 +153,15 @@ impl RecoveredLog {
                 "the snapshot and the log belong to different histories",
             ));
         }
+
         let mut ops = vec![put_meta(META_PURGED, codec::encode_log_id(last)?)];
         if after < log.next {
-            let (space, keys) = (Keyspace::Log, after..log.next);
-            ops.push(Op::DeleteRange { space, keys });
+            ops.push(Op::DeleteRange {
+                space: Keyspace::Log,
+                keys: after..log.next,
+            });
         }
+
         // A node must not follow a leader that is older than its last entry.
         if log.vote.is_none_or(|vote| vote.leader_id < last.leader_id) {
             let vote = Vote::new(last.leader_id.term, last.leader_id.node_id);
@@ -174,6 +183,7 @@ impl RecoveredLog {
     ) -> io::Result<Vec<Op>> {
         let voted = self.log.vote.map_or(0, |vote| vote.leader_id.term);
         let term = voted.max(last.leader_id.term).saturating_add(1);
+
         let members = Membership::new(vec![voters.keys().copied().collect()], voters.clone())
             .map_err(io::Error::other)?;
         let log_id = LogId {
@@ -187,6 +197,7 @@ impl RecoveredLog {
             log_id,
             payload: EntryPayload::Membership(members),
         };
+
         let mut ops = vec![
             put_meta(META_VOTE, codec::encode_vote(&Vote::new(term, leader))?),
             Op::Put {
@@ -205,13 +216,16 @@ impl RecoveredLog {
 impl Log {
     /// Reads all entries, and keeps the newest in the cache. The engine verifies their checksums.
     fn load(&mut self, engine: &dyn TableReader) -> io::Result<Vec<LogPart>> {
-        let (mut parts, mut part_bytes) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut part_bytes = 0;
+
         loop {
             let records =
                 engine.page(Keyspace::Log, self.next..u64::MAX, READ_BATCH, PAGE_BYTES)?;
             if records.is_empty() {
                 break;
             }
+
             for (index, bytes) in records {
                 if index != self.next {
                     return Err(damaged(format_args!(
@@ -220,6 +234,7 @@ impl Log {
                         index.saturating_sub(1)
                     )));
                 }
+
                 self.next += 1;
                 part_bytes += bytes.len() as u64;
                 let entry = codec::decode_entry(index, &bytes)?;
@@ -228,6 +243,7 @@ impl Log {
                 self.cache.push(entry);
             }
             self.cache.set_written(self.next, self.cache.truncations());
+
             if part_bytes >= PART_BYTES {
                 parts.push(LogPart {
                     last: self.next - 1,

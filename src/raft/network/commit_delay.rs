@@ -93,6 +93,7 @@ struct Coalescer<S> {
 impl<S: Stream<Item = Request> + Unpin> Coalescer<S> {
     async fn next(&mut self) -> Option<Request> {
         let mut request = self.requests.next().await?;
+
         if request.entries.is_empty() {
             let now = Instant::now();
             self.last_commit = Some(now);
@@ -100,6 +101,8 @@ impl<S: Stream<Item = Request> + Unpin> Coalescer<S> {
                 request = self.hold(request, now).await;
             }
         }
+
+        // Not an `else`: holding a commit may have replaced it with a request that has entries.
         if !request.entries.is_empty() {
             self.is_burst = self
                 .last_commit

@@ -75,7 +75,9 @@ impl RaftConnection {
     ) -> Result<AppendResult<TypeConfig>, Error> {
         let request = convert::append_request(request)
             .map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
-        let (previous, target) = (self.heartbeats.take(), self.target()?);
+        let previous = self.heartbeats.take();
+        let target = self.target()?;
+
         let exchange = async {
             // The stream may have broken since, as when the node has restarted.
             if let Some(stream) = previous
@@ -88,6 +90,7 @@ impl RaftConnection {
         let (stream, response) = target.with_timeout(limit, exchange).await?;
         let result =
             convert::from_append_response(response).map_err(|status| to_rpc_error(&status))?;
+
         // The other node ends the stream after a rejection.
         self.heartbeats = result.is_ok().then_some(stream);
         Ok(result)
@@ -171,11 +174,13 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             let Some(first) = requests.next().await else {
                 return Ok(stream::empty().boxed());
             };
+
             if self.target()?.purpose == ChannelPurpose::Heartbeat {
                 // openraft calls this once for each heartbeat.
                 let result = self.heartbeat(&first, option.soft_ttl()).await?;
                 return Ok(stream::iter([Ok(result)]).boxed());
             }
+
             let target = self.target()?;
             let demand = target.channels.commit_demand.clone();
             let requests = coalesce(requests, target.node, demand, MAX_DELAY);
@@ -240,8 +245,10 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let target = self.target()?;
-        let (mut client, tables) = (target.client(), target.channels.tables.clone());
+        let mut client = target.client();
+        let tables = target.channels.tables.clone();
         let retracted = target.channels.retracted.borrow().clone();
+
         let sending = timeout(
             option.hard_ttl(),
             snapshot::send(&mut client, tables, retracted, vote, snapshot),
@@ -302,12 +309,16 @@ fn encode(
 ) {
     let (sender, receiver) = oneshot::channel();
     let outgoing = requests.scan(Some(sender), |sender, request| {
-        let request = convert::append_request(&request);
-        future::ready(
-            request
-                .map_err(|error| sender.take().map(|sender| sender.send(error)))
-                .ok(),
-        )
+        let encoded = match convert::append_request(&request) {
+            Ok(encoded) => Some(encoded),
+            Err(error) => {
+                if let Some(sender) = sender.take() {
+                    let _ = sender.send(error);
+                }
+                None
+            }
+        };
+        future::ready(encoded)
     });
     (outgoing, receiver)
 }

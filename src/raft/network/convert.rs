@@ -57,15 +57,11 @@ pub(crate) fn append_request(
     request: &AppendEntriesRequest<TypeConfig>,
 ) -> io::Result<wire::AppendRequest> {
     let entries = codec::encode_entries(&request.entries)?;
-    let (previous, committed) = (
-        request.prev_log_id.map(log_id),
-        request.leader_commit.map(log_id),
-    );
     Ok(wire::AppendRequest {
         vote: Some(vote(&request.vote)),
-        previous,
+        previous: request.prev_log_id.map(log_id),
         entries,
-        committed,
+        committed: request.leader_commit.map(log_id),
     })
 }
 

@@ -14,7 +14,7 @@ use hearth_transport::progress::{TRANSFER_DEADLINE, stalled, transfer_time};
 use hearth_transport::raft::raft_client::RaftClient;
 use hearth_transport::raft::snapshot_part::Part;
 use hearth_transport::raft::{
-    LedgerEndsRequest, LedgerRecord, LedgerRecords, SnapshotHead, SnapshotPart,
+    LedgerEndsRequest, LedgerEndsResponse, LedgerRecord, LedgerRecords, SnapshotHead, SnapshotPart,
 };
 use openraft::raft::SnapshotResponse;
 use tokio::runtime::Handle;
@@ -82,35 +82,15 @@ pub(crate) async fn send(
             parts,
             throttle: Throttle::new(PAUSE_FACTOR),
         };
+
         snapshot.snapshot.scrub();
         if snapshot.snapshot.is_damaged() {
             return Err(damaged("its file is being written again"));
         }
+
         sender.send(head(vote, &snapshot.meta, snapshot.snapshot.size())?)?;
         send_file(&snapshot.snapshot, &mut sender)?;
-        let on_gap = if ends.detects_gaps {
-            OnGap::AwaitRepair
-        } else {
-            OnGap::Fail
-        };
-        for (space, from) in Keyspace::TABLES.into_iter().zip([
-            ends.audit,
-            ends.archive,
-            ends.payloads,
-            ends.changes,
-        ]) {
-            let tombstones = retracted
-                .iter_from(0)
-                .take_while(|key| space == Keyspace::Archive && *key < from);
-            let ranges = tombstones
-                .map(|key| key..key + 1)
-                .chain(std::iter::once(from..u64::MAX));
-            send_records(
-                space,
-                ranges.flat_map(|keys| tables.scan(space, keys, on_gap)),
-                &mut sender,
-            )?;
-        }
+        send_tables(&tables, &retracted, &ends, &mut sender)?;
         sender.send(Part::End(true))
     };
 
@@ -133,9 +113,8 @@ pub(crate) async fn send(
         failure = sending => Err(failure),
         response = client.install_snapshot(ReceiverStream::new(outgoing)) => response,
     };
-    Ok(SnapshotResponse::new(convert::from_vote(
-        response?.into_inner().vote,
-    )?))
+    let vote = convert::from_vote(response?.into_inner().vote)?;
+    Ok(SnapshotResponse::new(vote))
 }
 
 fn head(vote: Vote, meta: &SnapshotMeta, length: u64) -> io::Result<Part> {
@@ -160,6 +139,35 @@ fn send_file(file: &SnapshotFile, sender: &mut PartSender) -> io::Result<()> {
     }
 }
 
+/// Sends the records after the `ends` of the receiver's tables. Its archive also gets the tombstones
+/// of retracted messages before that end.
+fn send_tables(
+    tables: &CheckedTables,
+    retracted: &Erased,
+    ends: &LedgerEndsResponse,
+    sender: &mut PartSender,
+) -> io::Result<()> {
+    let on_gap = if ends.detects_gaps {
+        OnGap::AwaitRepair
+    } else {
+        OnGap::Fail
+    };
+
+    let ends = [ends.audit, ends.archive, ends.payloads, ends.changes];
+    for (space, from) in Keyspace::TABLES.into_iter().zip(ends) {
+        let tombstones = retracted
+            .iter_from(0)
+            .take_while(|key| space == Keyspace::Archive && *key < from);
+        let ranges = tombstones
+            .map(|key| key..key + 1)
+            .chain(std::iter::once(from..u64::MAX));
+
+        let pages = ranges.flat_map(|keys| tables.scan(space, keys, on_gap));
+        send_records(space, pages, sender)?;
+    }
+    Ok(())
+}
+
 fn send_records(
     space: Keyspace,
     pages: impl Iterator<Item = io::Result<Records>>,
@@ -171,7 +179,9 @@ fn send_records(
             records,
         }))
     };
-    let (mut records, mut size) = (Vec::new(), 0);
+
+    let mut records = Vec::new();
+    let mut size = 0;
     for page in pages {
         for (key, value) in page? {
             size += value.len();
