@@ -120,11 +120,13 @@ impl Cluster {
         pinned_snapshots: PinnedSnapshots,
         own: LocalNode,
     ) -> Self {
-        let (heartbeats, peers) = (HeartbeatTable::default(), Arc::<Peers>::default());
+        let heartbeats = HeartbeatTable::default();
+        let peers = Arc::<Peers>::default();
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
-        let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
+        let (_, newest_format) = own.formats;
         let history = History::open(&own.data_dir, Timestamp::now())
-            .with_loaded_state(&views.load_full(), own.formats.1);
+            .with_loaded_state(&views.load_full(), newest_format);
+
         Self {
             history: Arc::new(history),
             incident_store: Arc::new(IncidentStore::open(&own.data_dir)),
@@ -147,8 +149,8 @@ impl Cluster {
             foreign_nodes: ForeignNodes::default(),
             peers,
             suspicion: Suspicion::default(),
-            incarnation,
-            stopped,
+            incarnation: watch::Sender::new(None),
+            stopped: watch::Sender::new(None),
             tasks: Arc::default(),
         }
     }
@@ -171,16 +173,8 @@ impl Cluster {
 
     /// Starts the background tasks of a clustered node. Other nodes reach it at `advertise`.
     pub async fn start(&self, config: &config::Cluster, advertise: String) {
-        let milliseconds = Duration::from_millis;
-        let remove =
-            (config.remove_after_s > 0).then(|| Duration::from_secs(config.remove_after_s));
-        let timeouts = Timeouts {
-            fence: milliseconds(config.fence_after_ms),
-            down: milliseconds(config.down_after_ms),
-            transfer: milliseconds(config.transfer_after_ms),
-            swap: Duration::from_secs(config.swap_after_s),
-            remove,
-        };
+        let timeouts = timeouts(config);
+
         let announcer = Announcer {
             group: self.group.clone(),
             views: self.views.clone(),
@@ -208,9 +202,11 @@ impl Cluster {
             views: self.views.clone(),
             suspicion: self.suspicion.clone(),
         };
+
         self.start_seed_check(config.seeds.clone());
         self.start_identity_check(config.seeds.clone(), announcer.advertise.clone());
         self.start_peer_checks();
+
         let mut tasks = self.tasks.lock().await;
         tasks.push(tokio::spawn(heartbeats.run(timeouts.fence)));
         tasks.push(tokio::spawn(announcer.run()));
@@ -221,13 +217,16 @@ impl Cluster {
     /// Records the startup of a standalone node in the log, and raises the format to the newest
     /// that it supports.
     pub async fn announce_standalone(&self) -> Result<(), RaftCallError> {
-        let (newest, domain) = (self.own.formats.1, self.own.domain.clone());
+        let (_, newest) = self.own.formats;
         if self.views.load().nodes.format() < newest {
+            let domain = self.own.domain.clone();
             let payload = local_node::encode_raise(&self.group, &self.views, newest, domain)?;
             self.group.write(payload).await?;
         }
+
         let incarnation = self.write(self.own.up()).await?;
         self.incarnation.send_replace(Some(incarnation));
+
         // Mark the other members of the cluster that this node was recovered from as down.
         let state = self.views.load_full();
         for gone in state
@@ -241,6 +240,7 @@ impl Cluster {
             })
             .await?;
         }
+
         // A standalone node runs no reconciler, so it removes orphaned sessions itself.
         while let Some((node, incarnation)) = self.orphaned() {
             self.write(Nodes::Down { node, incarnation }).await?;
@@ -298,12 +298,13 @@ impl Cluster {
             let Some(leader) = self.forward_target(forwarded)? else {
                 return self.admin.transfer_leadership(to).await;
             };
+
             let request = TransferRequest {
                 to: to.unwrap_or(0),
                 forwarded: true,
             };
-            let (calls, at) = self.route_to_leader(leader)?;
-            let response = calls
+            let (peer_client, at) = self.route_to_leader(leader)?;
+            let response = peer_client
                 .transfer(leader, &at, request)
                 .await
                 .map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
@@ -329,24 +330,22 @@ impl Cluster {
                     false => self.file_guard.run(Change::removal(node), removal).await,
                 };
             };
+
             // A leader of a release before store format 3 does not check the files itself.
             if !force {
                 self.file_guard.check(Change::removal(node)).await?;
             }
-            let (calls, at) = self.route_to_leader(leader)?;
-            let response = calls
-                .remove(
-                    leader,
-                    &at,
-                    RemoveRequest {
-                        node,
-                        forwarded: true,
-                        force,
-                    },
-                )
-                .await;
-            let response =
-                response.map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
+
+            let request = RemoveRequest {
+                node,
+                forwarded: true,
+                force,
+            };
+            let (peer_client, at) = self.route_to_leader(leader)?;
+            let response = peer_client
+                .remove(leader, &at, request)
+                .await
+                .map_err(|status| AdminError::Temporary(status.message().to_owned()))?;
             response
                 .refused
                 .map_or(Ok(()), |reason| Err(AdminError::Refused(reason)))
@@ -362,20 +361,28 @@ impl Cluster {
         Box::pin(async move {
             let unknown = || AdminError::Refused(format!("there is no node {node}"));
             let at = self.group.address_of(node).ok_or_else(unknown)?;
-            let not_now =
+            let temporary =
                 |reason: &str| AdminError::Temporary(format!("{} {reason}", self.name_of(node)));
-            let calls = self.group.peer_client();
-            let calls = calls.map_err(|_| not_now("cannot be reached"))?;
-            match calls.drain(node, &at, DrainRequest { draining }).await {
+            let peer_client = self
+                .group
+                .peer_client()
+                .map_err(|_| temporary("cannot be reached"))?;
+
+            match peer_client
+                .drain(node, &at, DrainRequest { draining })
+                .await
+            {
                 Ok(_) => Ok(at.uuid),
                 Err(status) if status.code() == Code::Unimplemented => {
-                    Err(not_now("runs an older release: run this command there"))
+                    Err(temporary("runs an older release: run this command there"))
                 }
-                Err(_) => Err(not_now("does not answer")),
+                Err(_) => Err(temporary("does not answer")),
             }
         })
     }
 
+    /// The leader to forward a request to, or `None` if this node is the leader. A request is
+    /// forwarded only once.
     fn forward_target(&self, forwarded: bool) -> Result<Option<NodeId>, AdminError> {
         match self.group.leader() {
             Some(leader) if leader == self.group.me() => Ok(None),
@@ -388,10 +395,10 @@ impl Cluster {
         &self,
         leader: NodeId,
     ) -> Result<(&PeerClient, hearth_raft::MemberAddress), AdminError> {
-        let not_now = || AdminError::Temporary("the leader cannot be reached".to_owned());
+        let temporary = || AdminError::Temporary("the leader cannot be reached".to_owned());
         Ok((
-            self.group.peer_client().map_err(|_| not_now())?,
-            self.group.address_of(leader).ok_or_else(not_now)?,
+            self.group.peer_client().map_err(|_| temporary())?,
+            self.group.address_of(leader).ok_or_else(temporary)?,
         ))
     }
 
@@ -423,11 +430,22 @@ impl Cluster {
         for task in self.tasks.lock().await.drain(..) {
             task.abort();
         }
+
         let incarnation = *self.incarnation.borrow();
         if let Some(incarnation) = incarnation {
             self.graceful_shutdown().announce_stop(incarnation).await;
         }
         self.history.stop().await;
+    }
+}
+
+fn timeouts(config: &config::Cluster) -> Timeouts {
+    Timeouts {
+        fence: Duration::from_millis(config.fence_after_ms),
+        down: Duration::from_millis(config.down_after_ms),
+        transfer: Duration::from_millis(config.transfer_after_ms),
+        swap: Duration::from_secs(config.swap_after_s),
+        remove: (config.remove_after_s > 0).then(|| Duration::from_secs(config.remove_after_s)),
     }
 }
 

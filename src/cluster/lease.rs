@@ -84,22 +84,27 @@ impl MajorityLease {
     pub fn set(&self, end: Option<Duration>) {
         let end = end.map_or(Expiry::Expired, Expiry::At);
         let is_valid = end.is_unexpired();
+
         let mut changed = false;
-        self.end.send_if_modified(|now| {
+        self.end.send_if_modified(|current| {
             // A lease that expired unnoticed counts as valid here, so that its expiry is logged and
             // waiters are woken.
-            changed = match now {
+            changed = match current {
                 Expiry::Never | Expiry::At(_) => !is_valid,
-                Expiry::AwaitingFirstContact(_) if !is_valid && !now.is_expired() => return false,
+                Expiry::AwaitingFirstContact(_) if !is_valid && !current.is_expired() => {
+                    return false;
+                }
                 Expiry::AwaitingFirstContact(_) => true,
                 Expiry::Expired => is_valid,
             };
+
             // A task may have seen the lease expire and be waiting for it, even though the expiry
             // was never recorded here.
-            let is_reacquired = is_valid && !now.is_unexpired();
-            *now = if is_valid { end } else { Expiry::Expired };
+            let is_reacquired = is_valid && !current.is_unexpired();
+            *current = if is_valid { end } else { Expiry::Expired };
             changed || is_reacquired
         });
+
         match (changed, is_valid) {
             (true, true) => tracing::info!("in contact with a majority: serving requests"),
             (true, false) => {

@@ -125,6 +125,7 @@ fn encode_entry<G: RaftClient>(
         quotas: Default::default(),
         credential: None,
     };
+
     let entry = LogEntry {
         format,
         proposed_after: group.applied(),

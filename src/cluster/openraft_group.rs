@@ -139,12 +139,8 @@ impl OpenraftGroup {
     }
 
     async fn confirm_leadership(self) -> Result<u64, RaftCallError> {
-        match self
-            .node
-            .raft()
-            .get_read_linearizer(ReadPolicy::ReadIndex)
-            .await
-        {
+        let raft = self.node.raft();
+        match raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
             Ok(read) => Ok(read.read_log_id().index()),
             Err(error) => Err(call_error(error)),
         }
@@ -212,12 +208,12 @@ impl RaftClient for OpenraftGroup {
     async fn read_index_at(&self, leader: NodeId) -> Result<u64, RaftCallError> {
         let address = self.address_of(leader).ok_or(RaftCallError::Retry)?;
         let read = async {
+            // With this node's term, the leader may be able to skip its round of heartbeats.
             let term = timeout(VOTE_TIMEOUT, followed_term(self.node.raft(), leader)).await;
-            let peers = self.peer_client()?;
-            peers
-                .read_index(leader, &address, term.ok().flatten())
-                .await
+            let term = term.ok().flatten();
+            self.peer_client()?.read_index(leader, &address, term).await
         };
+
         tokio::select! {
             read = read => read,
             () = self.leader_changed(leader) => Err(RaftCallError::Retry),
@@ -275,12 +271,9 @@ impl RaftMember for OpenraftGroup {
     fn raft_status(&self) -> RaftStatus {
         let metrics = self.node.raft().metrics();
         let metrics = metrics.borrow_watched();
-        let joint = metrics
-            .membership_config
-            .membership()
-            .get_joint_config()
-            .len()
-            > 1;
+        let membership = metrics.membership_config.membership();
+        let is_joint = membership.get_joint_config().len() > 1;
+
         RaftStatus {
             leader: metrics.current_leader,
             term: metrics.current_term,
@@ -288,7 +281,7 @@ impl RaftMember for OpenraftGroup {
             change: MembershipChange::of(
                 &metrics.membership_config,
                 &metrics.committed_membership_config,
-                joint,
+                is_joint,
             ),
         }
     }
@@ -329,14 +322,8 @@ impl RaftMember for OpenraftGroup {
     }
 
     async fn write_noop(&self) -> Result<u64, String> {
-        Ok(self
-            .node
-            .raft()
-            .write_blank()
-            .await
-            .map_err(stringify_error)?
-            .log_id
-            .index)
+        let written = self.node.raft().write_blank().await;
+        Ok(written.map_err(stringify_error)?.log_id.index)
     }
 
     async fn add_learner(&self, id: NodeId, address: &MemberAddress) -> Result<(), String> {
@@ -381,10 +368,12 @@ impl RaftMember for OpenraftGroup {
             .address_of(leader)
             .ok_or_else(|| temporary(&"the leader has no address"))?;
         let peer_client = self.peer_client().map_err(|error| temporary(&error))?;
+
         let response = tokio::select! {
             response = peer_client.heartbeat(leader, &address, heartbeat) => response,
             () = self.leader_changed(leader) => return Err(temporary(&"the leader has changed")),
         };
+
         response.map_err(|status| match status.code() {
             Code::FailedPrecondition => HeartbeatError::Removed(status.message().to_owned()),
             _ => {

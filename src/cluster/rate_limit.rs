@@ -78,8 +78,10 @@ impl Quotas {
             end: now + quota.window,
             is_last: false,
         });
+
         let share = budget.requests.div_ceil(SHARE_DIVISOR);
         budget.requests -= share;
+
         totals.retain(|_, budget| now < budget.end);
         totals.insert(name.to_owned(), budget);
         (share, budget.end - now)
@@ -110,6 +112,7 @@ impl Quotas {
     ) {
         let mut shares = lock(&self.shares);
         shares.retain(|_, budget| now < budget.end);
+
         let before = shares
             .get(name)
             .filter(|budget| budget.is_current(quota, now));
@@ -159,16 +162,16 @@ impl RateLimiter {
         if leader == self.group.me() {
             return Some(self.quotas.grant_share(name, quota, self.group.now()));
         }
+
         let request = ShareRequest {
             name: name.to_owned(),
             requests: quota.requests,
             window_ms: millis(quota.window),
         };
-        let (calls, at) = (
-            self.group.peer_client().ok()?,
-            self.group.address_of(leader)?,
-        );
-        let share = calls.share(leader, &at, request).await.ok()?;
+        let peer_client = self.group.peer_client().ok()?;
+        let address = self.group.address_of(leader)?;
+        let share = peer_client.share(leader, &address, request).await.ok()?;
+
         let valid_for = Duration::from_millis(share.lasts_ms);
         share.requests.map(|requests| (requests, valid_for))
     }
@@ -178,6 +181,7 @@ impl RateLimiter {
         if self.group.leader() != Some(self.group.me()) {
             return ShareResponse::default();
         }
+
         let quota = Quota {
             requests: request.requests,
             window: Duration::from_millis(request.window_ms),

@@ -41,6 +41,7 @@ where
     let me = group.me();
     let is_confirmed = raft.with_raft_state(move |state| {
         let membership = state.membership_state.effective().membership();
+        // During a change of membership, the two must be a majority of both configurations.
         let mut configs = membership.get_joint_config().iter();
         term.is_some()
             && term_of(state, me) == term
@@ -49,6 +50,7 @@ where
     if !is_confirmed.await.ok()? {
         return confirmed_read_index(group).await;
     }
+
     // Leadership is confirmed, so openraft may skip its heartbeats if it has recent acknowledgements.
     let read = raft.get_read_linearizer(LinearizerOption::new(None, true));
     Some(read.await.ok()?.read_log_id().index())

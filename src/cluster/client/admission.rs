@@ -17,10 +17,10 @@ const UNCOUNTED_BYTES: usize = 64 << 10;
 const WINDOW_BYTES: u32 = 1 << 20;
 /// What the smallest proposal counts as.
 const MIN_BYTES: u32 = 2 << 10;
-/// After a large proposal, a party with a full window rests this many times as long as that took. The log is then idle often
+/// After a large proposal, a party with a full window pauses this many times as long as that took. The log is then idle often
 /// enough for the writes, reads and heartbeats of others.
-const REST_FACTOR: u32 = 3;
-const MAX_REST: Duration = Duration::from_secs(2);
+const COOLDOWN_FACTOR: u32 = 3;
+const MAX_COOLDOWN: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Party {
@@ -56,17 +56,20 @@ pub(super) struct Admission(Mutex<HashMap<Party, Weak<Semaphore>>>);
 
 /// A proposal counts until this is dropped.
 pub(super) struct Admitted {
-    turn: Option<OwnedSemaphorePermit>,
+    permit: Option<OwnedSemaphorePermit>,
     memory: Option<Reservation>,
 }
 
 impl Admitted {
-    /// For how much longer to keep the turn, after the proposal has taken this long.
-    pub(super) fn rest(&mut self, took: Duration) -> Option<Duration> {
+    /// For how much longer to keep the permit, after the proposal has taken this long. Releases the memory.
+    pub(super) fn cooldown(&mut self, took: Duration) -> Option<Duration> {
+        // Only a large proposal has reserved memory.
         self.memory.take()?;
-        let window = self.turn.as_ref()?.semaphore();
-        let is_full = window.available_permits() == 0 && Arc::strong_count(window) > 1;
-        is_full.then(|| (took * REST_FACTOR).min(MAX_REST))
+
+        let window = self.permit.as_ref()?.semaphore();
+        let has_other_proposals = Arc::strong_count(window) > 1;
+        let is_full = window.available_permits() == 0 && has_other_proposals;
+        is_full.then(|| (took * COOLDOWN_FACTOR).min(MAX_COOLDOWN))
     }
 }
 
@@ -79,13 +82,14 @@ impl Admission {
         if window.available_permits() < counted as usize {
             Bound::Memory.hit();
         }
+
         // A window is never closed.
-        let turn = window.acquire_many_owned(counted).await.ok();
+        let permit = window.acquire_many_owned(counted).await.ok();
         let memory = match bytes > UNCOUNTED_BYTES {
             true => Some(memory::PROPOSALS.reserve(party, bytes).await),
             false => None,
         };
-        Admitted { turn, memory }
+        Admitted { permit, memory }
     }
 
     fn window(&self, party: &Party) -> Arc<Semaphore> {
@@ -93,6 +97,7 @@ impl Admission {
         if let Some(window) = windows.get(party).and_then(Weak::upgrade) {
             return window;
         }
+
         windows.retain(|_, window| window.strong_count() > 0);
         let window = Arc::new(Semaphore::new(WINDOW_BYTES as usize));
         windows.insert(party.clone(), Arc::downgrade(&window));
@@ -127,9 +132,9 @@ mod tests {
         let admit =
             || Box::pin(admission.admit(Party::Caller(Authority::Key("bulk".into())), 2 << 20));
         let took = Duration::from_millis(100);
-        assert_eq!(admit().await.rest(took), None);
+        assert_eq!(admit().await.cooldown(took), None);
         let (mut first, mut second) = (admit().await, admit());
         assert!((&mut second).now_or_never().is_none());
-        assert_eq!(first.rest(took), Some(3 * took));
+        assert_eq!(first.cooldown(took), Some(3 * took));
     }
 }

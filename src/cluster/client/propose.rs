@@ -60,15 +60,19 @@ impl<G: RaftMember> Proposer<G> {
             // A retry of a request that already succeeded gets the recorded outcome, whatever it
             // would cost now.
             let state = self.views.load();
-            let known = proposal
+            let recorded = proposal
                 .id
                 .and_then(|id| state.requests.recall(id, proposal.fingerprint));
-            return known.ok_or(Unavailable::OverBudget(over));
+            return recorded.ok_or(Unavailable::OverBudget(over));
         }
-        let (id, fingerprint) = (proposal.id, proposal.fingerprint);
+
+        let id = proposal.id;
+        let fingerprint = proposal.fingerprint;
         let bytes = cost.entry_bytes.saturating_add(cost.stored_bytes);
         let party = Party::of(&proposal, bytes);
         let payload = self.encode(proposal)?;
+
+        // The wait for admission counts towards the timeout.
         let write = async {
             let admitted = match party {
                 Some(party) => Some(Box::pin(self.admission.admit(party, bytes)).await),
@@ -85,16 +89,22 @@ impl<G: RaftMember> Proposer<G> {
                 done.ok_or(Unavailable::TimedOut)??
             }
         };
-        let outcome = id.map_or(Some(Ok(Reply::Done)), |id| {
-            self.views.load().requests.recall(id, fingerprint)
-        });
+
+        // Every node computes the same outcome, so it is read from the local state.
+        let outcome = match id {
+            Some(id) => self.views.load().requests.recall(id, fingerprint),
+            None => Some(Ok(Reply::Done)),
+        };
+
+        // After a large proposal, a busy party keeps its permit for a while. That leaves the log
+        // idle for others.
         let now = self.group.now();
-        if let Some(rest) = admitted
-            .as_mut()
-            .and_then(|admitted| admitted.rest(now - started))
+        if let Some(admitted) = &mut admitted
+            && let Some(pause) = admitted.cooldown(now - started)
         {
-            Box::pin(self.group.sleep_until(now + rest)).await;
+            Box::pin(self.group.sleep_until(now + pause)).await;
         }
+
         // The outcome is missing only if thousands of other requests were applied in the meantime.
         outcome.ok_or(Unavailable::TimedOut)
     }
@@ -105,6 +115,7 @@ impl<G: RaftMember> Proposer<G> {
             proposed_after: self.group.applied(),
             proposal,
         };
+
         let payload = entry.encode().map_err(|error| match error {
             DecodeError::NeedsFormat(_) => Unavailable::TooOld(error.to_string()),
             error => Unavailable::Stopped(error.to_string()),

@@ -45,14 +45,15 @@ impl<G: RaftClient> Reads<G> {
         tokio::select! {
             biased;
             () = self.group.lease_lost() => return Err(Unavailable::NoQuorum),
-            done = self.group.within(READ_TIMEOUT, self.caught_up()) => {
+            done = self.group.within(READ_TIMEOUT, self.catch_up()) => {
                 done.ok_or(Unavailable::TimedOut)??
             }
         }
         Ok(self.local())
     }
 
-    async fn caught_up(&self) -> Result<(), Unavailable> {
+    /// Retries until it has a read index, and waits until this node has applied it.
+    async fn catch_up(&self) -> Result<(), Unavailable> {
         loop {
             match self.read_index().await {
                 Ok(index) => {

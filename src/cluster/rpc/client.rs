@@ -87,25 +87,28 @@ impl PeerClient {
         })
     }
 
+    /// The cached connection to a member, or a new one if its address has changed.
     fn connection(&self, node: NodeId, address: &MemberAddress) -> Arc<PeerConnection> {
         let mut connections = self.inner.connections.lock();
-        match connections.get(&node) {
-            Some(connection) if connection.at == address.host_port => connection.clone(),
-            _ => {
-                let channel = self.channel(node, address);
-                let client = ClusterClient::new(channel)
-                    .max_decoding_message_size(MAX_MESSAGE_BYTES)
-                    .max_encoding_message_size(MAX_MESSAGE_BYTES);
-                let connection = Arc::new(PeerConnection {
-                    at: address.host_port.clone(),
-                    pings: ClusterClient::new(self.channel(node, address)),
-                    proposals: ProposalStream::new(self.inner.runtime.clone(), client.clone()),
-                    client,
-                });
-                connections.insert(node, connection.clone());
-                connection
-            }
+        if let Some(connection) = connections.get(&node)
+            && connection.at == address.host_port
+        {
+            return connection.clone();
         }
+
+        let channel = self.channel(node, address);
+        let client = ClusterClient::new(channel)
+            .max_decoding_message_size(MAX_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_MESSAGE_BYTES);
+        let connection = Arc::new(PeerConnection {
+            at: address.host_port.clone(),
+            pings: ClusterClient::new(self.channel(node, address)),
+            proposals: ProposalStream::new(self.inner.runtime.clone(), client.clone()),
+            client,
+        });
+
+        connections.insert(node, connection.clone());
+        connection
     }
 
     /// A new connection to a member.

@@ -130,19 +130,24 @@ async fn send_batches(
     out: &mpsc::Sender<Proposals>,
     in_flight: &InFlight,
 ) -> Result<(), Status> {
-    let (mut tickets, mut is_busy) = (0, false);
+    let mut last_ticket = 0;
+    let mut is_busy = false;
+
     while let Some(first) = queue.recv().await {
+        // Let the batch grow, unless the queue is filling up.
         if queue.len() < MAX_QUEUED_PROPOSALS / 2 {
             wait_for_answers(in_flight).await;
             if is_busy {
                 Handle::current().yield_while_busy().await;
             }
         }
+
         let mut batch = vec![first];
         batch.extend((0..queue.len()).map_while(|_| queue.try_recv().ok()));
         is_busy = batch.len() >= MIN_BATCH_SIZE;
+
         let mut packed = Vec::new();
-        in_flight.send_modify(|waiting| packed = messages(batch, &mut tickets, waiting));
+        in_flight.send_modify(|waiting| packed = pack_messages(batch, &mut last_ticket, waiting));
         for message in packed {
             let closed = |_| Status::unavailable("the proposal stream is closed");
             out.send(message).await.map_err(closed)?;
@@ -184,28 +189,32 @@ async fn receive_answers(
 }
 
 /// Gives each proposal a ticket, and packs them into as few messages as possible.
-fn messages(
+fn pack_messages(
     batch: Vec<PendingProposal>,
-    tickets: &mut u64,
+    last_ticket: &mut u64,
     waiting: &mut HashMap<u64, Waiter>,
 ) -> Vec<Proposals> {
-    let (mut messages, mut size) = (vec![Proposals::default()], 0);
+    let mut messages = vec![Proposals::default()];
+    let mut size = 0;
+
     for PendingProposal {
         payload,
         context,
         waiter,
     } in batch
     {
-        *tickets += 1;
-        waiting.insert(*tickets, waiter);
+        *last_ticket += 1;
+        waiting.insert(*last_ticket, waiter);
+
         if size > 0 && size + payload.len() > MAX_BATCH_BYTES {
             messages.push(Proposals::default());
             size = 0;
         }
+
         size += payload.len();
         if let Some(message) = messages.last_mut() {
             message.proposals.push(Proposal {
-                ticket: *tickets,
+                ticket: *last_ticket,
                 payload,
                 traceparent: context.traceparent,
                 request_id: context.request_id,

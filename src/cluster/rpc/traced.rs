@@ -12,7 +12,9 @@ use tonic::metadata::AsciiMetadataValue;
 
 /// Adds the current request's ids to an RPC. Keep the timer until the response has arrived.
 pub(crate) fn forward<T>(message: T) -> (Request<T>, Timer) {
-    let (mut request, timer) = (Request::new(message), trace::phase(Phase::Forward));
+    let mut request = Request::new(message);
+    let timer = trace::phase(Phase::Forward);
+
     let context = timer.propagate();
     for (key, value) in [
         (TRACEPARENT, context.traceparent),

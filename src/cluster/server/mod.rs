@@ -138,11 +138,13 @@ impl Calls for ClusterService {
         if let Some((cluster, caller)) = self.cluster.get().zip(peer.and_then(|peer| peer.node)) {
             cluster.observe_probe(caller.cluster, request.get_ref());
         }
+
         let identity = self.identity.get();
         if identity.is_none() {
             // A node whose identity is damaged must not look like one without a cluster.
             self.wait.check()?;
         }
+
         Ok(Response::new(ProbeResponse {
             cluster: identity.map(|identity| identity.cluster_id.into_bytes().to_vec().into()),
             node: identity.map_or(0, |identity| identity.node_id),
@@ -161,6 +163,7 @@ impl Calls for ClusterService {
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> RpcResult<JoinResponse> {
+        // A node that is a member already reports its current address this way.
         if let Ok((cluster, from)) = self.for_member(&request)
             && from == request.get_ref().node
         {
@@ -175,27 +178,17 @@ impl Calls for ClusterService {
                 .peer_addresses()
                 .report(from, &request.get_ref().address);
         }
-        let (cluster, request) = (joined(&self.cluster)?, request.into_inner());
-        let (group, me) = (&cluster.group, cluster.group.me());
+
+        let cluster = joined(&self.cluster)?;
+        let request = request.into_inner();
+        let group = &cluster.group;
         let leader = group
             .leader()
             .ok_or_else(|| Status::unavailable("no leader is known"))?;
-        if leader != me {
-            let at = group
-                .address_of(leader)
-                .filter(|_| !request.forwarded)
-                .ok_or_else(|| Status::unavailable("not the leader"))?;
-            let request = JoinRequest {
-                forwarded: true,
-                ..request
-            };
-            return group
-                .peer_client()
-                .map_err(unavailable)?
-                .join(leader, &at, request)
-                .await
-                .map(Response::new);
+        if leader != group.me() {
+            return forward_join(group, leader, request).await;
         }
+
         let response = cluster.admin.handle_join(request).await;
         response
             .map(Response::new)
@@ -223,22 +216,19 @@ impl Calls for ClusterService {
 
     async fn read_index(&self, request: Request<ReadIndexRequest>) -> RpcResult<ReadIndexResponse> {
         let (cluster, from) = self.for_member(&request)?;
-        let (group, term) = (&cluster.group, request.get_ref().term);
+        let group = &cluster.group;
+        let term = request.get_ref().term;
         let index = index_for_follower(group, group.node().raft(), from, term).await;
+
+        // The follower now waits for this index, so its commit must not be held back.
         group.node().commit_demand().record(from);
         Ok(Response::new(ReadIndexResponse { index }))
     }
 
     async fn heartbeat(&self, request: Request<HeartbeatRequest>) -> RpcResult<HeartbeatResponse> {
         let (cluster, from) = self.for_member(&request)?;
-        match receive_heartbeat(
-            &cluster.group,
-            &cluster.heartbeats,
-            from,
-            request.into_inner(),
-        )
-        .await
-        {
+        let heartbeat = request.into_inner();
+        match receive_heartbeat(&cluster.group, &cluster.heartbeats, from, heartbeat).await {
             Ok(index) => {
                 let time = cluster.heartbeats.time(cluster.group.now());
                 let time = index.is_some().then_some(time.0);
@@ -282,7 +272,9 @@ impl Calls for ClusterService {
             index,
             detects_gaps,
         } = request.into_inner();
-        let (space, keys) = (table_space(space).map_err(unavailable)?, start..end);
+
+        let space = table_space(space).map_err(unavailable)?;
+        let keys = start..end;
         let on_gap = if detects_gaps {
             OnGap::Skip
         } else {
@@ -293,6 +285,7 @@ impl Calls for ClusterService {
             .node()
             .read_for_repair(Damage { space, keys }, index, on_gap)
             .await;
+
         let records = page
             .map_err(unavailable)?
             .into_iter()
@@ -354,6 +347,8 @@ impl Calls for ClusterService {
             caller,
             incidents_digest,
         } = request.into_inner();
+
+        // A caller that this node cannot reach sends its own status along with the request.
         if let Some(status) =
             caller.filter(|status| cluster.unreachable_members().contains(&status.node))
         {
@@ -363,6 +358,7 @@ impl Calls for ClusterService {
                 .pushed
                 .insert(status, group.now(), group.applied());
         }
+
         if let Some(node) = relay_to {
             let request = StatusRequest {
                 incidents_digest,
@@ -373,6 +369,7 @@ impl Calls for ClusterService {
                 .map(Response::new)
                 .ok_or_else(|| Status::unavailable("the node does not answer"));
         }
+
         let mut status = cluster
             .own_status(checksum_at, CHECKSUM_INDEX_TIMEOUT)
             .await;
@@ -395,18 +392,16 @@ impl Calls for ClusterService {
         let (cluster, _) = self.for_member(&request)?;
         let span = RpcSpan::start("Transfer", &request);
         let to = request.into_inner().to;
-        Ok(Response::new(
-            match split_admin_error(
-                span.run(cluster.transfer_leadership((to > 0).then_some(to), true))
-                    .await,
-            )? {
-                Ok(to) => TransferResponse { refused: None, to },
-                Err(reason) => TransferResponse {
-                    refused: Some(reason),
-                    to: 0,
-                },
+
+        let transfer = cluster.transfer_leadership((to > 0).then_some(to), true);
+        let response = match split_admin_error(span.run(transfer).await)? {
+            Ok(to) => TransferResponse { refused: None, to },
+            Err(reason) => TransferResponse {
+                refused: Some(reason),
+                to: 0,
             },
-        ))
+        };
+        Ok(Response::new(response))
     }
 
     async fn drain(&self, request: Request<DrainRequest>) -> RpcResult<DrainResponse> {
@@ -429,6 +424,26 @@ impl Calls for ClusterService {
     }
 }
 
+/// Forwards a join request to the leader, unless another node has forwarded it already.
+async fn forward_join(
+    group: &OpenraftGroup,
+    leader: NodeId,
+    request: JoinRequest,
+) -> RpcResult<JoinResponse> {
+    let address = group
+        .address_of(leader)
+        .filter(|_| !request.forwarded)
+        .ok_or_else(|| Status::unavailable("not the leader"))?;
+
+    let request = JoinRequest {
+        forwarded: true,
+        ..request
+    };
+    let peer_client = group.peer_client().map_err(unavailable)?;
+    let response = peer_client.join(leader, &address, request).await?;
+    Ok(Response::new(response))
+}
+
 /// Whether another process is still running as this member at its previous address.
 async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> bool {
     if request.process.is_empty() {
@@ -437,18 +452,24 @@ async fn is_duplicate_process(group: &OpenraftGroup, request: &JoinRequest) -> b
     if request.node == group.me() {
         return request.process != process().as_bytes()[..];
     }
-    let (Ok(calls), Some(known)) = (group.peer_client(), group.address_of(request.node)) else {
+
+    let (Ok(peer_client), Some(known)) = (group.peer_client(), group.address_of(request.node))
+    else {
         return false;
     };
     if known.host_port == request.address {
         return false;
     }
-    calls.probe(&known.host_port).await.is_ok_and(|found| {
-        found.cluster == request.cluster
-            && found.uuid == request.uuid
-            && !found.process.is_empty()
-            && found.process != request.process
-    })
+
+    peer_client
+        .probe(&known.host_port)
+        .await
+        .is_ok_and(|found| {
+            found.cluster == request.cluster
+                && found.uuid == request.uuid
+                && !found.process.is_empty()
+                && found.process != request.process
+        })
 }
 
 /// Appends proposals to the log in order, and responds as they are applied. Several batches may be
@@ -460,8 +481,10 @@ async fn serve_proposals(
     responses: mpsc::Sender<Answers>,
 ) {
     while let Ok(Some(message)) = incoming.message().await {
+        // The follower responds to its callers only once it has applied their entries.
         let demand = group.node().commit_demand().clone();
         demand.record(from);
+
         let received = hearth_base::telemetry::trace::now();
         let (tickets, payloads): (Vec<Ticket>, Vec<Payload>) = message
             .proposals
@@ -476,7 +499,8 @@ async fn serve_proposals(
         else {
             return;
         };
-        let written = futures_util::stream::iter(tickets)
+
+        let answers = futures_util::stream::iter(tickets)
             .zip(written)
             .map(|(ticket, written)| {
                 let index = written
@@ -485,9 +509,11 @@ async fn serve_proposals(
                     .map(|written| written.log_id.index);
                 ticket.answer(index)
             });
+
+        // Another task awaits the answers, so that the next batch can be appended meanwhile.
         let responses = responses.clone();
         tokio::spawn(async move {
-            let mut batches = written.ready_chunks(MAX_BATCH_SIZE);
+            let mut batches = answers.ready_chunks(MAX_BATCH_SIZE);
             while let Some(batch) = batches.next().await {
                 demand.record(from); // a slow write outlasts the first demand
                 if responses.send(Answers { answers: batch }).await.is_err() {
