@@ -5,7 +5,7 @@ mod bootstrap;
 mod join;
 mod restore_access;
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::{Arc, Weak};
@@ -99,7 +99,7 @@ pub struct Node {
     /// The console's server, if it has a dedicated port.
     console_server: Option<hearth_http::Server>,
     /// Serves RPCs from other nodes; `None` for a standalone node.
-    listener: Option<AbortOnDrop>,
+    rpc_server: Option<AbortOnDrop>,
     xmpp: Option<Xmpp>,
     /// Runs only together with XMPP, whose certificate it uses.
     files: Option<FileServer>,
@@ -120,7 +120,7 @@ struct OpenedNode {
     cluster: Cluster,
     actors: Weak<Actors>,
     views: Views,
-    listener: Option<AbortOnDrop>,
+    rpc_server: Option<AbortOnDrop>,
 }
 
 /// The ports for clients, bound before anything else starts.
@@ -129,6 +129,19 @@ struct Ports {
     startup_server: StartupServer,
     xmpp: Listeners,
     files: Option<FileListener>,
+}
+
+impl Ports {
+    /// Also starts to answer probes on the API's ports.
+    fn bind(config: &Config) -> Result<Self, StartError> {
+        let rest = ApiPorts::bind(config).map_err(StartError::Port)?;
+        Ok(Self {
+            startup_server: rest.serve_startup(config)?,
+            rest,
+            xmpp: Listeners::bind(config)?,
+            files: FileListener::bind(config)?,
+        })
+    }
 }
 
 impl Node {
@@ -146,26 +159,18 @@ impl Node {
 
     async fn open(config: Config, options: StartOptions) -> Result<Self, StartError> {
         hearth_base::memory::configure(&config.limits);
+
         // Check now rather than when the listeners start: before that, a new node may wait long for others.
         tls::check(&config)?;
-        let rest = ApiPorts::bind(&config).map_err(StartError::Port)?;
-        let ports = Ports {
-            startup_server: rest.serve_startup(&config)?,
-            rest,
-            xmpp: Listeners::bind(&config)?,
-            files: FileListener::bind(&config)?,
-        };
+        let ports = Ports::bind(&config)?;
+
         let actors = Arc::new(Actors::start()?);
         tracing::info!(data_dir = %config.data_dir.display(), "opening the data directory");
         let opened = match config.cluster.listen {
             Some(listen) => join::open(&config, &options, listen, actors).await?,
-            None => {
-                if matches!(hearth_raft::Identity::read(&config.data_dir), Ok(None)) {
-                    options.check_domain(&config)?;
-                }
-                open_standalone(&config, &options, actors).await?
-            }
+            None => open_standalone(&config, &options, actors).await?,
         };
+
         let raft = opened.raft.clone();
         match Self::serve(config, options, ports, opened).await {
             Ok(node) => Ok(node),
@@ -176,6 +181,7 @@ impl Node {
         }
     }
 
+    /// Starts the service layer on an opened node, and then the servers for clients.
     async fn serve(
         config: Config,
         options: StartOptions,
@@ -187,99 +193,69 @@ impl Node {
             cluster,
             actors,
             views,
-            listener: members_listener,
+            rpc_server,
         } = opened;
-        let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
-        let members = cluster.group().clone();
-        if !is_founder {
-            wait_for_bootstrap(&raft, &cluster, &views, config.cluster.advertised()).await?;
-        }
-        let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
-        let backend = Backend {
-            proposer: Proposer::new(members.clone(), views.clone()),
-            reads: Reads::new(members, views),
-            cluster: cluster.clone(),
-            gauges: Gauges::start(raft.clone()),
-            tables: raft.tables(),
-            archive_index: raft.archive_index().clone(),
-            backups: raft.backups(),
-            hasher: Hasher::new(tokio::runtime::Handle::current(), &config.hashing),
-            domain,
-            host: host_name(),
-            node: raft.identity().uuid,
-            config: Arc::new(config),
-        };
-        let access = options.restore_access.then(|| {
-            options
-                .api_secret
-                .as_ref()
-                .map(|secret| Secret::new(secret.expose()))
-        });
-        if is_founder && !domain::is_initialized(&backend.reads.local()) {
-            cluster.group().lease().acquired().await;
-            bootstrap::initialize(&backend, options).await?;
-        }
-        if backend.config.cluster.listen.is_none() {
-            cluster
-                .announce_standalone()
-                .await
-                .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
-        }
-        let certificates = NodeCertificates::load(&backend.config, &backend.domain)?;
-        let service = Arc::new(Service::new(backend, certificates)?);
-        if let Some(rewind) = raft.identity().rewind.filter(|_| raft.is_only_voter()) {
-            tokio::select! {
-                reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
-                reason = cluster.stopped() => return Err(StartError::Join(reason)),
-                recorded = service.backup.record_rewind(rewind) => recorded?,
-            }
-        }
+
+        // Copied first, because the bootstrap consumes the options.
+        let restores_access = options.restore_access;
+        let new_api_secret = options
+            .api_secret
+            .as_ref()
+            .filter(|_| restores_access)
+            .map(|secret| Secret::new(secret.expose()));
+
+        let service = create_service(config, options, &raft, &cluster, views).await?;
+        record_rewind(&raft, &cluster, &service).await?;
         hearth_service::properties::warn_about_invalid_values(&service.local());
         domain::start_repair(&service);
-        if let Some(secret) = access {
-            restore_access::restore(&raft, &cluster, &service, secret.as_ref()).await?;
+        if restores_access {
+            restore_access::restore(&raft, &cluster, &service, new_api_secret.as_ref()).await?;
         }
-        let updates = match actors.upgrade() {
-            Some(actors) => actors.subscribe(hearth_xmpp::needs_dispatch).await.1,
+
+        let (_, updates) = match actors.upgrade() {
+            Some(actors) => actors.subscribe(hearth_xmpp::needs_dispatch).await,
             None => return Err(StartError::Bootstrap("the actors have stopped".into())),
         };
+
         register_watchdog_checks(&service, raft.clone(), actors);
         service.start_workers();
         if raft.is_only_voter() {
             service.cluster.settle_losses().await;
         }
+
         let mut addresses = ports.xmpp.addresses()?;
         let (xmpp, files) = if service.config().xmpp.enabled {
             if let Some(listener) = &ports.files {
                 service.files.set_port(listener.address().port());
                 addresses.push(("files.listen", listener.address()));
             }
+
             let xmpp = Xmpp::start(&service, ports.xmpp, updates)?;
-            let start = |listener| FileServer::start(&service, listener);
-            let files = ports.files.map(start).transpose()?;
+            let start_files = |listener| FileServer::start(&service, listener);
+            let files = ports.files.map(start_files).transpose()?;
             (Some(xmpp), files)
         } else {
             (None, None)
         };
+
+        // The API takes over the ports on which the startup server has answered probes.
         ports.startup_server.stop().await;
-        let console = service.config().console.enabled;
-        let console = console.then(|| Console::start(&service));
+
+        let has_console = service.config().console.enabled;
+        let console = has_console.then(|| Console::start(&service));
         let console_server = console.as_ref().map(Console::listen).transpose()?.flatten();
-        let console_router = console.clone().filter(|_| console_server.is_none());
-        let console_router =
-            console_router.map(|console| Arc::new(ConsoleRouter(console)) as Arc<dyn HttpService>);
-        let over_http = xmpp.as_ref().map(Xmpp::web_service);
-        let others = over_http.into_iter().chain(console_router).collect();
-        let socket = socket(&service.config().data_dir);
-        let certificate = service.certificates.source(Purpose::Https);
-        let server = Server::start(&service, ports.rest.listener(certificate)?, socket, others)?;
+        let console_on_api_port = console.as_ref().filter(|_| console_server.is_none());
+
+        let server = start_api(&service, &ports.rest, xmpp.as_ref(), console_on_api_port)?;
         service.cluster.mark_started();
-        let (rest, base) = (server.address(), Base::Openfire.path());
+
+        let rest = server.address();
+        let base = Base::Openfire.path();
         if let Some(address) = ports.rest.tls_address()? {
             tracing::info!("serving https://{address}{base}");
         }
         // A console with a port of its own is usually not meant for other machines.
-        if console.is_some() && console_server.is_none() {
+        if console_on_api_port.is_some() {
             match ports.rest.tls_address()? {
                 Some(address) => cluster.announce_console("https", address),
                 None => cluster.announce_console("http", rest),
@@ -287,6 +263,7 @@ impl Node {
         }
         tracing::info!(domain = %service.domain(), "serving http://{rest}{base}");
         addresses.push(("rest.listen", rest));
+
         Ok(Self {
             addresses,
             raft,
@@ -297,7 +274,7 @@ impl Node {
             console_server,
             xmpp,
             files,
-            listener: members_listener,
+            rpc_server,
         })
     }
 
@@ -343,6 +320,7 @@ impl Node {
     /// An I/O error occurred.
     pub async fn stop(self) -> std::io::Result<()> {
         self.cluster.set_draining(true).await;
+
         if let Some(xmpp) = self.xmpp {
             let files = self.files;
             let stop_files = async move {
@@ -352,6 +330,7 @@ impl Node {
             };
             xmpp.stop(stop_files).await;
         }
+
         self.service.feed.stop();
         if let Some(console) = &self.console {
             console.stop();
@@ -360,23 +339,15 @@ impl Node {
             server.stop().await;
         }
         self.server.stop().await;
-        let _ = std::fs::remove_file(self.service.config().data_dir.join(SOCKET)); // otherwise the next start removes it
+        let socket = self.service.config().data_dir.join(SOCKET);
+        let _ = std::fs::remove_file(socket); // otherwise the next start removes it
+
         self.cluster.leave().await;
         let prepared = self.raft.prepare_stop().await;
         let closed = self.raft.close().await;
-        drop(self.listener);
+        drop(self.rpc_server);
         closed.and(prepared)
     }
-}
-
-/// Binds the CLI's Unix socket. The node also runs without it.
-fn socket(data_dir: &Path) -> Option<UnixListener> {
-    let path = data_dir.join(SOCKET);
-    let listener = hearth_http::local::listen(&path);
-    if let Err(error) = &listener {
-        tracing::warn!(%error, "cannot listen on {}; `hearth` commands need --url to reach this node", path.display());
-    }
-    listener.ok()
 }
 
 /// Opens a standalone node.
@@ -385,11 +356,15 @@ async fn open_standalone(
     options: &StartOptions,
     actors: Arc<Actors>,
 ) -> Result<OpenedNode, StartError> {
-    let (views, marks, watched) = (
-        actors.views(),
-        actors.pinned_snapshots(),
-        Arc::downgrade(&actors),
-    );
+    let is_new = matches!(hearth_raft::Identity::read(&config.data_dir), Ok(None));
+    if is_new {
+        options.check_domain(config)?;
+    }
+
+    let views = actors.views();
+    let pinned_snapshots = actors.pinned_snapshots();
+    let weak_actors = Arc::downgrade(&actors);
+
     let raft = hearth_raft::open(
         &config.data_dir,
         options.engine.clone(),
@@ -405,25 +380,86 @@ async fn open_standalone(
                 .to_owned(),
         ));
     }
-    let own = LocalNode {
-        domain: domain::expected(config.domain.as_ref(), &views.load()),
-        certificate_overrides: NodeCertificates::overrides(config),
-        config: Some(hearth_cluster::shared_config(config)),
-        ..LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir)
-    };
-    let cluster = Cluster::new(
-        OpenraftGroup::standalone(raft.clone()),
-        views.clone(),
-        marks,
-        own,
-    );
+
+    let own = local_node(config, &raft, None, &views);
+    let group = OpenraftGroup::standalone(raft.clone());
+    let cluster = Cluster::new(group, views.clone(), pinned_snapshots, own);
     Ok(OpenedNode {
         raft,
         cluster,
-        actors: watched,
+        actors: weak_actors,
         views,
-        listener: None,
+        rpc_server: None,
     })
+}
+
+/// How this node describes itself to its cluster.
+fn local_node(
+    config: &Config,
+    raft: &hearth_raft::Node,
+    address: Option<IpAddr>,
+    views: &Views,
+) -> LocalNode {
+    LocalNode {
+        domain: domain::expected(config.domain.as_ref(), &views.load()),
+        certificate_overrides: NodeCertificates::overrides(config),
+        config: Some(hearth_cluster::shared_config(config)),
+        ..LocalNode::new(
+            raft,
+            host_name(),
+            address,
+            &config.cluster,
+            &config.data_dir,
+        )
+    }
+}
+
+/// Creates the service layer on an initialized state. The cluster's first node writes that state,
+/// and every other node waits for it.
+async fn create_service(
+    config: Config,
+    options: StartOptions,
+    raft: &hearth_raft::Node,
+    cluster: &Cluster,
+    views: Views,
+) -> Result<Arc<Service>, StartError> {
+    let is_founder = raft.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID;
+    if !is_founder {
+        wait_for_bootstrap(raft, cluster, &views, config.cluster.advertised()).await?;
+    }
+
+    let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
+    let backend = Backend {
+        proposer: Proposer::new(cluster.group().clone(), views.clone()),
+        reads: Reads::new(cluster.group().clone(), views),
+        cluster: cluster.clone(),
+        gauges: Gauges::start(raft.clone()),
+        tables: raft.tables(),
+        archive_index: raft.archive_index().clone(),
+        backups: raft.backups(),
+        hasher: Hasher::new(tokio::runtime::Handle::current(), &config.hashing),
+        domain,
+        host: host_name(),
+        node: raft.identity().uuid,
+        config: Arc::new(config),
+    };
+
+    if is_founder && !domain::is_initialized(&backend.reads.local()) {
+        // A proposal waits only a limited time for the first contact with a majority.
+        cluster.group().lease().acquired().await;
+        bootstrap::initialize(&backend, options).await?;
+    }
+
+    // A clustered node announces itself in the background, from `Cluster::start`.
+    if backend.config.cluster.listen.is_none() {
+        cluster
+            .announce_standalone()
+            .await
+            .map_err(|error| StartError::Bootstrap(format!("{error:?}")))?;
+    }
+
+    let certificates = NodeCertificates::load(&backend.config, &backend.domain)?;
+    Ok(Arc::new(Service::new(backend, certificates)?))
 }
 
 /// Waits until this node has replicated the bootstrap entries of the cluster's first node.
@@ -433,7 +469,8 @@ async fn wait_for_bootstrap(
     views: &Views,
     advertised: Option<String>,
 ) -> Result<(), StartError> {
-    let (mut applied, advertised) = (0, advertised.unwrap_or_default());
+    let advertised = advertised.unwrap_or_default();
+    let mut applied = 0;
     while !domain::is_initialized(&views.load()) {
         tokio::select! {
             reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
@@ -445,29 +482,72 @@ async fn wait_for_bootstrap(
     Ok(())
 }
 
+/// Records a restore or a recovery in the log before anybody is served, so that no id of the lost
+/// history is issued again.
+async fn record_rewind(
+    raft: &hearth_raft::Node,
+    cluster: &Cluster,
+    service: &Service,
+) -> Result<(), StartError> {
+    let Some(rewind) = raft.identity().rewind.filter(|_| raft.is_only_voter()) else {
+        return Ok(());
+    };
+
+    tokio::select! {
+        reason = raft.stopped() => Err(StartError::Bootstrap(reason)),
+        reason = cluster.stopped() => Err(StartError::Join(reason)),
+        recorded = service.backup.record_rewind(rewind) => Ok(recorded?),
+    }
+}
+
+/// Starts the API's server, which also serves XMPP over HTTP and, if it is given, the console.
+fn start_api(
+    service: &Arc<Service>,
+    ports: &ApiPorts,
+    xmpp: Option<&Xmpp>,
+    console: Option<&Arc<Console>>,
+) -> Result<Server, StartError> {
+    let console_router =
+        console.map(|console| Arc::new(ConsoleRouter(Arc::clone(console))) as Arc<dyn HttpService>);
+    let xmpp_over_http = xmpp.map(Xmpp::web_service);
+    let other_services = xmpp_over_http.into_iter().chain(console_router).collect();
+
+    let socket = bind_cli_socket(&service.config().data_dir);
+    let certificate = service.certificates.source(Purpose::Https);
+    let listener = ports.listener(certificate)?;
+    Ok(Server::start(service, listener, socket, other_services)?)
+}
+
+/// Binds the CLI's Unix socket. The node also runs without it.
+fn bind_cli_socket(data_dir: &Path) -> Option<UnixListener> {
+    let path = data_dir.join(SOCKET);
+    let listener = hearth_http::local::listen(&path);
+    if let Err(error) = &listener {
+        tracing::warn!(%error, "cannot listen on {}; `hearth` commands need --url to reach this node", path.display());
+    }
+    listener.ok()
+}
+
 /// Registers watchdog checks for Raft and the actors. Both run on this runtime, so they cover it
 /// too.
 fn register_watchdog_checks(service: &Service, node: hearth_raft::Node, actors: Weak<Actors>) {
     let runtime = tokio::runtime::Handle::current();
-    service
-        .cluster
-        .watchdog()
-        .watch("the log", &runtime, move || {
-            let raft = node.raft().clone();
-            async move { raft.with_raft_state(|_| ()).await.is_ok() }
-        });
-    service
-        .cluster
-        .watchdog()
-        .watch("the state", &runtime, move || {
-            let actors = actors.upgrade();
-            async move {
-                match actors {
-                    Some(actors) => actors.check().await.is_ok(),
-                    None => false,
-                }
+    let watchdog = service.cluster.watchdog();
+
+    watchdog.watch("the log", &runtime, move || {
+        let raft = node.raft().clone();
+        async move { raft.with_raft_state(|_| ()).await.is_ok() }
+    });
+
+    watchdog.watch("the state", &runtime, move || {
+        let actors = actors.upgrade();
+        async move {
+            match actors {
+                Some(actors) => actors.check().await.is_ok(),
+                None => false,
             }
-        });
+        }
+    });
 }
 
 pub(crate) fn host_name() -> String {

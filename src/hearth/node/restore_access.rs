@@ -31,7 +31,7 @@ pub(crate) async fn restore(
         tokio::select! {
             reason = raft.stopped() => return Err(StartError::Bootstrap(reason)),
             reason = cluster.stopped() => return Err(StartError::Join(reason)),
-            opened = reset_access_properties(service, secret) => match opened {
+            reset = reset_access_properties(service, secret) => match reset {
                 Ok(()) => break,
                 Err(ServiceError::Unavailable(reason)) => tracing::info!(%reason, "access to the API is not restored yet"),
                 Err(error) => return Err(StartError::Access(error)),
@@ -39,6 +39,7 @@ pub(crate) async fn restore(
             () = sleep(WAIT_LOG_INTERVAL) => tracing::info!("waiting for a quorum to restore access to the API"),
         }
     }
+
     tracing::warn!(
         secret = secret.is_some(),
         "access to the API is restored; omit --restore-access on the next start"
@@ -54,6 +55,7 @@ async fn reset_access_properties(
 ) -> Result<(), ServiceError> {
     let caller = Caller::new(OPERATOR, Ipv4Addr::LOCALHOST.into(), VIA);
     service.lease().acquired().await;
+
     if let Some(secret) = secret {
         service
             .properties
@@ -64,6 +66,7 @@ async fn reset_access_properties(
         .properties
         .set_property(&caller, API_ENABLED.key, "true".to_owned())
         .await?;
+
     service
         .properties
         .delete_property(&caller, API_AUTH.key, true)

@@ -55,11 +55,12 @@ impl NodeSettings {
             require_domain,
         } = self;
         let config = general.load_with(|config| cluster.apply_to(&mut config.cluster))?;
+
         let options = StartOptions {
-            admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
-            api_secret: secret("HEARTH_API_SECRET")?,
-            cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
-            accepted_secret: secret("HEARTH_CLUSTER_ACCEPTED_SECRET")?,
+            admin_password: secret_from_env("HEARTH_ADMIN_PASSWORD")?,
+            api_secret: secret_from_env("HEARTH_API_SECRET")?,
+            cluster_secret: secret_from_env("HEARTH_CLUSTER_SECRET")?,
+            accepted_secret: secret_from_env("HEARTH_CLUSTER_ACCEPTED_SECRET")?,
             requires_domain: require_domain,
             ..StartOptions::default()
         };
@@ -126,43 +127,52 @@ impl Serve {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let (mut config, mut options) = self.settings.load()?;
         options.restore_access = self.restore_access;
+
         telemetry::start(&config.log)?;
         #[cfg(target_os = "linux")]
         huge_pages::disable();
         telemetry::trace::set_enabled(config.telemetry.tracing);
         let _exporter = crate::otlp::Exporter::start(&config)?;
+
         open_files::raise_limit(&mut config);
         #[cfg(target_os = "linux")]
         scheduling::use_batch_policy();
+
         let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(threads())
+            .worker_threads(runtime_threads())
             .enable_all()
             .build()?;
-        runtime.block_on(async {
-            let mut terminate = signal(SignalKind::terminate())?;
-            let mut interrupt = signal(SignalKind::interrupt())?;
-            let node = tokio::select! {
-                node = Node::start(config, options) => node.inspect_err(restart_if_new).map_err(start_failure)?,
-                _ = terminate.recv() => return Ok(()),
-                _ = interrupt.recv() => return Ok(()),
-            };
-            let manager = ServiceManager::from_environment();
-            let failure = tokio::select! {
-                _ = terminate.recv() => None,
-                _ = interrupt.recv() => None,
-                reason = node.stopped() => Some(reason),
-                never = manager.report_status(&node) => match never {},
-            };
-            tracing::info!("stopping");
-            manager.stopping();
-            let stopped = node.stop().await;
-            match failure {
-                Some(reason) => {
-                    Err(format!("the node stopped after a fatal error: {reason}").into())
-                }
-                None => Ok(stopped?),
-            }
-        })
+        runtime.block_on(run_node(config, options))
+    }
+}
+
+/// Starts the node, and stops it on a signal or a fatal error.
+async fn run_node(config: Config, options: StartOptions) -> Result<(), Failure> {
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+
+    // A start may wait indefinitely for other nodes, so a signal ends it too.
+    let node = tokio::select! {
+        node = Node::start(config, options) => node.inspect_err(restart_if_set_aside).map_err(start_failure)?,
+        _ = terminate.recv() => return Ok(()),
+        _ = interrupt.recv() => return Ok(()),
+    };
+
+    let manager = ServiceManager::from_environment();
+    let fatal_error = tokio::select! {
+        _ = terminate.recv() => None,
+        _ = interrupt.recv() => None,
+        reason = node.stopped() => Some(reason),
+        never = manager.report_status(&node) => match never {},
+    };
+
+    tracing::info!("stopping");
+    manager.stopping();
+    let stopped = node.stop().await;
+
+    match fatal_error {
+        Some(reason) => Err(format!("the node stopped after a fatal error: {reason}").into()),
+        None => Ok(stopped?),
     }
 }
 
@@ -175,7 +185,7 @@ fn start_failure(error: StartError) -> Failure {
 }
 
 /// Replaces the process with a new run of the same command, which finds an empty data directory.
-fn restart_if_new(error: &StartError) {
+fn restart_if_set_aside(error: &StartError) {
     if let (StartError::SetAside(_), Ok(program)) = (error, std::env::current_exe()) {
         let error = Command::new(program)
             .args(std::env::args_os().skip(1))
@@ -186,11 +196,11 @@ fn restart_if_new(error: &StartError) {
 
 /// One runtime thread per two CPUs. The REST workers, the actors and the log writer have their own
 /// threads. With more threads than work, each step of a write would wake two of them.
-fn threads() -> usize {
+fn runtime_threads() -> usize {
     hearth_base::config::cpu_count().div_ceil(2)
 }
 
-fn secret(variable: &str) -> Result<Option<Secret>, Failure> {
+fn secret_from_env(variable: &str) -> Result<Option<Secret>, Failure> {
     match std::env::var(variable) {
         Ok(text) if text.trim().is_empty() => Err(format!("{variable} is empty").into()),
         Ok(text) => Ok(Some(Secret::new(text))),

@@ -63,6 +63,12 @@ struct GeneratedSecrets {
     api_secret: Option<String>,
 }
 
+impl GeneratedSecrets {
+    fn is_empty(&self) -> bool {
+        self.admin_password.is_none() && self.api_secret.is_none()
+    }
+}
+
 /// Bootstraps the data directory. If it is already initialized, only replaces a missing cluster
 /// key.
 ///
@@ -72,6 +78,7 @@ pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Resu
     if domain::is_initialized(&backend.reads.local()) {
         return ensure_cluster_key(backend).await;
     }
+
     let generated = load_or_generate_secrets(&backend.config.data_dir, &options)
         .map_err(|error| bootstrap_error(&format!("{SECRETS_FILE}: {error}")))?;
     let password = options
@@ -82,6 +89,19 @@ pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Resu
         .api_secret
         .or_else(|| generated.api_secret.clone().map(Secret::new))
         .ok_or_else(|| bootstrap_error(&"no secret"))?;
+
+    create_administrator(backend, password).await?;
+    if let Some(seed) = services::seed(&backend.domain) {
+        propose(backend, seed).await?;
+    }
+    // The domain property marks the directory as initialized, so it is written last.
+    seed_properties(backend, &secret).await?;
+
+    print_secrets(&generated, &backend.config.data_dir.join(SECRETS_FILE));
+    Ok(())
+}
+
+async fn create_administrator(backend: &Backend, password: Secret) -> Result<(), StartError> {
     let username =
         Localpart::parse(stored::FIRST_ADMIN).map_err(|error| bootstrap_error(&error))?;
     let verifier = backend.hasher.derive(password, DEFAULT_ITERATIONS).await?;
@@ -93,22 +113,25 @@ pub(crate) async fn initialize(backend: &Backend, options: StartOptions) -> Resu
         verifier,
         properties: Vec::new(),
     };
+
     match propose(backend, Command::Users(User::Create(vec![admin]))).await {
-        Ok(()) | Err(ServiceError::Refused(Refusal::UserExists(_))) => {} // an earlier start got this far
-        Err(error) => return Err(error.into()),
+        Ok(()) => Ok(()),
+        // An earlier start got this far.
+        Err(ServiceError::Refused(Refusal::UserExists(_))) => Ok(()),
+        Err(error) => Err(error.into()),
     }
-    if let Some(seed) = services::seed(&backend.domain) {
-        propose(backend, seed).await?;
-    }
-    // The domain property marks the directory as initialized, so it is written last.
+}
+
+/// Stores the domain, the API secret and a new cluster key in one log entry.
+async fn seed_properties(backend: &Backend, secret: &Secret) -> Result<(), StartError> {
     let key = ids::random_secret().map_err(|error| bootstrap_error(&error))?;
     let mut seeds = properties::initial_properties(&backend.domain, secret.expose(), &key);
     if backend.reads.local().rules().lists_first_administrator() {
         let admin = format!("{}@{}", stored::FIRST_ADMIN, backend.domain);
         seeds.push((stored::ADMINS.into(), admin));
     }
+
     propose(backend, Command::Properties(stored::Command::Seed(seeds))).await?;
-    print_secrets(&generated, &backend.config.data_dir.join(SECRETS_FILE));
     Ok(())
 }
 
@@ -153,6 +176,7 @@ fn load_or_generate_secrets(dir: &Path, options: &StartOptions) -> io::Result<Ge
         Err(error) if error.kind() == io::ErrorKind::NotFound => GeneratedSecrets::default(),
         Err(error) => return Err(error),
     };
+
     let fresh = || ids::random_secret().map_err(io::Error::other);
     if options.admin_password.is_none() && generated.admin_password.is_none() {
         generated.admin_password = Some(fresh()?);
@@ -160,20 +184,30 @@ fn load_or_generate_secrets(dir: &Path, options: &StartOptions) -> io::Result<Ge
     if options.api_secret.is_none() && generated.api_secret.is_none() {
         generated.api_secret = Some(fresh()?);
     }
-    if generated.admin_password.is_some() || generated.api_secret.is_some() {
-        let text = toml::to_string(&generated).map_err(io::Error::other)?;
-        let _ = fs::remove_file(&file);
-        let mut out = OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&file)?;
-        out.write_all(b"# Generated on the first start. Later changes are not recorded here.\n")?;
-        out.write_all(text.as_bytes())?;
-        out.sync_all()?;
-        File::open(dir)?.sync_all()?;
+
+    if !generated.is_empty() {
+        store_secrets(dir, &generated)?;
     }
     Ok(generated)
+}
+
+/// Replaces the file, durably, with one that only its owner can read.
+fn store_secrets(dir: &Path, generated: &GeneratedSecrets) -> io::Result<()> {
+    let text = toml::to_string(generated).map_err(io::Error::other)?;
+
+    // The mode applies only to a new file.
+    let file = dir.join(SECRETS_FILE);
+    let _ = fs::remove_file(&file);
+    let mut out = OpenOptions::new()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(&file)?;
+
+    out.write_all(b"# Generated on the first start. Later changes are not recorded here.\n")?;
+    out.write_all(text.as_bytes())?;
+    out.sync_all()?;
+    File::open(dir)?.sync_all()
 }
 
 /// Prints the secrets to standard output. Unless that is a terminal, it is probably a log,
@@ -181,6 +215,7 @@ fn load_or_generate_secrets(dir: &Path, options: &StartOptions) -> io::Result<Ge
 fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
     let is_log = !io::stdout().is_terminal();
     let mut out = io::stdout().lock();
+
     let mut line = |what: &str, secret: &Option<String>| {
         if let Some(secret) = secret.as_ref().filter(|_| !is_log) {
             let _ = writeln!(out, "{what}: {secret}");
@@ -191,7 +226,8 @@ fn print_secrets(generated: &GeneratedSecrets, file: &Path) {
         &generated.admin_password,
     );
     line("API secret", &generated.api_secret);
-    if generated.admin_password.is_some() || generated.api_secret.is_some() {
+
+    if !generated.is_empty() {
         let shown = if is_log {
             "Generated secrets"
         } else {

@@ -15,10 +15,8 @@ use hearth_base::secrets::Secret;
 use hearth_base::system;
 use hearth_cluster::membership::bootstrap::{BootstrapOutcome, JoiningNode};
 use hearth_cluster::{
-    Cluster, ClusterService, FileService, LocalNode, OpenraftGroup, PeerClient, RelayService,
-    StartupWait,
+    Cluster, ClusterService, FileService, OpenraftGroup, PeerClient, RelayService, StartupWait,
 };
-use hearth_http::tls::NodeCertificates;
 use hearth_raft::{Identity, OpenError, StartMode};
 use hearth_transport::{Credentials, Dialer, Incoming, NodeName, Router};
 use tokio::net::TcpListener;
@@ -26,8 +24,7 @@ use tonic::transport::Server as Grpc;
 use uuid::Uuid;
 
 use self::repair::Repair;
-use super::bootstrap::domain;
-use super::{AbortOnDrop, OpenedNode, StartError, StartOptions, host_name};
+use super::{AbortOnDrop, OpenedNode, StartError, StartOptions, local_node};
 
 /// The RPC server for other nodes. It starts first, and its handlers are filled in later.
 struct RpcServer {
@@ -53,6 +50,13 @@ impl RpcServer {
             .become_node(name)
             .map_err(|error| StartError::Secret(error.to_string()))
     }
+
+    /// Until this is called, the server refuses every call except probes.
+    fn set_handlers(&self, node: &hearth_raft::Node, cluster: &Cluster) {
+        // Both are set here only.
+        let _ = self.raft.set(node.clone());
+        let _ = self.cluster.set(cluster.clone());
+    }
 }
 
 /// Opens a clustered node. A node with data keeps its identity; one without joins the cluster of
@@ -63,20 +67,23 @@ pub(crate) async fn open(
     listen: SocketAddr,
     actors: Arc<Actors>,
 ) -> Result<OpenedNode, StartError> {
+    // An unreadable identity is handled further down: its repair needs the other nodes.
     let dir = &config.data_dir;
     let read = Identity::read(dir).map_err(|error| OpenError::disk(dir, error));
-    let known = read.as_ref().ok().cloned().flatten();
-    let uuid = known
-        .as_ref()
-        .map_or_else(random_uuid, |known| Ok(known.uuid))
-        .map_err(|error| StartError::Join(error.to_string()))?;
+    let saved = read.as_ref().ok().cloned().flatten();
+    let uuid = match &saved {
+        Some(saved) => saved.uuid,
+        None => random_uuid().map_err(|error| StartError::Join(error.to_string()))?,
+    };
+
     let credentials = tokio::task::block_in_place(|| cluster_credentials(config, options))?;
     let advertise = config.cluster.advertised().unwrap_or_default();
-    let dialer = Dialer::new(
-        &credentials,
-        Some(listen.ip()).filter(|ip| !ip.is_unspecified()),
-    )?;
+    let local_ip = Some(listen.ip()).filter(|ip| !ip.is_unspecified());
+    let dialer = Dialer::new(&credentials, local_ip)?;
     let joining_node = joining_node(config, uuid, &advertise);
+
+    // Set before the first probe arrives: a node whose identity is damaged must not look like one
+    // without a cluster.
     let wait = StartupWait::default();
     wait.set(read.is_err().then_some(repair::AWAITS_REJOIN));
     let rpc_server = start_rpc_server(
@@ -84,10 +91,11 @@ pub(crate) async fn open(
         listen,
         &credentials,
         uuid,
-        known.clone(),
+        saved.clone(),
         wait.clone(),
     )
     .await?;
+
     let repair = Repair {
         dir,
         node: &joining_node,
@@ -97,79 +105,98 @@ pub(crate) async fn open(
     if let Err(error) = read {
         return Err(repair.rejoin(error).await);
     }
-    let (joined, awaited) = match &known {
-        Some(known) => {
-            if let Err(reason) = joining_node.verify_seeds(&dialer, known.cluster_id).await {
-                return Err(match repair::find_damage(dir).await {
-                    Some(error) => repair.rejoin(error).await,
-                    None => StartError::Join(reason),
-                });
-            }
-            (None, 0)
+
+    let Formation {
+        joined,
+        awaited_members,
+    } = match &saved {
+        Some(saved) => {
+            verify_seeds(saved, &repair).await?;
+            Formation::default()
         }
         None => form(&joining_node, &dialer).await?,
     };
-    if joined.is_none() && known.is_none() {
-        options.check_domain(config)?;
+    match joined.as_ref().or(saved.as_ref()) {
+        Some(identity) => rpc_server.publish_identity(&credentials, identity)?,
+        // This node creates the cluster, and gets its identity when it opens the directory.
+        None => options.check_domain(config)?,
     }
-    if let Some(identity) = joined.as_ref().or(known.as_ref()) {
-        rpc_server.publish_identity(&credentials, identity)?;
-    }
-    let (views, marks, watched) = (
-        actors.views(),
-        actors.pinned_snapshots(),
-        Arc::downgrade(&actors),
-    );
-    let node = loop {
-        let mode = StartMode::Clustered {
-            dialer: dialer.clone(),
-            advertise: advertise.clone(),
-            joined: joined.clone(),
-        };
-        let engine = options.engine.clone();
-        match hearth_raft::open(dir, engine, &config.store, Arc::clone(&actors), mode).await {
-            Ok(node) => break node,
-            Err(error) => repair.after(error).await?,
-        }
-    };
-    if known.as_ref().is_some_and(|known| known != node.identity()) {
+
+    let views = actors.views();
+    let pinned_snapshots = actors.pinned_snapshots();
+    let weak_actors = Arc::downgrade(&actors);
+
+    let node = open_or_repair(config, options, &actors, joined.as_ref(), &repair).await?;
+    if saved.as_ref().is_some_and(|saved| saved != node.identity()) {
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(
             "its data directory was assigned to another cluster during startup".to_owned(),
         ));
     }
     rpc_server.publish_identity(&credentials, node.identity())?;
+
+    // A copy of a running member must be refused before it can win an election.
     let peer_client = PeerClient::new(node.identity().cluster_id, dialer.clone());
     let group = OpenraftGroup::clustered(node.clone(), peer_client);
     if let Err(reason) = joining_node.verify_previous_address(&dialer, &group).await {
         let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(reason));
     }
-    let mut own = LocalNode::new(
-        &node,
-        host_name(),
-        dialer.address(&advertise).await,
-        &config.cluster,
-        &config.data_dir,
-    );
-    own.domain = domain::expected(config.domain.as_ref(), &views.load());
-    own.certificate_overrides = NodeCertificates::overrides(config);
-    own.config = Some(hearth_cluster::shared_config(config));
-    if known.is_none() && node.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID {
+
+    let address = dialer.address(&advertise).await;
+    let mut own = local_node(config, &node, address, &views);
+    if saved.is_none() && node.identity().node_id == hearth_raft::BOOTSTRAP_NODE_ID {
         own.founding_members = config.cluster.bootstrap_expect;
     }
-    let cluster = Cluster::new(group, views.clone(), marks, own);
-    cluster.await_members(awaited);
-    let _ = rpc_server.raft.set(node.clone()); // set here only
-    let _ = rpc_server.cluster.set(cluster.clone());
+    let cluster = Cluster::new(group, views.clone(), pinned_snapshots, own);
+    cluster.await_members(awaited_members);
+
+    rpc_server.set_handlers(&node, &cluster);
     cluster.start(&config.cluster, advertise).await;
     Ok(OpenedNode {
         raft: node,
         cluster,
-        actors: watched,
+        actors: weak_actors,
         views,
-        listener: Some(rpc_server.task),
+        rpc_server: Some(rpc_server.task),
     })
+}
+
+/// Checks that no seed runs as the node that `saved` names. If one does, and this node's own log
+/// contradicts that identity too, the identity is damaged and the node rejoins.
+async fn verify_seeds(saved: &Identity, repair: &Repair<'_>) -> Result<(), StartError> {
+    let verified = repair.node.verify_seeds(repair.dialer, saved.cluster_id);
+    let Err(reason) = verified.await else {
+        return Ok(());
+    };
+
+    match repair::find_damage(repair.dir).await {
+        Some(error) => Err(repair.rejoin(error).await),
+        None => Err(StartError::Join(reason)),
+    }
+}
+
+/// Opens the data directory, and tries again after each successful repair.
+async fn open_or_repair(
+    config: &Config,
+    options: &StartOptions,
+    actors: &Arc<Actors>,
+    joined: Option<&Identity>,
+    repair: &Repair<'_>,
+) -> Result<hearth_raft::Node, StartError> {
+    loop {
+        let mode = StartMode::Clustered {
+            dialer: repair.dialer.clone(),
+            advertise: repair.node.advertise.clone(),
+            joined: joined.cloned(),
+        };
+        let engine = options.engine.clone();
+
+        match hearth_raft::open(repair.dir, engine, &config.store, Arc::clone(actors), mode).await {
+            Ok(node) => return Ok(node),
+            Err(error) => repair.handle_open_error(error).await?,
+        }
+    }
 }
 
 /// The secret from the environment, or else from its file.
@@ -195,10 +222,12 @@ pub(crate) fn cluster_credentials(
         config.cluster.secret_file.as_deref(),
     )?;
     let own = own.ok_or_else(|| StartError::Secret(missing.to_owned()))?;
+
     let accepted = secret(
         options.accepted_secret.as_ref(),
         config.cluster.accepted_secret_file.as_deref(),
     )?;
+
     Credentials::derive_accepting(&own, accepted.as_ref())
         .map_err(|error| StartError::Secret(error.to_string()))
 }
@@ -208,18 +237,17 @@ async fn start_rpc_server(
     listen: SocketAddr,
     credentials: &Arc<Credentials>,
     uuid: Uuid,
-    known: Option<Identity>,
+    saved: Option<Identity>,
     wait: StartupWait,
 ) -> Result<RpcServer, StartError> {
     let listener = system::listen(listen).map_err(StartError::Port)?;
     listener.set_nonblocking(true)?;
     let listener = TcpListener::from_std(listener)?;
     let incoming = Incoming::accept(listener, credentials)?;
-    let (raft, cluster, identity) = (
-        Arc::default(),
-        Arc::default(),
-        Arc::new(known.map_or_else(OnceLock::new, OnceLock::from)),
-    );
+
+    let raft = Arc::default();
+    let cluster = Arc::default();
+    let identity = Arc::new(saved.map_or_else(OnceLock::new, OnceLock::from));
     let services = Router::default()
         .with(hearth_raft::RaftService::new(Arc::clone(&raft)))
         .with(RelayService::new(Arc::clone(&cluster)))
@@ -232,12 +260,14 @@ async fn start_rpc_server(
             config.cluster.newest_format(),
             wait,
         ));
+
     let task = AbortOnDrop(tokio::spawn(async move {
         if let Err(error) = grpc_server().serve_with_incoming(services, incoming).await {
             tracing::error!(%error, "the cluster listener has stopped");
         }
     }));
     tracing::info!(%listen, "listening for other nodes");
+
     Ok(RpcServer {
         raft,
         cluster,
@@ -275,16 +305,24 @@ fn joining_node(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
     }
 }
 
-/// Joins or creates a cluster. Returns this node's identity in an existing cluster, or the number
-/// of members that a new one must wait for.
-async fn form(
-    joining_node: &JoiningNode,
-    dialer: &Dialer,
-) -> Result<(Option<Identity>, usize), StartError> {
+/// The result of joining or creating a cluster. The default is for a node that has one already.
+#[derive(Default)]
+struct Formation {
+    /// The identity that an existing cluster has assigned to this node.
+    joined: Option<Identity>,
+    /// The number of members that a new cluster must wait for.
+    awaited_members: usize,
+}
+
+/// Joins or creates a cluster.
+async fn form(joining_node: &JoiningNode, dialer: &Dialer) -> Result<Formation, StartError> {
     match joining_node.form(dialer).await.map_err(StartError::Join)? {
         BootstrapOutcome::Founder { awaited } => {
             tracing::info!("creating a cluster");
-            Ok((None, awaited))
+            Ok(Formation {
+                joined: None,
+                awaited_members: awaited,
+            })
         }
         BootstrapOutcome::Joined {
             cluster,
@@ -296,7 +334,10 @@ async fn form(
                 predecessors,
                 ..Identity::joined(cluster, node, joining_node.uuid)
             };
-            Ok((Some(identity), 0))
+            Ok(Formation {
+                joined: Some(identity),
+                awaited_members: 0,
+            })
         }
     }
 }

@@ -27,16 +27,18 @@ pub(super) struct Repair<'a> {
 
 impl Repair<'_> {
     /// Handles the failure to open the directory. After a success it can be opened again.
-    pub(super) async fn after(&self, error: OpenError) -> Result<(), StartError> {
+    pub(super) async fn handle_open_error(&self, error: OpenError) -> Result<(), StartError> {
         match &error {
-            OpenError::SnapshotMissing { needed, reason, .. } if self.seeds().next().is_some() => {
+            OpenError::SnapshotMissing { needed, reason, .. }
+                if self.other_seeds().next().is_some() =>
+            {
                 self.fetch_snapshot(*needed, reason, &error).await
             }
             _ => Err(self.rejoin(error).await),
         }
     }
 
-    fn seeds(&self) -> impl Iterator<Item = &String> {
+    fn other_seeds(&self) -> impl Iterator<Item = &String> {
         self.node
             .seeds
             .iter()
@@ -50,17 +52,16 @@ impl Repair<'_> {
         error: &OpenError,
     ) -> Result<(), StartError> {
         self.wait.set(Some(AWAITS_SNAPSHOT));
-        let mut logged = None;
+
+        let mut last_logged = None;
         loop {
-            let (mut reasons, mut has_old_seed) = (Vec::new(), false);
-            for seed in self.seeds() {
+            let mut reasons = Vec::new();
+            let mut has_old_seed = false;
+            for seed in self.other_seeds() {
                 match needed.fetch(self.dir, self.dialer, seed).await {
                     Ok(index) => {
-                        record(
-                            self.dir,
-                            damage,
-                            format!("Fetched the snapshot at entry {index} from {seed}"),
-                        );
+                        let text = format!("Fetched the snapshot at entry {index} from {seed}");
+                        record_repair(self.dir, damage, text);
                         self.wait.set(None);
                         return Ok(());
                     }
@@ -70,14 +71,16 @@ impl Repair<'_> {
                     }
                 }
             }
-            // Such a seed sends a snapshot only to a new member.
+
+            // A seed of an older release sends a snapshot only to a new member.
             if has_old_seed {
                 match self.check_rejoin(error).await {
                     Ok(()) => return Err(self.set_aside(error)),
                     Err(reason) => reasons.push(format!("it cannot rejoin either: {reason}")),
                 }
             }
-            if is_log_due(&mut logged) {
+
+            if is_log_due(&mut last_logged) {
                 tracing::error!(
                     damage,
                     "this node has lost its snapshot, and cannot fetch one yet: {}",
@@ -88,19 +91,22 @@ impl Repair<'_> {
         }
     }
 
-    /// Damage ends with [`StartError::SetAside`], unless there is no other seed.
+    /// Waits until the cluster can do without this member, sets its data aside and returns
+    /// [`StartError::SetAside`]. Returns `error` itself if that is no damage, or there is no other seed.
     pub(super) async fn rejoin(&self, error: OpenError) -> StartError {
-        if !error.is_damage() || self.seeds().next().is_none() {
+        if !error.is_damage() || self.other_seeds().next().is_none() {
             return error.into();
         }
+
         self.wait.set(Some(AWAITS_REJOIN));
-        let mut logged = None;
+        let mut last_logged = None;
         while let Err(reason) = self.check_rejoin(&error).await {
-            if is_log_due(&mut logged) {
+            if is_log_due(&mut last_logged) {
                 tracing::error!(damage = %error, "this node's data is damaged, and it cannot rejoin as a new member yet: {reason}");
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
+
         self.set_aside(&error)
     }
 
@@ -110,6 +116,7 @@ impl Repair<'_> {
             .ok()
             .flatten()
             .filter(|_| is_trusted);
+
         self.node.check_rejoin(self.dialer, old.as_ref()).await?;
         hearth_raft::check_room_to_rejoin(self.dir)
     }
@@ -120,16 +127,16 @@ impl Repair<'_> {
                 "Set the damaged data aside in {}, and rejoining as a new member",
                 aside.display()
             );
-            record(self.dir, &damage.to_string(), text);
+            record_repair(self.dir, &damage.to_string(), text);
             StartError::SetAside(aside)
         })
     }
 }
 
-fn is_log_due(logged: &mut Option<Instant>) -> bool {
-    let is_due = logged.is_none_or(|at| at.elapsed() > WAIT_LOG_INTERVAL);
+fn is_log_due(last_logged: &mut Option<Instant>) -> bool {
+    let is_due = last_logged.is_none_or(|at| at.elapsed() > WAIT_LOG_INTERVAL);
     if is_due {
-        *logged = Some(Instant::now());
+        *last_logged = Some(Instant::now());
     }
     is_due
 }
@@ -145,7 +152,7 @@ pub(super) async fn find_damage(dir: &Path) -> Option<OpenError> {
         .filter(|error| matches!(error, OpenError::IdentityMissing(_)))
 }
 
-fn record(dir: &Path, damage: &str, text: String) {
+fn record_repair(dir: &Path, damage: &str, text: String) {
     tracing::warn!(event = Event::REPAIR, %damage, "{text}");
     if let Err(error) = history::record_while_stopped(dir, Event::REPAIR, text) {
         tracing::warn!(%error, "cannot record the repair in the metrics history");
