@@ -92,6 +92,7 @@ impl<'r> Credentials<'r> {
         for value in values {
             header.to_mut().extend([",", value]);
         }
+
         let encoded = match header.split_at_checked(6) {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("basic ") => rest.trim(),
             _ => header.trim(),
@@ -179,16 +180,19 @@ pub(crate) async fn authenticate(
     let Some(credentials) = Credentials::of(request) else {
         return Err(ErrorKind::Unauthorized.about(path));
     };
+
     if let Some(key) = credentials.key(service, state, address) {
         return Ok(Identity::Key(key));
     }
+
     let throttled = service
         .login_throttle
         .retry_after(address, credentials.name())
         .is_some();
-    if let Some(found) = verify(service, state, kinds, &credentials, address, throttled).await? {
-        return Ok(found);
+    if let Some(identity) = verify(service, state, kinds, &credentials, address, throttled).await? {
+        return Ok(identity);
     }
+
     // Boxed, because this future is large and valid credentials do not need it.
     let retry = retry_or_refuse(service, state, &credentials, address, throttled, path);
     Box::pin(retry).await
@@ -214,24 +218,25 @@ async fn retry_or_refuse(
             return Ok(Identity::Key(key));
         }
         let kinds = accepted_kinds(state);
-        if let Some(found) = verify(service, state, kinds, credentials, address, throttled).await? {
-            return Ok(found);
+        if let Some(identity) =
+            verify(service, state, kinds, credentials, address, throttled).await?
+        {
+            return Ok(identity);
         }
     }
-    let name = credentials.name();
-    Err(
-        match service
-            .login_throttle
-            .record_failure(address, name, VIA)
-            .await
-        {
-            Some(seconds) => ErrorKind::TooManyRequests.about(path).retry_after(seconds),
-            None => match newest {
-                Ok(_) => ErrorKind::Unauthorized.about(path),
-                Err(error) => ApiError::from(error).at(path),
-            },
-        },
-    )
+
+    let throttle = &service.login_throttle;
+    if let Some(seconds) = throttle
+        .record_failure(address, credentials.name(), VIA)
+        .await
+    {
+        return Err(ErrorKind::TooManyRequests.about(path).retry_after(seconds));
+    }
+
+    match newest {
+        Ok(_) => Err(ErrorKind::Unauthorized.about(path)),
+        Err(unavailable) => Err(ApiError::from(unavailable).at(path)),
+    }
 }
 
 /// Checks the shared secret, a JWT, or a username and password. While the caller is throttled, only
@@ -249,16 +254,19 @@ async fn verify(
     {
         return Ok(Some(Identity::SecretHolder));
     }
+
     // Like other API keys, these work whichever kinds of credentials are accepted.
     if let Some(key) = credentials.jwt_key(service, state, address).await? {
         return Ok(Some(Identity::Jwt(key)));
     }
-    let basic = credentials.basic.as_ref();
-    let Some((name, password)) =
-        basic.filter(|_| matches!(accepted_kinds, Kinds::Both | Kinds::Basic))
-    else {
+
+    if !matches!(accepted_kinds, Kinds::Both | Kinds::Basic) {
+        return Ok(None);
+    }
+    let Some((name, password)) = &credentials.basic else {
         return Ok(None);
     };
+
     let login = (name.as_str(), password.as_str());
     let mut operator = service.auth.cached_operator(state, login, address);
     if operator.is_none() && !throttled {

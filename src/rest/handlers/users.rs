@@ -83,8 +83,12 @@ impl Extract for VersionedUser {
 
     fn extract(call: &Call) -> Result<Self> {
         let Path(user) = Path::<LocalUser>::extract(call)?;
-        let (state, domain) = (call.service.local(), call.service.domain());
-        Ok(Self(Item::account(&state, &user.name, domain)))
+        let state = call.service.local();
+        Ok(Self(Item::account(
+            &state,
+            &user.name,
+            call.service.domain(),
+        )))
     }
 }
 
@@ -102,13 +106,16 @@ async fn list(
     Query(query): Query<Search>,
     Query(property): Query<PropertyFilter>,
 ) -> Result<Listing<Users>> {
-    let (state, search) = (call.state().await?, query.search.to_lowercase());
+    let state = call.state().await?;
+    let search = query.search.to_lowercase();
+
     Ok(listing::records(call.accept, move |after, chunk| {
         let mut users = state.users.after(after).fuse();
         let first: Vec<_> = users.by_ref().take(PREFETCH_USERS).collect();
         if search.is_empty() {
             prefetch(&first);
         }
+
         chunk.fill(first.into_iter().chain(users), |name, user| {
             let is_wanted = match property.property_key {
                 Some(_) => property.matches(user),
@@ -125,7 +132,8 @@ async fn list(
 /// - `UserNotFound`
 #[endpoint(GET "/plugins/restapi/v1/users/{username}", USERS, version(item))]
 async fn get(call: &Call, Path(user): Path<Username>) -> Result<Encoded<User<'static>>> {
-    let (state, user) = (call.state().await?, user.into_local()?);
+    let state = call.state().await?;
+    let user = user.into_local()?;
     Ok(call.encode(&entity(&user.name, user.find(&state)?)))
 }
 
@@ -150,7 +158,9 @@ async fn create(call: &Call, accounts: Vec<Account>) -> Result<Created> {
     if accounts.is_empty() {
         return Err(IllegalArgument.with(CREATE_FAILED, "users"));
     }
-    let (users, on_progress) = (&call.service.users, || call.deadline.extend());
+
+    let users = &call.service.users;
+    let on_progress = || call.deadline.extend();
     let created = users.create_users_with_progress(&call.caller, accounts, on_progress);
     created.await.reword(creation_error)?;
     Ok(Created(Done))
@@ -179,8 +189,10 @@ async fn update(call: &Call, Path(path): Path<Username>, body: Option<NewUsers>)
     };
     let account = body.single().map(account);
     let mut account = account.ok_or_else(|| IllegalArgument.with(UPDATE_FAILED, &path.text))?;
+
     // COMPAT(openfire): properties that the body omits are removed.
     account.properties.get_or_insert_default();
+
     let is_other = |name: &str| Localpart::parse(name).ok().as_ref() != path.user.local();
     match account.username.as_deref().is_some_and(is_other) {
         true => rename(call, path, account).await,
@@ -203,6 +215,7 @@ async fn rename(call: &Call, path: Username, account: Account) -> Result<Done> {
     let not_found = || UserNotFound.with("Could not find user", &path.text);
     let old = path.user.local().cloned().ok_or_else(not_found)?;
     let new = account.username.clone().unwrap_or_default();
+
     let renamed = call.service.users.rename_user(&call.caller, old, account);
     renamed.await.reword(|error| match error {
         ServiceError::Refused(Refusal::UserNotFound(_)) => Some(not_found()),

@@ -173,6 +173,7 @@ where
         if self.is_finished {
             return Response::ok(content_type, writer.finish().into());
         }
+
         let first = Bytes::from(writer.take());
         let others = stream::unfold((self, Some(writer)), |(mut records, writer)| async move {
             let (bytes, writer) = records.next_chunk(writer?).await;

@@ -24,9 +24,9 @@ use crate::error::{ApiError, ErrorKind, Result};
 use crate::request::{Call, Response};
 
 /// The maximum number of tags in one header.
-const TAGS_MAX: usize = 100;
+const MAX_TAGS: usize = 100;
 /// The size of the largest body that gets a tag, in bytes. It has to be buffered in memory.
-const TAGGED_MAX: usize = 1024 * 1024;
+const MAX_TAGGED_BODY_BYTES: usize = 1024 * 1024;
 /// The version of an item that can be read although nothing is stored, such as the certificate.
 const ABSENT: Tag = Tag([0; 12]);
 
@@ -40,8 +40,8 @@ enum TagList {
 /// The preconditions of a request.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Conditions {
-    matches: Option<TagList>,
-    none_matches: Option<TagList>,
+    if_match: Option<TagList>,
+    if_none_match: Option<TagList>,
 }
 
 /// A response with its entity tag.
@@ -54,8 +54,8 @@ impl Conditions {
     /// 400 if a header cannot be read.
     pub(crate) fn of(request: &HttpRequest) -> Result<Option<Self>> {
         let conditions = Self {
-            matches: tag_list(request, &header::IF_MATCH)?,
-            none_matches: tag_list(request, &header::IF_NONE_MATCH)?,
+            if_match: tag_list(request, &header::IF_MATCH)?,
+            if_none_match: tag_list(request, &header::IF_NONE_MATCH)?,
         };
         let is_requested = conditions != Self::default() || is_bearer(request);
         Ok(is_requested.then_some(conditions))
@@ -65,14 +65,17 @@ impl Conditions {
     ///
     /// # Errors
     /// 400 if one cannot be read.
-    pub(crate) fn parse(matches: Option<&str>, none_matches: Option<&str>) -> Result<Option<Self>> {
+    pub(crate) fn parse(
+        if_match: Option<&str>,
+        if_none_match: Option<&str>,
+    ) -> Result<Option<Self>> {
         let read = |value: Option<&str>, name: &header::HeaderName| {
             let read = |value| parse(value).ok_or_else(|| unreadable(name));
             value.map(read).transpose()
         };
         let conditions = Self {
-            matches: read(matches, &header::IF_MATCH)?,
-            none_matches: read(none_matches, &header::IF_NONE_MATCH)?,
+            if_match: read(if_match, &header::IF_MATCH)?,
+            if_none_match: read(if_none_match, &header::IF_NONE_MATCH)?,
         };
         Ok(Some(conditions).filter(|parsed| *parsed != Self::default()))
     }
@@ -85,11 +88,12 @@ impl Conditions {
         if *self == Self::default() {
             return Ok(());
         }
-        let Some(item) = call.endpoint.version else {
+
+        let Some(item_of) = call.endpoint.version else {
             let message = "Requests to this path cannot be conditional";
             return Err(ErrorKind::IllegalArgument.with(message, &call.path));
         };
-        let item = item(call);
+        let item = item_of(call);
         if let Some(item) = &item
             && !item.is_supported_in(&call.service.local())
         {
@@ -99,15 +103,19 @@ impl Conditions {
                 .with(message, &call.path)
                 .retry_after(1));
         }
+
         let mut precondition = Precondition {
             item,
             key: call.service.tag_key(),
-            if_match: self.matches.as_ref().map(TagList::versions),
-            if_none_match: self.none_matches.as_ref().map(TagList::versions),
+            if_match: self.if_match.as_ref().map(TagList::versions),
+            if_none_match: self.if_none_match.as_ref().map(TagList::versions),
         };
+        // The client has read an item that is not stored, so the write requires that it still is not.
         if precondition.if_match == Some(Tags::These(vec![ABSENT])) {
-            (precondition.if_match, precondition.if_none_match) = (None, Some(Tags::Any));
+            precondition.if_match = None;
+            precondition.if_none_match = Some(Tags::Any);
         }
+
         call.caller.condition = Some(Arc::new(Condition::new(precondition)));
         Ok(())
     }
@@ -117,9 +125,10 @@ impl Conditions {
     /// # Errors
     /// 503 without a quorum.
     pub(crate) async fn version(&self, call: &mut Call) -> Result<Option<Tag>> {
-        let Some(item) = call.endpoint.version.and_then(|item| item(call)) else {
+        let Some(item) = call.endpoint.version.and_then(|item_of| item_of(call)) else {
             return Ok(None);
         };
+
         let state = call.state().await?;
         let tag = || state.tag(&call.service.tag_key(), &item).unwrap_or(ABSENT);
         let version = item.is_supported_in(&state).then(tag);
@@ -139,14 +148,21 @@ impl Conditions {
             | Response::List(_)
             | Response::Download(_)
             | Response::EventStreamRequest(_) => None,
-            Response::Body { bytes, .. } => Some(text(version, bytes)),
+            Response::Body { bytes, .. } => Some(entity_tag(version, bytes)),
         };
+
+        // `If-Match` is evaluated before `If-None-Match` (RFC 9110 §13.2.2).
         let has = |tag_list: &TagList| tag_list.has(tag.as_deref());
-        if self.matches.as_ref().is_some_and(|tag_list| !has(tag_list)) {
+        if self
+            .if_match
+            .as_ref()
+            .is_some_and(|tag_list| !has(tag_list))
+        {
             return Err(Refusal::PreconditionFailed.into());
         }
-        let is_known = self.none_matches.as_ref().is_some_and(has);
-        let response = match is_known {
+
+        let is_unchanged = self.if_none_match.as_ref().is_some_and(has);
+        let response = match is_unchanged {
             true => Response::Empty(StatusCode::NOT_MODIFIED),
             false => response,
         };
@@ -183,7 +199,8 @@ fn is_bearer(request: &HttpRequest) -> bool {
     scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case("bearer "))
 }
 
-fn text(version: Option<Tag>, body: &[u8]) -> String {
+/// The text of a tag, without quotes.
+fn entity_tag(version: Option<Tag>, body: &[u8]) -> String {
     let digest = URL_SAFE_NO_PAD.encode(&Sha256::digest(body)[..12]);
     match version {
         Some(Tag(version)) => format!("{}.{digest}", URL_SAFE_NO_PAD.encode(version)),
@@ -200,10 +217,11 @@ async fn buffer(response: Response) -> Response {
     else {
         return response;
     };
+
     let mut bytes = BytesMut::new();
     while let Some(chunk) = chunks.next().await {
         bytes.extend_from_slice(&chunk);
-        if bytes.len() > TAGGED_MAX {
+        if bytes.len() > MAX_TAGGED_BODY_BYTES {
             let chunks = stream::iter([bytes.freeze()]).chain(chunks).boxed_local();
             return Response::Stream {
                 content_type,
@@ -211,6 +229,7 @@ async fn buffer(response: Response) -> Response {
             };
         }
     }
+
     Response::Body {
         status: StatusCode::OK,
         content_type,
@@ -231,7 +250,7 @@ fn tag_list(request: &HttpRequest, name: &header::HeaderName) -> Result<Option<T
 }
 
 fn unreadable(name: &header::HeaderName) -> ApiError {
-    let message = format!("{name} takes * or up to {TAGS_MAX} tags in double quotes");
+    let message = format!("{name} takes * or up to {MAX_TAGS} tags in double quotes");
     ErrorKind::IllegalArgument.with(message, name.as_str())
 }
 
@@ -242,6 +261,7 @@ fn parse(text: &str) -> Option<TagList> {
     if rest == "*" {
         return Some(TagList::Any);
     }
+
     let mut tags = Vec::new();
     while !rest.is_empty() {
         let quoted = rest.strip_prefix("W/").unwrap_or(rest).strip_prefix('"')?;
@@ -252,7 +272,8 @@ fn parse(text: &str) -> Option<TagList> {
             rest = rest.strip_prefix(',')?.trim_start();
         }
     }
-    (1..=TAGS_MAX)
+
+    (1..=MAX_TAGS)
         .contains(&tags.len())
         .then_some(TagList::These(tags))
 }
@@ -280,6 +301,6 @@ mod tests {
         ] {
             assert_eq!(parse(text), expected, "{text}");
         }
-        assert_eq!(parse(&vec![r#""a""#; TAGS_MAX + 1].join(",")), None);
+        assert_eq!(parse(&vec![r#""a""#; MAX_TAGS + 1].join(",")), None);
     }
 }

@@ -15,6 +15,7 @@ use actix_web::web::Payload;
 use bytes::Bytes;
 use futures_util::TryFutureExt;
 use futures_util::future::Either;
+use hearth_base::config::Limits;
 use hearth_base::telemetry::metrics::Bound;
 use hearth_service::{Caller, IdempotencyKey, Service};
 use hearth_state::{Refusal, RequestId};
@@ -31,6 +32,7 @@ use crate::routes::{
 
 /// A request, independent of how it arrived. The provided methods stand for optional HTTP headers.
 pub(super) trait Request {
+    /// Whether [`dispatch`] charges the request to the rate limit of its API key.
     const IS_RATE_LIMITED_ON_ARRIVAL: bool;
 
     fn method(&self) -> &Method;
@@ -77,7 +79,8 @@ pub(super) trait Request {
         false
     }
 
-    fn live(&self) -> Option<EventStreamRequest> {
+    /// `None` unless the client asks for server-sent events.
+    fn event_stream(&self) -> Option<EventStreamRequest> {
         None
     }
 }
@@ -103,12 +106,13 @@ impl Target {
     pub(super) fn of(path: &str) -> Option<Result<Self>> {
         let (base, below) = Base::ALL.into_iter().find_map(|base| {
             let below = path.strip_prefix(base.path())?;
-            let fits = below.is_empty() || below.starts_with('/');
-            fits.then_some((base, below))
+            let ends_at_segment = below.is_empty() || below.starts_with('/');
+            ends_at_segment.then_some((base, below))
         })?;
         let Ok(segments) = segments(below) else {
             return Some(Err(ErrorKind::IllegalArgument.about(path)));
         };
+
         let route = find(base, segments.as_slice());
         let access = match &route {
             // Decided on the route, never on the text of the path.
@@ -154,43 +158,28 @@ pub(super) async fn dispatch<R: Request>(
     deadline: Option<Deadline>,
 ) -> Result<Handled> {
     let path = request.path();
-    let not_found = || ErrorKind::NotFound.about(path);
-    let (route, params) = target.route.ok_or_else(not_found)?;
-    let endpoint = route.endpoint(request.method()).ok_or_else(|| {
-        ErrorKind::MethodNotAllowed
-            .about(path)
-            .header("allow", route.allow())
-    })?;
+    let (route, params) = target
+        .route
+        .ok_or_else(|| ErrorKind::NotFound.about(path))?;
+    let endpoint = find_endpoint(route, request.method(), path)?;
+
+    // Neither check needs the body, so a request that fails one is refused without reading it.
+    // A request whose body turns out to be invalid has still been counted.
     permission::check_scope(&caller, endpoint.scope(), path)?;
     if R::IS_RATE_LIMITED_ON_ARRIVAL {
         permission::check_rate(service, &caller, route, &params, path).await?;
     }
+
     let (content, accept) = request.formats(endpoint)?;
-    let limits = &service.config().limits;
     let headers = Headers::default();
-    let mut strictness = endpoint.strictness;
-    if strict::can_be_preferred(endpoint) && request.prefers_strict() {
-        strictness = Strictness::Strict;
-        headers.add("preference-applied", "handling=strict".to_owned());
-    }
+    let strictness = negotiate_strictness(endpoint, &request, &headers);
     let is_strict = strictness == Strictness::Strict;
-    let (body, upload) = match endpoint.takes {
-        RequestKind::Nothing if is_strict => {
-            let body = request.body(endpoint, limits.body_bytes).await?;
-            strict::check_no_body(&body, request.path())?;
-            (Bytes::new(), None)
-        }
-        RequestKind::Nothing => (Bytes::new(), None),
-        RequestKind::Upload | RequestKind::File => (Bytes::new(), request.upload()),
-        RequestKind::Bulk(_) | RequestKind::Lines | RequestKind::Table => {
-            (request.body(endpoint, limits.bulk_body_bytes).await?, None)
-        }
-        RequestKind::Entity(_) | RequestKind::Vcard | RequestKind::Json { .. } => {
-            (request.body(endpoint, limits.body_bytes).await?, None)
-        }
-    };
-    let path = request.path();
+
+    let limits = &service.config().limits;
+    let (body, upload) = take_body(&mut request, endpoint, strictness, limits).await?;
     caller.idempotency_key = request.idempotency_key(&caller.name, &body)?;
+
+    // A misspelt `dryRun` has an error of its own, so it is checked before the other parameters.
     let query = QueryString::parse(request.query());
     let is_dry_run = dry_run::applies(endpoint, &query)?;
     strict::check_query(endpoint, strictness, &query)?;
@@ -198,6 +187,8 @@ pub(super) async fn dispatch<R: Request>(
         strict::warn_of_ignored(endpoint, &query, &headers);
     }
     let query = query.with_default("encoding", request.csv_charset());
+
+    // Starting a dry run removes the caller's idempotency key, so a dry run is never replayed.
     if is_dry_run {
         caller = Box::pin(dry_run::start(service, caller)).await?;
     }
@@ -209,8 +200,10 @@ pub(super) async fn dispatch<R: Request>(
             position: None,
         });
     }
+
+    let path = request.path();
     let local_reads = query.get("consistency") == Some("local") || request.wants_local_reads();
-    let has_pages = pagination::is_paginated(endpoint, &query);
+    let is_paginated = pagination::is_paginated(endpoint, &query);
     let deadline = deadline.unwrap_or_else(|| Deadline::new(limits.request_timeout()));
     let read_index = Rc::new(Cell::new(None));
     let call = Call {
@@ -227,7 +220,7 @@ pub(super) async fn dispatch<R: Request>(
         read: None,
         page: None,
         read_index: Rc::clone(&read_index),
-        live: request.live(),
+        live: request.event_stream(),
         service: Arc::clone(service),
         caller,
         path: path.to_owned(),
@@ -238,25 +231,82 @@ pub(super) async fn dispatch<R: Request>(
         accept,
         local_reads,
     };
-    let conditions = match request.conditions()? {
-        None if route.path.starts_with("/keys") => Some(Conditions::default()),
-        conditions => conditions,
-    };
-    // A feed has its position in the body.
-    let reports_position = !matches!(endpoint.gives, ResponseKind::Feed { .. })
-        && (target.base == Base::Hearth || conditions.is_some() || has_pages);
-    let handled = handle(endpoint, call, conditions);
-    let response = deadline.limit(handled).await.ok_or_else(|| {
+
+    let conditions = conditions_of(&request, route)?;
+    // In Openfire's API, new headers are opt-in. A feed has its position in the body.
+    let uses_extensions = target.base == Base::Hearth || conditions.is_some() || is_paginated;
+    let is_feed = matches!(endpoint.gives, ResponseKind::Feed { .. });
+    let reports_position = endpoint.is_read() && uses_extensions && !is_feed;
+
+    let handler = handle(endpoint, call, conditions);
+    let Some(response) = deadline.limit(handler).await else {
         Bound::RequestTime.hit();
-        ErrorKind::Unavailable.about(path).retry_after(1)
-    })?;
+        return Err(ErrorKind::Unavailable.about(path).retry_after(1));
+    };
+
     Ok(Handled {
         response: response.map_err(|error| error.at(path))?,
         headers,
         is_local_read: local_reads,
-        position: read_index
-            .get()
-            .filter(|_| reports_position && endpoint.is_read()),
+        position: read_index.get().filter(|_| reports_position),
+    })
+}
+
+/// # Errors
+/// 405 if the route has no endpoint for the method.
+fn find_endpoint(route: &'static Route, method: &Method, path: &str) -> Result<&'static Endpoint> {
+    route.endpoint(method).ok_or_else(|| {
+        ErrorKind::MethodNotAllowed
+            .about(path)
+            .header("allow", route.allow())
+    })
+}
+
+/// The endpoint's own strictness, unless the client prefers strict handling. The response confirms
+/// a preference that is applied (RFC 7240 §3).
+fn negotiate_strictness(
+    endpoint: &Endpoint,
+    request: &impl Request,
+    headers: &Headers,
+) -> Strictness {
+    if strict::can_be_preferred(endpoint) && request.prefers_strict() {
+        headers.add("preference-applied", "handling=strict".to_owned());
+        return Strictness::Strict;
+    }
+    endpoint.strictness
+}
+
+/// Reads the body into memory, or returns it unread if the handler streams it.
+async fn take_body(
+    request: &mut impl Request,
+    endpoint: &Endpoint,
+    strictness: Strictness,
+    limits: &Limits,
+) -> Result<(Bytes, Option<Payload>)> {
+    Ok(match endpoint.takes {
+        RequestKind::Nothing if strictness == Strictness::Strict => {
+            let body = request.body(endpoint, limits.body_bytes).await?;
+            strict::check_no_body(&body, request.path())?;
+            (Bytes::new(), None)
+        }
+        RequestKind::Nothing => (Bytes::new(), None),
+        RequestKind::Upload | RequestKind::File => (Bytes::new(), request.upload()),
+        RequestKind::Bulk(_) | RequestKind::Lines | RequestKind::Table => {
+            (request.body(endpoint, limits.bulk_body_bytes).await?, None)
+        }
+        RequestKind::Entity(_) | RequestKind::Vcard | RequestKind::Json { .. } => {
+            (request.body(endpoint, limits.body_bytes).await?, None)
+        }
+    })
+}
+
+/// The preconditions of the request. With `None`, its response gets no `ETag`.
+fn conditions_of(request: &impl Request, route: &Route) -> Result<Option<Conditions>> {
+    Ok(match request.conditions()? {
+        // Entity tags are opt-in elsewhere, but replacing an API key requires `If-Match`, so every
+        // client needs the tag. Empty conditions add it to a read, and do not restrict a write.
+        None if route.path.starts_with("/keys") => Some(Conditions::default()),
+        conditions => conditions,
     })
 }
 
@@ -271,13 +321,14 @@ async fn replay_response(
     endpoint: &Endpoint,
     caller: &Caller,
 ) -> Result<Option<Response>> {
-    // Only a response without a body can be replayed without the handler.
-    let Some(key) = caller
-        .idempotency_key
-        .filter(|_| matches!(endpoint.gives, ResponseKind::Nothing))
-    else {
+    let Some(key) = caller.idempotency_key else {
         return Ok(None);
     };
+    // Only a response without a body can be replayed without the handler.
+    if !matches!(endpoint.gives, ResponseKind::Nothing) {
+        return Ok(None);
+    }
+
     let state = Box::pin(service.read()).await?;
     match state
         .requests
@@ -322,9 +373,13 @@ async fn handle_conditional(
             .tag(version, pagination::read(endpoint, call).await?)
             .await;
     }
+
     conditions.guard(&mut call)?;
-    let (service, condition) = (Arc::clone(&call.service), call.caller.condition.clone());
+    let service = Arc::clone(&call.service);
+    let condition = call.caller.condition.clone();
     let response = (endpoint.handler)(call).await?;
+
+    // A handler with nothing to change proposes no entry, so the log has not checked the condition.
     if let Some(condition) = condition
         && !condition.is_met(&*service.read().await?)
     {

@@ -79,7 +79,8 @@ impl Metrics {
 
     /// Makes the page part of this node's diagnostics, even if the endpoint is disabled.
     pub(super) fn serve_diagnostics(&self) {
-        let (service, connections) = (Arc::downgrade(&self.service), self.connections.clone());
+        let service = Arc::downgrade(&self.service);
+        let connections = self.connections.clone();
         let render = move || Some(Self::new(service.upgrade()?, connections.clone()).render());
         self.service.cluster.serve_diagnostics(render);
     }

@@ -42,22 +42,38 @@ pub(super) async fn check_rate(
     let Some(rate) = key.permissions.rate else {
         return Ok(());
     };
+
     // A job can use up its key's rate limit, but the key must still be able to poll and cancel the
     // job.
-    let job = params.first().filter(|_| route.path == "/jobs/{job}");
-    if let Some(job) = job.and_then(|job| job.parse().ok())
-        && service
-            .local()
-            .jobs
-            .get(job)
-            .is_some_and(|job| is_visible(job, caller))
-    {
+    if is_about_visible_job(service, caller, route, params) {
         return Ok(());
     }
+
     match Box::pin(service.api_keys.check_rate_limit(name, key)).await {
         Some(wait) => Err(rate_limit_error(rate, wait, path)),
         None => Ok(()),
     }
+}
+
+/// Whether the request is for one job, which the caller may see.
+fn is_about_visible_job(
+    service: &Service,
+    caller: &Caller,
+    route: &Route,
+    params: &[String],
+) -> bool {
+    if route.path != "/jobs/{job}" {
+        return false;
+    }
+    let Some(id) = params.first().and_then(|id| id.parse().ok()) else {
+        return false;
+    };
+
+    let state = service.local();
+    state
+        .jobs
+        .get(id)
+        .is_some_and(|job| is_visible(job, caller))
 }
 
 /// 429, with the headers of draft-ietf-httpapi-ratelimit-headers-10.

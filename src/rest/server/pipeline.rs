@@ -27,8 +27,8 @@ use crate::auth::{self, Identity, allows_address, authenticate, client_address};
 use crate::entities::{self, Format};
 use crate::error::{ErrorKind, Result};
 use crate::request::negotiation::{self, BadContentType};
-use crate::request::{EventStreamRequest, FileHeaders};
-use crate::routes::{Access, Base, Endpoint, RequestKind, ResponseKind};
+use crate::request::{EventStreamRequest, FileHeaders, Headers};
+use crate::routes::{Access, Base, Endpoint, RequestKind, ResponseKind, Route};
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
 static CONSISTENCY_HEADER: HeaderName = HeaderName::from_static("x-hearth-consistency");
@@ -50,8 +50,9 @@ impl HttpService for Api {
 
     fn handle(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse> {
         Box::pin(async move {
-            let heads = RequestInfo::of(&request);
-            let target = Target::of(&heads.path);
+            let info = RequestInfo::of(&request);
+            let target = Target::of(&info.path);
+
             let meter = match &target {
                 Some(Ok(target)) => {
                     let route = target.route.as_ref().map(|(route, _)| *route);
@@ -63,14 +64,16 @@ impl HttpService for Api {
                 &request,
                 target.as_ref().and_then(|found| found.as_ref().ok()),
             );
+
             let handler = pin!(async {
                 let response = match target {
-                    Some(target) => self.handle(&request, &heads, payload, target).await,
-                    None => Err(ErrorKind::NotFound.about(&heads.path)),
+                    Some(target) => self.serve(&request, &info, payload, target).await,
+                    None => Err(ErrorKind::NotFound.about(&info.path)),
                 };
-                response.unwrap_or_else(|error| error_response(&error, &heads))
+                response.unwrap_or_else(|error| error_response(&error, &info))
             });
             let response = span.run(handler).await;
+
             meter.record(span.duration(), &response);
             response
         })
@@ -82,57 +85,47 @@ impl Api {
         Self { service }
     }
 
-    async fn handle(
+    /// Serves a request for a path within the API.
+    async fn serve(
         &self,
         request: &HttpRequest,
-        heads: &RequestInfo,
+        info: &RequestInfo,
         payload: Payload,
         target: Result<Target>,
     ) -> Result<HttpResponse> {
-        let path = &heads.path;
+        let path = &info.path;
         let target = target?;
         let caller = self.admit(request, path, target.access()).await?;
         if let Some((route, _)) = &target.route
             && *request.method() == Method::OPTIONS
         {
-            let mut response = with_headers(StatusCode::OK);
-            if target.base == Base::Hearth {
-                response.append_header((header::ACCESS_CONTROL_ALLOW_HEADERS, "prefer"));
-            }
-            // The common header has only the methods of Openfire's API.
-            if route.endpoint(&Method::PATCH).is_some() {
-                response.insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, route.allow()));
-            }
-            return Ok(response
-                .insert_header((header::ALLOW, route.allow()))
-                .finish());
+            return Ok(options_response(target.base, route));
         }
+
         let _memory = self.reserve_body(request, path, &caller).await?;
-        let incoming = self.incoming(request, heads, Some(payload));
-        // A write is authorised again when its log entry is applied.
+        let incoming = self.incoming(request, info, Some(payload));
+
+        // A read is authorised again below, and a write when its log entry is applied.
         let reader = target
             .only_reads(request.method(), request.query_string())
             .then(|| caller.clone());
         let mut handled = dispatch(&self.service, target, caller, incoming, None).await;
         if let Some(caller) = reader.filter(|caller| !self.service.auth.may_read_now(caller)) {
-            handled = Box::pin(self.reauthorize(request, heads, &caller, handled)).await;
+            handled = Box::pin(self.reauthorize(request, info, &caller, handled)).await;
         }
-        let handled = handled?;
+
+        Ok(self.http_response(handled?, info))
+    }
+
+    fn http_response(&self, handled: Handled, info: &RequestInfo) -> HttpResponse {
         let applied = handled.is_local_read.then(|| self.service.local().index);
-        let mut response = respond(handled.response, applied, heads);
-        for (name, value) in handled.headers.take() {
-            if let Ok(value) = HeaderValue::from_str(&value) {
-                let name = HeaderName::from_static(name);
-                let exposed = HeaderValue::from_name(name.clone());
-                let headers = response.headers_mut();
-                headers.append(name, value);
-                headers.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
-            }
-        }
+        let mut response = respond(handled.response, applied, info);
+
+        append_exposed_headers(&mut response, &handled.headers);
         if let Some(index) = handled.position {
             position::set_header(&mut response, self.service.feed.position(index));
         }
-        Ok(response)
+        response
     }
 
     async fn reserve_body(
@@ -149,12 +142,12 @@ impl Api {
     fn incoming<'r>(
         &self,
         request: &'r HttpRequest,
-        heads: &'r RequestInfo,
+        info: &'r RequestInfo,
         payload: Option<Payload>,
     ) -> Incoming<'r> {
         Incoming {
             request,
-            heads,
+            info,
             payload,
             timeout: self.service.config().limits.request_timeout(),
         }
@@ -165,11 +158,11 @@ impl Api {
     async fn reauthorize(
         &self,
         request: &HttpRequest,
-        heads: &RequestInfo,
+        info: &RequestInfo,
         before: &Caller,
         handled: Result<Handled>,
     ) -> Result<Handled> {
-        let path = &heads.path;
+        let path = &info.path;
         let not_found = || ErrorKind::NotFound.about(path);
         let target = Target::of(path).ok_or_else(not_found)??;
         let caller = self.admit(request, path, target.access()).await?;
@@ -177,11 +170,14 @@ impl Api {
             return handled;
         }
         drop(handled);
+
+        // The first attempt has consumed the body, so only the client can repeat such a request.
         let retry = || Err(ErrorKind::Unavailable.about(path).retry_after(1));
         if has_body(request) {
             return retry();
         }
-        let incoming = self.incoming(request, heads, None);
+
+        let incoming = self.incoming(request, info, None);
         let handled = dispatch(&self.service, target, caller.clone(), incoming, None).await;
         match self.service.auth.may_read_now(&caller) {
             true => handled,
@@ -189,11 +185,12 @@ impl Api {
         }
     }
 
-    /// Authenticates the request.
+    /// Identifies the caller, who is anonymous where no credentials are needed.
     async fn admit(&self, request: &HttpRequest, path: &str, access: Access) -> Result<Caller> {
         if let Some(caller) = auth::local_caller(request)? {
             return Ok(caller);
         }
+
         let address = client_address(&self.service, request);
         let anonymous = || Caller::new("", address, auth::VIA);
         let is_open = match access {
@@ -204,35 +201,68 @@ impl Api {
         if is_open {
             return Ok(anonymous());
         }
+
         let mut state = self.service.local();
         if !self.service.auth.api_enabled(&state) {
             return Err(ErrorKind::Forbidden.about(path));
         }
+        // Browsers send a CORS preflight request without credentials.
         if *request.method() == Method::OPTIONS {
             return Ok(anonymous());
         }
         if !allows_address(&self.service, &state, address) {
             return Err(ErrorKind::Unauthorized.about(path));
         }
+
         let _authentication = trace::phase(Phase::Authentication);
         let identity = authenticate(&self.service, &mut state, request, address).await?;
         if let Identity::Key(key) | Identity::Jwt(JwtKey { key, .. }) = &identity {
             self.service.api_keys.record_key_use(key);
         }
-        Ok(self
-            .service
-            .auth
-            .authenticated(identity.caller(address), &state))
+
+        let caller = identity.caller(address);
+        Ok(self.service.auth.authenticated(caller, &state))
+    }
+}
+
+/// The methods and request headers that a route accepts.
+fn options_response(base: Base, route: &Route) -> HttpResponse {
+    let mut response = with_headers(StatusCode::OK);
+    if base == Base::Hearth {
+        response.append_header((header::ACCESS_CONTROL_ALLOW_HEADERS, "prefer"));
+    }
+    // The common header has only the methods of Openfire's API.
+    if route.endpoint(&Method::PATCH).is_some() {
+        response.insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, route.allow()));
+    }
+    response
+        .insert_header((header::ALLOW, route.allow()))
+        .finish()
+}
+
+/// Moves the handler's headers to the response, and lets scripts of other origins read them (CORS).
+fn append_exposed_headers(response: &mut HttpResponse, headers: &Headers) {
+    for (name, value) in headers.take() {
+        let Ok(value) = HeaderValue::from_str(&value) else {
+            continue;
+        };
+        let name = HeaderName::from_static(name);
+        let exposed = HeaderValue::from_name(name.clone());
+
+        let response_headers = response.headers_mut();
+        response_headers.append(name, value);
+        response_headers.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
     }
 }
 
 fn start_span(request: &HttpRequest, target: Option<&Target>) -> HttpSpan {
     let found = target.and_then(|target| Some((target.base, target.route.as_ref()?.0)));
     let template = found.map(|(base, route)| trace::Route(base.path(), route.path));
-    let endpoint = found.and_then(|(_, route)| route.endpoint(request.method()));
     if found.is_some_and(|(_, route)| route.access() == Access::Public) {
         return HttpSpan::of_probe(request, template);
     }
+
+    let endpoint = found.and_then(|(_, route)| route.endpoint(request.method()));
     HttpSpan::start(request, template).long_running(endpoint.is_some_and(is_long_running))
 }
 
@@ -250,7 +280,7 @@ fn is_long_running(endpoint: &Endpoint) -> bool {
 /// An HTTP request whose body has not been read yet.
 struct Incoming<'r> {
     request: &'r HttpRequest,
-    heads: &'r RequestInfo,
+    info: &'r RequestInfo,
     payload: Option<Payload>,
     /// Timeout for reading the body.
     timeout: Duration,
@@ -264,7 +294,7 @@ impl Request for Incoming<'_> {
     }
 
     fn path(&self) -> &str {
-        &self.heads.path
+        &self.info.path
     }
 
     fn query(&self) -> &str {
@@ -275,9 +305,9 @@ impl Request for Incoming<'_> {
         // The media type of an optional body matters only if there is one, which `body` finds out.
         let request_format = match has_optional_body(endpoint) {
             true => Some(Format::Json),
-            false => request_format(endpoint, self.heads, has_body(self.request))?,
+            false => request_format(endpoint, self.info, has_body(self.request))?,
         };
-        Ok((request_format, response_format(endpoint, self.heads)?))
+        Ok((request_format, response_format(endpoint, self.info)?))
     }
 
     async fn body(&mut self, endpoint: &Endpoint, max_bytes: usize) -> Result<Bytes> {
@@ -295,7 +325,7 @@ impl Request for Incoming<'_> {
             if is_blank_or_null(&body) {
                 return Ok(Bytes::new());
             }
-            request_format(endpoint, self.heads, true)?;
+            request_format(endpoint, self.info, true)?;
         }
         Ok(body)
     }
@@ -308,7 +338,7 @@ impl Request for Incoming<'_> {
         let length = self.request.headers().get(header::CONTENT_LENGTH)?;
         Some(FileHeaders {
             size: length.to_str().ok()?.parse().ok()?,
-            media_type: self.heads.content_type.clone(),
+            media_type: self.info.content_type.clone(),
         })
     }
 
@@ -325,12 +355,12 @@ impl Request for Incoming<'_> {
     }
 
     fn is_csv(&self) -> bool {
-        self.heads.has_csv_body()
+        self.info.has_csv_body()
     }
 
     fn csv_charset(&self) -> Option<&str> {
         let content_type = self
-            .heads
+            .info
             .content_type
             .as_deref()
             .filter(|_| self.is_csv())?;
@@ -351,22 +381,18 @@ impl Request for Incoming<'_> {
         consistency.is_some_and(|value| value == "local")
     }
 
-    fn live(&self) -> Option<EventStreamRequest> {
-        live(self.request)
-    }
-}
+    fn event_stream(&self) -> Option<EventStreamRequest> {
+        let headers = self.request.headers();
+        let is_wanted = headers
+            .get_all(header::ACCEPT)
+            .flat_map(HeaderValue::to_str)
+            .any(|accepted| accepted.contains("text/event-stream"));
 
-/// Whether the client requests server-sent events, and from which event to resume.
-fn live(request: &HttpRequest) -> Option<EventStreamRequest> {
-    let headers = request.headers();
-    let mut accepted = headers
-        .get_all(header::ACCEPT)
-        .flat_map(HeaderValue::to_str);
-    let is_wanted = accepted.any(|accepted| accepted.contains("text/event-stream"));
-    let text = |value: &HeaderValue| value.to_str().map(str::to_owned).ok();
-    is_wanted.then(|| EventStreamRequest {
-        last_event: headers.get("last-event-id").and_then(text),
-    })
+        let text = |value: &HeaderValue| value.to_str().map(str::to_owned).ok();
+        is_wanted.then(|| EventStreamRequest {
+            last_event: headers.get("last-event-id").and_then(text),
+        })
+    }
 }
 
 fn has_optional_body(endpoint: &Endpoint) -> bool {
@@ -387,10 +413,9 @@ fn is_blank_or_null(body: &[u8]) -> bool {
 /// The format of the request body, if the endpoint parses one.
 fn request_format(
     endpoint: &Endpoint,
-    heads: &RequestInfo,
+    info: &RequestInfo,
     has_body: bool,
 ) -> Result<Option<Format>> {
-    let plain = |kind: ErrorKind| Err(kind.about(&heads.path));
     if matches!(
         endpoint.takes,
         RequestKind::Nothing
@@ -402,7 +427,7 @@ fn request_format(
         return Ok(None);
     }
     if endpoint.is_merge_patch
-        && heads
+        && info
             .content_type
             .as_deref()
             .is_some_and(negotiation::is_merge_patch)
@@ -410,29 +435,30 @@ fn request_format(
         return Ok(Some(Format::Json));
     }
 
-    let vcard = matches!(endpoint.takes, RequestKind::Vcard);
-    let json = matches!(endpoint.takes, RequestKind::Json { .. });
-    match heads.content_type.as_deref().map(negotiation::body) {
-        Some(Ok(Format::Json)) if vcard => plain(ErrorKind::UnsupportedMediaType),
-        Some(Ok(Format::Xml)) if json => plain(ErrorKind::UnsupportedMediaType),
+    let refuse = |kind: ErrorKind| Err(kind.about(&info.path));
+    let takes_vcard = matches!(endpoint.takes, RequestKind::Vcard);
+    let takes_json = matches!(endpoint.takes, RequestKind::Json { .. });
+    match info.content_type.as_deref().map(negotiation::body) {
+        Some(Ok(Format::Json)) if takes_vcard => refuse(ErrorKind::UnsupportedMediaType),
+        Some(Ok(Format::Xml)) if takes_json => refuse(ErrorKind::UnsupportedMediaType),
         Some(Ok(format)) => Ok(Some(format)),
-        Some(Err(BadContentType::Malformed)) => plain(ErrorKind::IllegalArgument),
-        Some(Err(BadContentType::Unsupported)) => plain(ErrorKind::UnsupportedMediaType),
-        None if vcard => Ok(Some(Format::Xml)),
-        None if has_body => plain(ErrorKind::UnsupportedMediaType),
+        Some(Err(BadContentType::Malformed)) => refuse(ErrorKind::IllegalArgument),
+        Some(Err(BadContentType::Unsupported)) => refuse(ErrorKind::UnsupportedMediaType),
+        None if takes_vcard => Ok(Some(Format::Xml)),
+        None if has_body => refuse(ErrorKind::UnsupportedMediaType),
         None => Ok(None),
     }
 }
 
 /// The format of the response body, if there is one.
-fn response_format(endpoint: &Endpoint, heads: &RequestInfo) -> Result<Format> {
+fn response_format(endpoint: &Endpoint, info: &RequestInfo) -> Result<Format> {
     let format = match endpoint.gives {
         ResponseKind::Nothing
         | ResponseKind::Json(_)
         | ResponseKind::Feed { .. }
         | ResponseKind::Download => Some(Format::Xml),
-        ResponseKind::Entity(_) => heads.accept.success(),
-        ResponseKind::Vcard => heads.accept.accepts_xml().then_some(Format::Xml),
+        ResponseKind::Entity(_) => info.accept.success(),
+        ResponseKind::Vcard => info.accept.accepts_xml().then_some(Format::Xml),
     };
-    format.ok_or_else(|| ErrorKind::NotAcceptable.about(&heads.path))
+    format.ok_or_else(|| ErrorKind::NotAcceptable.about(&info.path))
 }

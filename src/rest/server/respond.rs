@@ -82,7 +82,7 @@ pub(crate) fn with_headers(status: StatusCode) -> HttpResponseBuilder {
 pub(crate) fn respond(
     (reply, tag): Tagged,
     applied: Option<u64>,
-    heads: &RequestInfo,
+    info: &RequestInfo,
 ) -> HttpResponse {
     let status = match &reply {
         Response::Empty(status) | Response::Body { status, .. } => *status,
@@ -91,6 +91,7 @@ pub(crate) fn respond(
         | Response::Download(_)
         | Response::EventStreamRequest(_) => StatusCode::OK,
     };
+
     let mut response = with_headers(status);
     if let Some(index) = applied {
         response.insert_header((APPLIED_HEADER, index.to_string()));
@@ -99,9 +100,10 @@ pub(crate) fn respond(
         response.insert_header((header::ETAG, tag));
         response.insert_header((header::ACCESS_CONTROL_EXPOSE_HEADERS, "etag"));
     }
+
     let mut response = match reply {
         Response::Empty(_) => response.finish(),
-        Response::List(rows) => return respond((rows.into_response(), None), applied, heads),
+        Response::List(rows) => return respond((rows.into_response(), None), applied, info),
         Response::Body {
             content_type,
             bytes,
@@ -121,19 +123,17 @@ pub(crate) fn respond(
             let chunks = chunks.map(Ok::<_, Infallible>);
             response.content_type("text/event-stream").streaming(chunks)
         }
-        Response::Download(Download {
-            name,
-            chunks: parts,
-        }) => {
+        Response::Download(Download { name, chunks }) => {
             let disposition = format!("attachment; filename=\"{name}\"");
             response.insert_header((header::CONTENT_DISPOSITION, disposition));
             response
                 .content_type("application/octet-stream")
-                .streaming(parts)
+                .streaming(chunks)
         }
     };
+
     // HTTP/1.0 has no chunked encoding, so closing the connection ends the body.
-    if response.body().size() == BodySize::Stream && heads.version < Version::HTTP_11 {
+    if response.body().size() == BodySize::Stream && info.version < Version::HTTP_11 {
         response.head_mut().no_chunking(true);
         response
             .head_mut()
@@ -143,13 +143,14 @@ pub(crate) fn respond(
 }
 
 /// Encodes an error in a format that the client accepts.
-pub(crate) fn error_response(error: &ApiError, heads: &RequestInfo) -> HttpResponse {
-    let format = heads.accept.error(heads.content_type.as_deref());
+pub(crate) fn error_response(error: &ApiError, info: &RequestInfo) -> HttpResponse {
+    let format = info.accept.error(info.content_type.as_deref());
     let body = ErrorBody {
         exception: Some(error.kind.exception().into()),
         message: Some(error.message.to_string()),
         resource: error.resource.clone(),
     };
+
     let mut response = with_headers(error.kind.status());
     for (name, value) in &error.headers {
         response.insert_header((*name, value.as_str()));

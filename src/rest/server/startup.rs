@@ -62,16 +62,17 @@ impl HttpService for Starting {
     }
 }
 
-fn starting_response(heads: &RequestInfo) -> HttpResponse {
-    let path = heads.path.strip_prefix(Base::Openfire.path());
+fn starting_response(info: &RequestInfo) -> HttpResponse {
+    let path = info.path.strip_prefix(Base::Openfire.path());
     let path = path.unwrap_or_default();
     if path == "/system/liveness" || path.starts_with("/system/liveness/") {
         return with_headers(StatusCode::OK).finish();
     }
+
     let message = match path.starts_with("/system/readiness") {
         true => "Not ready: server",
         false => "This node is starting",
     };
-    let error = ErrorKind::Unavailable.with(message, &heads.path);
-    error_response(&error.retry_after(RETRY_AFTER_SECONDS), heads)
+    let error = ErrorKind::Unavailable.with(message, &info.path);
+    error_response(&error.retry_after(RETRY_AFTER_SECONDS), info)
 }

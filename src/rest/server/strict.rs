@@ -4,7 +4,7 @@ use actix_web::HttpRequest;
 use hearth_state::properties::boolean;
 
 use crate::error::ErrorKind::IllegalArgument;
-use crate::error::Result;
+use crate::error::{ApiError, Result};
 use crate::request::{Headers, QueryString};
 use crate::routes::{
     Base, CONSISTENCY_PARAMETER, DRY_RUN_PARAMETER, Endpoint, Parameter, Strictness, ValueType,
@@ -54,6 +54,7 @@ pub(super) fn check_query(
     if query.is_full() && strictness == Strictness::Strict {
         return Err(IllegalArgument.with("The query has too many parameters", ""));
     }
+
     // A write without dry runs accepts `dryRun=false`, and has an error of its own for `true`.
     let dry_run = (!endpoint.is_read()).then_some(&DRY_RUN_PARAMETER);
     for (name, value) in query.iter() {
@@ -62,13 +63,9 @@ pub(super) fn check_query(
             .chain([&CONSISTENCY_PARAMETER])
             .chain(dry_run);
         let Some(parameter) = known.find(|parameter| parameter.name == name) else {
-            let names: Vec<_> = endpoint.parameters().map(|known| known.name).collect();
-            let message = match names.is_empty() {
-                true => "Unknown parameter; this endpoint has none".to_owned(),
-                false => format!("Unknown parameter; the known ones are {}", names.join(", ")),
-            };
-            return Err(IllegalArgument.with(message, name));
+            return Err(unknown_parameter(endpoint, name));
         };
+
         if strictness == Strictness::Strict
             && let Some(expected) = expectation(parameter, value, query)
         {
@@ -76,6 +73,15 @@ pub(super) fn check_query(
         }
     }
     Ok(())
+}
+
+fn unknown_parameter(endpoint: &Endpoint, name: &str) -> ApiError {
+    let names: Vec<_> = endpoint.parameters().map(|known| known.name).collect();
+    let message = match names.is_empty() {
+        true => "Unknown parameter; this endpoint has none".to_owned(),
+        false => format!("Unknown parameter; the known ones are {}", names.join(", ")),
+    };
+    IllegalArgument.with(message, name)
 }
 
 /// What the value should have been, if it is wrong.
