@@ -36,9 +36,11 @@ impl SortedWindow {
         if after < self.start.as_slice() || (!has_more && self.end.is_some()) {
             return None;
         }
+
         let entries = entries.get(..limit).unwrap_or(entries);
         let mut body = PageBody::new(&self.envelope);
         entries.iter().for_each(|entry| body.push(self.row(entry)));
+
         let last = entries.last().filter(|_| has_more).map(|entry| SortKey {
             bytes: self.sort_key(entry).to_vec(),
             row_key_len: entry.row_key_len,
@@ -98,7 +100,9 @@ impl SortedWindow {
     fn sort(&mut self) {
         const SHORT_RUN: usize = 8;
         const DEPTH_MAX: usize = 128;
+
         let mut order: Vec<(u64, &Entry)> = self.entries.iter().map(|entry| (0, entry)).collect();
+        // The runs that remain to be sorted: start, length, and how many leading bytes are equal.
         let mut pending = vec![(0, order.len(), 0)];
         while let Some((mut start, len, depth)) = pending.pop() {
             let run = order.get_mut(start..start + len).unwrap_or_default();
@@ -106,10 +110,12 @@ impl SortedWindow {
                 run.sort_unstable_by_key(|(_, entry)| self.sort_key(entry));
                 continue;
             }
+
             for (word, entry) in run.iter_mut() {
                 *word = first_word(self.sort_key(entry).get(depth..).unwrap_or_default());
             }
             run.sort_unstable_by_key(|(word, _)| *word);
+
             for equal in run.chunk_by(|one, other| one.0 == other.0) {
                 if equal.len() > 1 {
                     pending.push((start, equal.len(), depth + size_of::<u64>()));
@@ -117,6 +123,7 @@ impl SortedWindow {
                 start += equal.len();
             }
         }
+
         self.entries = order.into_iter().map(|(_, entry)| entry.clone()).collect();
     }
 }
@@ -151,7 +158,8 @@ impl WindowBuilder {
 
     /// Adds a row. `encode` is only called if the row falls within the window.
     pub fn add<'r>(&mut self, sort_key: &SortKey, encode: impl FnOnce() -> &'r str) {
-        let (window, bytes) = (&mut self.window, &sort_key.bytes);
+        let window = &mut self.window;
+        let bytes = &sort_key.bytes;
         if *bytes > window.start && window.end.as_ref().is_none_or(|end| bytes <= end) {
             window.push(bytes, sort_key.row_key_len, encode());
         }
@@ -168,6 +176,7 @@ impl WindowBuilder {
         let mut full = self.window;
         full.sort();
         let keep = self.min_rows.max(full.entries.len() / 2);
+
         let mut window = SortedWindow {
             envelope: full.envelope.clone(),
             start: full.start.clone(),

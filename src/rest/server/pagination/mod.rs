@@ -64,7 +64,8 @@ async fn respond_with_page(
     call: Call,
     request: PageRequest,
 ) -> Result<Response> {
-    let (newest, service) = (call.state().await?, &call.service);
+    let service = &call.service;
+    let newest = call.state().await?;
     let cursor = request.cursor.as_ref();
     let snapshot = cursor.and_then(|cursor| service.pagination.snapshot_of(cursor));
     let mut list = ListView {
@@ -74,14 +75,17 @@ async fn respond_with_page(
         is_pinned: snapshot.is_some(),
         state: snapshot.unwrap_or(newest),
     };
+
     let page = read_page(&mut list).await?;
+
     if let Some(next) = page.next {
         let token = service
             .pagination
             .cursor_token(list.state.index, next, &request.digest);
-        call.headers.add("link", link(&call, &token));
+        call.headers.add("link", next_link(&call, &token));
     }
     call.read_index.set(Some(list.state.index));
+
     Ok(Response::Body {
         status: StatusCode::OK,
         content_type: page.content_type,
@@ -92,7 +96,8 @@ async fn respond_with_page(
 /// Pinning a snapshot costs a log entry, so it is only done for a list with more than one page. A
 /// page in the default order finds that out without a sort.
 async fn read_page(list: &mut ListView<'_>) -> Result<Page> {
-    let (call, request) = (list.call, list.request);
+    let ListView { call, request, .. } = *list;
+
     if !list.is_pinned && !call.local_reads {
         let cursor = request.cursor.as_ref().filter(|_| request.sort.is_none());
         let page = unsorted::page(list, cursor).await?;
@@ -105,13 +110,15 @@ async fn read_page(list: &mut ListView<'_>) -> Result<Page> {
             return Ok(page);
         }
     }
+
     match &request.sort {
         Some(sort) => sorted::page(list, sort).await,
         None => unsorted::page(list, request.cursor.as_ref()).await,
     }
 }
 
-fn link(call: &Call, token: &str) -> String {
+/// The `Link` header (RFC 8288) for the next page: the same request with another cursor.
+fn next_link(call: &Call, token: &str) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
     query.extend_pairs(call.query.iter().filter(|(name, _)| *name != "after"));
     query.append_pair("after", token);

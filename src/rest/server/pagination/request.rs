@@ -1,11 +1,13 @@
 //! Parses the pagination parameters: `limit`, `after`, `sort`, `filter` and `fields`.
 
+use std::borrow::Cow;
+
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hearth_service::pagination::{Cursor, FieldPath, Filter, Sort};
 use sha2::{Digest, Sha256};
 
-use crate::error::{ErrorKind, Result};
+use crate::error::{ApiError, ErrorKind, Result};
 use crate::request::Call;
 use crate::request::path::QueryString;
 use crate::routes::{Endpoint, PAGE_LIMIT_MAX};
@@ -19,6 +21,7 @@ pub(crate) struct PageRequest {
     pub filter: Filter,
     /// Empty for all.
     pub fields: Vec<FieldPath>,
+    /// Ties a cursor to the parameters that select and order the rows.
     pub digest: String,
 }
 
@@ -46,55 +49,72 @@ impl PageRequest {
         if !is_paginated(endpoint, query) {
             return Ok(None);
         }
+
         let text = |name| query.get(name).filter(|text| !text.is_empty());
-        let bad = |name, message: &'static str| {
-            ErrorKind::IllegalArgument.with(message, query.get(name).unwrap_or_default())
-        };
-        let limit = match text("limit") {
-            None => Some(PAGE_LIMIT_MAX),
-            Some(limit) => limit.parse().ok(),
-        };
-        let limit = limit.filter(|limit| (1..=PAGE_LIMIT_MAX).contains(limit));
+
         let sort = text("sort").map(Sort::parse);
         let has_own_limit = endpoint.query().any(|own| own.name == "limit");
         if sort.is_some() && has_own_limit {
-            return Err(bad("sort", "This list is always sorted newest first"));
+            return Err(invalid(
+                query,
+                "sort",
+                "This list is always sorted newest first",
+            ));
         }
-        let filter = text("filter").map_or_else(|| Ok(Filter::default()), Filter::parse);
+
+        let limit = text("limit")
+            .map_or(Some(PAGE_LIMIT_MAX), |limit| limit.parse().ok())
+            .filter(|limit| (1..=PAGE_LIMIT_MAX).contains(limit))
+            .ok_or_else(|| invalid(query, "limit", "limit must be a number from 1 to 1000"))?;
+
+        let digest = digest(&call.path, query);
+        let cursor = text("after")
+            .map(|token| parse_cursor(token, &digest))
+            .transpose()?;
+
+        let filter = text("filter")
+            .map_or_else(|| Ok(Filter::default()), Filter::parse)
+            .map_err(|error| invalid(query, "filter", error.to_string()))?;
+
         let fields = text("fields")
             .into_iter()
-            .flat_map(|fields| fields.split(','));
-        let digest = digest(&call.path, query);
+            .flat_map(|fields| fields.split(','))
+            .map(|field| FieldPath::parse(field.trim()))
+            .collect();
+
         Ok(Some(Self {
-            limit: limit.ok_or_else(|| bad("limit", "limit must be a number from 1 to 1000"))?,
-            cursor: text("after")
-                .map(|token| cursor(token, &digest))
-                .transpose()?,
+            limit,
+            cursor,
             sort,
-            filter: filter.map_err(|error| {
-                ErrorKind::IllegalArgument
-                    .with(error.to_string(), query.get("filter").unwrap_or_default())
-            })?,
-            fields: fields.map(|field| FieldPath::parse(field.trim())).collect(),
+            filter,
+            fields,
             digest,
         }))
     }
 }
 
-fn cursor(token: &str, digest: &str) -> Result<Cursor> {
+/// 400, with the value of the parameter as its resource.
+fn invalid(
+    query: &QueryString,
+    parameter: &str,
+    message: impl Into<Cow<'static, str>>,
+) -> ApiError {
+    ErrorKind::IllegalArgument.with(message, query.get(parameter).unwrap_or_default())
+}
+
+fn parse_cursor(token: &str, digest: &str) -> Result<Cursor> {
     let cursor = Cursor::read(token).ok_or_else(|| {
         ErrorKind::IllegalArgument.with(
             "after must come from the Link header of the previous page",
             token,
         )
     })?;
-    match cursor.digest == digest {
-        true => Ok(cursor),
-        false => {
-            let message = "The other parameters must match those of the previous page";
-            Err(ErrorKind::IllegalArgument.with(message, "after"))
-        }
+
+    if cursor.digest != digest {
+        let message = "The other parameters must match those of the previous page";
+        return Err(ErrorKind::IllegalArgument.with(message, "after"));
     }
+    Ok(cursor)
 }
 
 /// A digest of the parameters that decide which rows the list has, and in which order.

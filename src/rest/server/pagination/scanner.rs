@@ -36,10 +36,12 @@ impl Scanner {
         let Response::List(rows) = (endpoint.handler)(handler_call(list)).await? else {
             return Err(ErrorKind::Internal.about(&list.call.path));
         };
-        let filter = check(list.request, rows.as_ref());
+
+        let filter = check(list.request, rows.as_ref())
+            .map_err(|error| ErrorKind::IllegalArgument.with(error.message, error.field))?;
+
         Ok(Self {
-            filter: filter
-                .map_err(|error| ErrorKind::IllegalArgument.with(error.message, error.field))?,
+            filter,
             rows,
             key: FieldPath::parse(endpoint.key.unwrap_or_default()),
             occurrences: endpoint.has_duplicate_keys.then(HashMap::new),
@@ -62,6 +64,8 @@ impl Scanner {
         loop {
             let has_more = self.rows.scan(&mut |row: &dyn Row| {
                 let mut key = row.field(&self.key).into_text();
+
+                // A repeated key gets its number appended, so that a cursor identifies one row.
                 if let Some(occurrences) = &mut self.occurrences {
                     let count = occurrences.entry(key.to_string()).or_default();
                     *count += 1;
@@ -69,6 +73,7 @@ impl Scanner {
                         key = format!("{key} {count:06}").into();
                     }
                 }
+
                 is_stopped = !visit(ScannedRow {
                     key: &key,
                     row,
@@ -76,6 +81,7 @@ impl Scanner {
                 });
                 !is_stopped
             });
+
             if is_stopped || !has_more {
                 return is_stopped;
             }
@@ -103,7 +109,7 @@ fn check(request: &PageRequest, rows: &dyn Rows) -> std::result::Result<Predicat
 
 /// A copy of the call that reads the state of the page.
 fn handler_call(list: &ListView) -> Call {
-    let (call, request) = (list.call, list.request);
+    let ListView { call, request, .. } = *list;
     Call {
         service: Arc::clone(&call.service),
         caller: call.caller.clone(),

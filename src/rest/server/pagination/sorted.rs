@@ -13,27 +13,18 @@ use crate::error::{ApiError, ErrorKind, Result};
 const UNCACHED_WINDOW_BYTES: usize = 1 << 20;
 
 pub(crate) async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
-    let (cursor, limit) = (list.request.cursor.as_ref(), list.request.limit);
+    let cursor = list.request.cursor.as_ref();
+    let abbreviated = cursor.filter(|cursor| cursor.is_abbreviated());
     let order = RowOrder::new(sort, CursorVersion::of(&list.state, cursor, true));
     let mut after = cursor
         .map(|cursor| cursor.lower_bound(&order))
         .unwrap_or_default();
-    let abbreviated = cursor.filter(|cursor| cursor.is_abbreviated());
-    let cut = |window: &SortedWindow, after: &[u8]| {
-        let (body, last) = window.page(after, limit)?;
-        Some(Page {
-            content_type: window.envelope.content_type,
-            body,
-            next: last.map(|last| Cursor::after_sort_key(&last, &order)),
-        })
-    };
-    let (cache, id) = (
-        &list.call.service.pagination.sort_cache,
-        list_id(list, &order),
-    );
+
+    let cache = &list.call.service.pagination.sort_cache;
+    let id = list_id(list, &order);
     let from_window = |window: &SortedWindow| match abbreviated {
-        Some(cursor) => cut(window, window.find(cursor, &after)?),
-        None => cut(window, &after),
+        Some(cursor) => cut_page(list, &order, window, window.find(cursor, &after)?),
+        None => cut_page(list, &order, window, &after),
     };
     // A first page is always sorted anew: some lists have live values that are not in the state.
     if cursor.is_some()
@@ -41,17 +32,34 @@ pub(crate) async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
     {
         return Ok(page);
     }
+
     if let Some(cursor) = abbreviated
         && let Some(sort_key) = locate(list, &order, cursor).await?
     {
         after = sort_key.as_bytes().to_vec();
     }
+
     let window = build_window(list, &order, after.clone()).await?;
-    let page = cut(&window, &after).ok_or_else(|| internal_error(list))?;
+    let page = cut_page(list, &order, &window, &after).ok_or_else(|| internal_error(list))?;
     if list.is_pinned && page.next.is_some() {
         cache.insert(id, window);
     }
     Ok(page)
+}
+
+/// The page that follows the sort key `after`, if the window holds it.
+fn cut_page(
+    list: &ListView,
+    order: &RowOrder,
+    window: &SortedWindow,
+    after: &[u8],
+) -> Option<Page> {
+    let (body, last) = window.page(after, list.request.limit)?;
+    Some(Page {
+        content_type: window.envelope.content_type,
+        body,
+        next: last.map(|last| Cursor::after_sort_key(&last, order)),
+    })
 }
 
 fn list_id(list: &ListView, order: &RowOrder) -> SortedListId {
@@ -66,7 +74,9 @@ fn list_id(list: &ListView, order: &RowOrder) -> SortedListId {
 
 /// The full sort key of the row that an abbreviated cursor points to, unless the row has changed.
 async fn locate(list: &ListView<'_>, order: &RowOrder, cursor: &Cursor) -> Result<Option<SortKey>> {
-    let (mut scanner, mut sort_key) = (Scanner::open(list).await?, SortKey::default());
+    let mut scanner = Scanner::open(list).await?;
+    let mut sort_key = SortKey::default();
+
     let scan = scanner.scan(|scanned| {
         if !scanned.key.starts_with(&cursor.key) {
             return true;
@@ -91,20 +101,26 @@ async fn build_window(
         }
         false => (None, UNCACHED_WINDOW_BYTES),
     };
+
     let mut scanner = Scanner::open(list).await?;
     let envelope = scanner.rows.layout().envelope();
     let mut builder = WindowBuilder::new(envelope, after, list.request.limit, max_bytes);
-    let (mut encoder, mut sort_key) = (scanner.encoder(list.request), SortKey::default());
+    let mut encoder = scanner.encoder(list.request);
+    let mut sort_key = SortKey::default();
+
     loop {
         let scan = scanner.scan(|scanned| {
             if scanned.matches_filter {
                 order.encode(&scanned.row.field(&order.field), scanned.key, &mut sort_key);
-                let (row, encoder) = (scanned.row, &mut encoder);
+                let row = scanned.row;
+                let encoder = &mut encoder;
                 builder.add(&sort_key, move || row.encode(encoder));
             }
             !builder.is_full()
         });
-        if !scan.await {
+        let is_full = scan.await;
+
+        if !is_full {
             let sorted = trace::spawn_blocking(move || builder.finish()).await;
             return sorted.map_err(|_| internal_error(list));
         }

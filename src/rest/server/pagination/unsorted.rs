@@ -11,6 +11,8 @@ use crate::error::Result;
 pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result<Page> {
     let mut scanner = Scanner::open(list).await?;
     let mut keys = KeyOrder::new(scanner.has_numeric_keys());
+
+    // If the row of the cursor is gone, scan again from the start for the rows that would follow it.
     let mut deleted_key = None;
     if let Some(cursor) = cursor
         && !skip_to(cursor, &mut scanner, &mut keys).await
@@ -18,9 +20,13 @@ pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result
         scanner = Scanner::open(list).await?;
         deleted_key = Some(cursor.key.as_str());
     }
+
     let envelope = scanner.rows.layout().envelope();
-    let (mut body, mut encoder) = (PageBody::new(&envelope), scanner.encoder(list.request));
-    let (mut last_key, is_partial) = (String::new(), scanner.rows.is_partial());
+    let mut body = PageBody::new(&envelope);
+    let mut encoder = scanner.encoder(list.request);
+    let mut last_key = String::new();
+    let is_partial = scanner.rows.is_partial();
+
     let scan = scanner.scan(|scanned| {
         let is_listed =
             scanned.matches_filter && deleted_key.is_none_or(|key| keys.is_after(scanned.key, key));
@@ -30,6 +36,7 @@ pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result
             }
             body.push(scanned.row.encode(&mut encoder));
         }
+
         // A partial list must advance even if none of its rows match.
         if is_listed || is_partial {
             scanned.key.clone_into(&mut last_key);
@@ -37,6 +44,7 @@ pub(crate) async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result
         true
     });
     let has_more = scan.await || is_partial;
+
     let version = CursorVersion::of(&list.state, cursor, false);
     Ok(Page {
         content_type: envelope.content_type,

@@ -67,36 +67,20 @@ impl Filter {
     /// # Errors
     /// See [`SyntaxError`].
     pub fn parse(text: &str) -> Result<Self, SyntaxError> {
-        let (mut comparisons, mut input) = (Vec::new(), text.trim());
+        let mut comparisons = Vec::new();
+        let mut input = text.trim();
         loop {
-            let is_end = |c: char| c.is_whitespace() || "!<>=:".contains(c);
-            let (field, rest) = input.split_at(input.find(is_end).unwrap_or(input.len()));
-            let rest = rest.trim_start();
-            let (operator, rest) = OPERATORS
-                .iter()
-                .find_map(|(symbol, operator)| Some((*operator, rest.strip_prefix(*symbol)?)))
-                .filter(|_| !field.is_empty())
-                .ok_or(SyntaxError::NoComparison)?;
-            let (operand, rest) = split_operand(rest.trim_start())?;
+            let (comparison, rest) = split_comparison(input)?;
             if comparisons.len() == COMPARISONS_MAX {
                 return Err(SyntaxError::TooLong);
             }
-            comparisons.push(Comparison {
-                field: FieldPath::parse(field),
-                operator,
-                operand,
-            });
-            input = rest.trim_start();
-            if input.is_empty() {
+            comparisons.push(comparison);
+
+            let rest = rest.trim_start();
+            if rest.is_empty() {
                 return Ok(Self(comparisons));
             }
-            let (word, rest) = split_word(input);
-            input = match word {
-                "AND" => rest.trim_start(),
-                _ if word.eq_ignore_ascii_case("and") => return Err(SyntaxError::LowerCaseAnd),
-                _ if word.eq_ignore_ascii_case("or") => return Err(SyntaxError::Or),
-                _ => return Err(SyntaxError::NoAnd),
-            };
+            input = skip_and(rest)?;
         }
     }
 
@@ -112,6 +96,40 @@ impl Filter {
     }
 }
 
+/// Splits off a field, an operator and an operand.
+fn split_comparison(text: &str) -> Result<(Comparison, &str), SyntaxError> {
+    let ends_field = |c: char| c.is_whitespace() || "!<>=:".contains(c);
+    let (field, rest) = text.split_at(text.find(ends_field).unwrap_or(text.len()));
+    if field.is_empty() {
+        return Err(SyntaxError::NoComparison);
+    }
+
+    let rest = rest.trim_start();
+    let (operator, rest) = OPERATORS
+        .iter()
+        .find_map(|(symbol, operator)| Some((*operator, rest.strip_prefix(*symbol)?)))
+        .ok_or(SyntaxError::NoComparison)?;
+    let (operand, rest) = split_operand(rest.trim_start())?;
+
+    let comparison = Comparison {
+        field: FieldPath::parse(field),
+        operator,
+        operand,
+    };
+    Ok((comparison, rest))
+}
+
+/// The text after the `AND` between two comparisons.
+fn skip_and(text: &str) -> Result<&str, SyntaxError> {
+    let (word, rest) = split_word(text);
+    match word {
+        "AND" => Ok(rest.trim_start()),
+        _ if word.eq_ignore_ascii_case("and") => Err(SyntaxError::LowerCaseAnd),
+        _ if word.eq_ignore_ascii_case("or") => Err(SyntaxError::Or),
+        _ => Err(SyntaxError::NoAnd),
+    }
+}
+
 fn split_word(text: &str) -> (&str, &str) {
     text.split_at(text.find(char::is_whitespace).unwrap_or(text.len()))
 }
@@ -124,7 +142,9 @@ fn split_operand(text: &str) -> Result<(String, &str), SyntaxError> {
             (word, rest) => Ok((word.to_owned(), rest)),
         };
     };
-    let (mut operand, mut chars) = (String::new(), quoted.char_indices());
+
+    let mut operand = String::new();
+    let mut chars = quoted.char_indices();
     while let Some((at, c)) = chars.next() {
         match c {
             '"' => return Ok((operand, quoted.get(at + 1..).unwrap_or_default())),

@@ -60,7 +60,9 @@ impl Filter {
 
 fn typed_operand(comparison: &Comparison, field_type: FieldType) -> Result<Operand, &'static str> {
     const DATE: &str = "is a date: compare it with 2027-03-01 or 2027-03-01T09:30:00Z, for example";
-    let (text, operator) = (comparison.operand.as_str(), comparison.operator);
+
+    let text = comparison.operand.as_str();
+    let operator = comparison.operator;
     let is_equality = matches!(operator, Operator::Equal | Operator::NotEqual);
     let number = || {
         let number = text.parse::<f64>().ok();
@@ -69,6 +71,7 @@ fn typed_operand(comparison: &Comparison, field_type: FieldType) -> Result<Opera
             .map(Operand::Number)
     };
     let date = |unit| period(text).map(|period| Operand::Period(period, unit));
+
     match field_type {
         FieldType::Text | FieldType::IsoDate if operator == Operator::Has => {
             Ok(Operand::Substring(text.to_lowercase()))
@@ -99,11 +102,13 @@ fn period(text: &str) -> Option<Range<i64>> {
         let instant = parse_iso(text, "%H:%M:%S%.f").or_else(|| parse_iso(text, "%H:%M"))?;
         return Some(instant..instant + 1);
     }
+
     let (day, months) = match text.as_bytes() {
         [b'0'..=b'9', _, _, _] => (format!("{text}-01-01"), Some(12)),
         [_, _, _, _, b'-', _, _] => (format!("{text}-01"), Some(1)),
         _ => (text.to_owned(), None),
     };
+
     let start = DateTime::from_timestamp_millis(parse_iso(&day, "")?)?;
     let end = match months {
         Some(months) => start.checked_add_months(Months::new(months)),
