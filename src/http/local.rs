@@ -66,7 +66,8 @@ pub fn name(uid: u32) -> String {
 fn name_in(passwd: &str, uid: u32) -> Option<String> {
     passwd.lines().find_map(|line| {
         let mut fields = line.split(':');
-        let (name, id) = (fields.next()?, fields.nth(1)?);
+        let name = fields.next()?;
+        let id = fields.nth(1)?; // skips the password field
         (id.parse() == Ok(uid) && !name.is_empty()).then(|| name.to_owned())
     })
 }

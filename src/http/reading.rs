@@ -62,13 +62,15 @@ async fn collect(
     max_bytes: usize,
 ) -> Result<Bytes, BodyError> {
     // Most bodies arrive in one chunk, which is not copied.
-    let (mut first, mut joined) = (Bytes::new(), BytesMut::new());
+    let mut first = Bytes::new();
+    let mut joined = BytesMut::new();
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|_| BodyError::Broken)?;
         let received = first.len() + joined.len();
         if received + chunk.len() > max_bytes {
             return Err(BodyError::TooLarge);
         }
+
         if received == 0 {
             first = chunk;
         } else {
@@ -76,6 +78,7 @@ async fn collect(
             joined.extend_from_slice(&chunk);
         }
     }
+
     match joined.is_empty() {
         true => Ok(first),
         false => Ok(joined.freeze()),

@@ -149,6 +149,7 @@ fn listen(listener: Listener, services: Services, settings: Settings) -> io::Res
         .max_concurrent_connections(per_worker)
         .shutdown_timeout(settings.request_timeout.as_secs())
         .disable_signals();
+
     let protocol = Http {
         services,
         keep_alive: match settings.idle {
@@ -246,12 +247,14 @@ impl Http {
             stopping,
             ..
         } = self;
+
         let services = Rc::new(services);
         let route = move |request: ServiceRequest| serve(request, Rc::clone(&services));
         let app = App::new()
             .default_service(fn_service(route))
             .into_factory()
             .map_err(|error: actix_web::Error| error.error_response());
+
         actix_http::HttpService::build()
             .on_connect_ext(move |stream: &Stream<T>, data: &mut Extensions| {
                 connections.accept(&stream.io, data);
@@ -292,19 +295,25 @@ async fn response(
 ) -> actix_web::Result<HttpResponse> {
     let connection = request.conn_data::<Arc<Connection>>();
     let serving = connection.map(Connection::serve);
+
     let path = request.path();
     let Some(service) = services.iter().find(|service| service.serves(path)) else {
         return Ok(HttpResponse::NotFound().finish());
     };
-    let (body, payload) = share(request, payload).await?;
+
+    let (request_body, payload) = share(request, payload).await?;
     let response = handle(&**service, request, payload).await;
+
+    // The body is sent after this function has returned. Until then, a stream keeps the connection
+    // busy, and a large body keeps it active while the client makes progress.
     let size = response.body().size();
     let serving = serving.filter(|_| size == BodySize::Stream);
     let connection = connection.filter(|_| matches!(size, BodySize::Sized(LARGE_RESPONSE_BYTES..)));
-    if body.is_none() && serving.is_none() && connection.is_none() {
+    if request_body.is_none() && serving.is_none() && connection.is_none() {
         return Ok(response);
     }
-    let _guards = (body, serving);
+
+    let _guards = (request_body, serving);
     Ok(response
         .map_body(|_, body| GuardedBody {
             body,

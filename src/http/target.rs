@@ -73,7 +73,10 @@ impl TargetEscaper {
     /// The bytes with every target escaped; `None` if nothing needs escaping.
     pub(crate) fn escape(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut escaped = Vec::new();
-        let (mut rest, mut kept) = (bytes, bytes);
+        let mut rest = bytes;
+        // The bytes after the last escaped one. They are copied only when another follows, or at the end.
+        let mut uncopied = bytes;
+
         while !rest.is_empty() {
             if self.state == ScanState::Target
                 && let Some(at) = rest
@@ -87,11 +90,12 @@ impl TargetEscaper {
                     self.state = ScanState::Head;
                     continue;
                 }
-                let before = kept.len() - tail.len() - 1;
-                escaped.extend_from_slice(kept.get(..before).unwrap_or_default());
+
+                let before = uncopied.len() - tail.len() - 1;
+                escaped.extend_from_slice(uncopied.get(..before).unwrap_or_default());
                 let _ = write!(escaped, "%{byte:02X}"); // writing to a Vec cannot fail
-                self.count_head(2);
-                kept = tail;
+                self.count_head(2); // an escape is two bytes longer than its byte
+                uncopied = tail;
                 continue;
             }
 
@@ -109,10 +113,11 @@ impl TargetEscaper {
             }
             rest = rest.get(consumed..).unwrap_or_default();
         }
-        if kept.len() == bytes.len() {
+
+        if uncopied.len() == bytes.len() {
             return None;
         }
-        escaped.extend_from_slice(kept);
+        escaped.extend_from_slice(uncopied);
         Some(escaped)
     }
 
@@ -158,6 +163,7 @@ impl TargetEscaper {
         let part = bytes.get(..found.unwrap_or(bytes.len())).unwrap_or(bytes);
         let room = MAX_LINE_BYTES - self.line.len();
         let examined = part.get(..room).unwrap_or(part);
+
         if found.is_none() {
             self.line.extend_from_slice(examined);
         } else if self.line.is_empty() {
@@ -220,6 +226,7 @@ fn length(header: &[u8], known: BodyLength, is_truncated: bool) -> BodyLength {
     } else {
         return known;
     };
+
     match known {
         BodyLength::None if !is_truncated => declared,
         _ => BodyLength::Unknown,
