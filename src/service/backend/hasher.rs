@@ -122,6 +122,7 @@ impl Hasher {
         let _hashing = trace::phase(Phase::Hashing);
         let queue = Arc::clone(&self.queue);
         let permit = queue.try_acquire_owned().map_err(|_| overloaded())?;
+
         let (sender, receiver) = oneshot::channel();
         let job = move || -> Finished {
             // Skip the hash if the caller has gone away.
@@ -133,16 +134,19 @@ impl Hasher {
                 }
             })
         };
-        if self.add(Box::new(job)) {
+
+        let needs_thread = self.enqueue(Box::new(job));
+        if needs_thread {
             let pool = Arc::clone(&self.pool);
             drop(self.runtime.spawn_blocking(move || run_jobs(&pool)));
         }
+
         let closed = || ServiceError::Internal("the password pool was closed".into());
         receiver.await.map_err(|_| closed())
     }
 
     /// Queues a job, and returns whether another thread has to be started.
-    fn add(&self, job: Job) -> bool {
+    fn enqueue(&self, job: Job) -> bool {
         let mut pool = lock(&self.pool);
         pool.jobs.push_back(job);
         let needs_thread = pool.threads < self.threads;
@@ -159,6 +163,7 @@ fn run_jobs(pool: &Mutex<Pool>) {
         let finished = job();
         let ready = lock(pool).finish(finished);
         ready.into_iter().for_each(|send| send());
+
         // The rest of a request's work is quick, so let it run first if it is waiting for a CPU.
         std::thread::yield_now();
     }

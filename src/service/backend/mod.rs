@@ -188,6 +188,7 @@ impl Backend {
             let random = random_bytes::<32>();
             return Ok(random.map_err(ServiceError::internal)?.to_vec());
         };
+
         let state = self.local();
         let secret = state.properties.cluster_key();
         let text = [&key.id.as_bytes()[..], &key.fingerprint, what].concat();

@@ -39,6 +39,19 @@ enum Origin<'a> {
     Node,
 }
 
+impl<'a> Origin<'a> {
+    fn caller(&self) -> Option<&'a Caller> {
+        match *self {
+            Self::Administration(caller, _)
+            | Self::Metered(caller)
+            | Self::User(caller, _)
+            | Self::Privileged(caller) => Some(caller),
+            Self::Node => None,
+        }
+    }
+}
+
+/// Whether a retry of the command is recognised.
 enum Tracking {
     /// The outcome is recorded for retries, under the key or under a new id.
     Recorded(Option<IdempotencyKey>),
@@ -134,21 +147,17 @@ impl Backend {
         &self,
         request: Request<'_>,
     ) -> Result<Reply, ServiceError> {
-        let caller = match request.origin {
-            Origin::Administration(caller, _)
-            | Origin::Metered(caller)
-            | Origin::User(caller, _)
-            | Origin::Privileged(caller) => Some(caller),
-            Origin::Node => None,
-        };
         if adds_data(&request.command) {
             self.check_disk_space()?;
         }
+
+        let caller = request.origin.caller();
         let waits_for_quorum = request.waits_for_quorum;
         self.submit(caller, self.proposal(request), waits_for_quorum)
             .await
     }
 
+    /// A caller's proposal goes through [`Self::write`], where a dry run or a job can intercept it.
     fn submit<'a>(
         &'a self,
         caller: Option<&'a Caller>,
@@ -173,6 +182,7 @@ impl Backend {
         self.until_quorum(attempt).await
     }
 
+    /// Resolves the inputs that would differ between nodes, such as the request id and the time.
     fn proposal(&self, request: Request<'_>) -> Proposal {
         let (id, fingerprint) = match request.tracking {
             Tracking::Recorded(Some(key)) => (Some(key.id), Some(key.fingerprint)),
@@ -180,10 +190,13 @@ impl Backend {
             Tracking::Recorded(None) => (Some(Uuid::now_v7()), None),
             Tracking::None => (None, None),
         };
+
         let quotas = match request.origin {
             Origin::Administration(..) => QuotaLimits::default(),
             _ => quota_limits::limits_for(&self.local(), self.domain(), &request.command),
         };
+
+        // A proposal that names no caller has full authority.
         let (caller, audit) = match request.origin {
             Origin::Administration(caller, Some(text)) | Origin::User(caller, text) => {
                 (Some(caller), Some(self.audit_entry(caller, text)))
@@ -191,6 +204,7 @@ impl Backend {
             Origin::Administration(caller, None) | Origin::Metered(caller) => (Some(caller), None),
             Origin::Privileged(_) | Origin::Node => (None, None),
         };
+
         Proposal {
             id: id.map(RequestId),
             fingerprint,
@@ -210,6 +224,7 @@ impl Backend {
         details.reserve(ORIGIN_BYTES);
         details.extend(["via ", caller.via, " from "]);
         let _ = write!(details, "{}", caller.address); // writing to a string cannot fail
+
         let personal = self
             .local()
             .rules()
@@ -219,6 +234,7 @@ impl Backend {
                 seed: KeyBytes(rand::random()),
                 spans: text.personal,
             });
+
         NewEntry {
             username: caller.name.clone(),
             node: self.host.clone(),

@@ -33,27 +33,32 @@ impl Backend {
         }
     }
 
+    /// Records, simulates or proposes a caller's command. The same budget applies in each case.
     pub(crate) async fn write(
         &self,
         caller: &Caller,
         proposal: Proposal,
     ) -> Result<Outcome, ServiceError> {
         let budget = Budget::ADMINISTRATIVE;
+
         if let Some(recorder) = &caller.recorder {
             budget.check(Cost::of(&proposal, &self.local()))?;
             recorder.record(proposal);
             return Ok(Ok(Reply::Done));
         }
+
         if let Some(dry_run) = &caller.dry_run {
             budget.check(Cost::of(&proposal, &dry_run.state()))?;
             return dry_run.apply(proposal);
         }
+
         let needs_cleanup = matches!(
             proposal.command,
             Command::Users(users::Command::Delete(_))
                 | Command::Keys(keys::Command::DeleteWithIssued(_))
         );
         let outcome = self.proposer.propose_within(budget, proposal).await?;
+
         // Boxed, because it would make the future of every write larger.
         if needs_cleanup && let Err(error) = Box::pin(self.finish_cleanups()).await {
             tracing::debug!(%error, "the leader will finish the cleanup");

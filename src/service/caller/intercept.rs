@@ -32,10 +32,13 @@ impl DryRun {
             proposed_after: u64::MAX,
             proposal,
         };
+
+        // The encoding is not needed, but an entry that the log would reject must fail here too.
         entry.encode().map_err(|error| match error {
             DecodeError::NeedsFormat(_) => ServiceError::Temporary(error.to_string()),
             error => ServiceError::internal(error),
         })?;
+
         let index = state.index + 1;
         Ok(state.apply(index, entry).outcome)
     }

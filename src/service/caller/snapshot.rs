@@ -32,7 +32,8 @@ pub struct AuthSnapshot {
 
 impl AuthSnapshot {
     pub(crate) fn new(caller: &Caller, state: &State, domain: &Domain) -> Self {
-        let (key, account) = (caller.api_key.as_ref(), caller.authority.account());
+        let key = caller.api_key.as_ref();
+        let account = caller.authority.account();
 
         Self {
             key: key.and_then(|(name, _)| Some(state.keys.get(name)?.without_last_used())),

@@ -21,8 +21,11 @@ impl SearchTerms {
 
     /// Whether each term occurs in the username, the full name or the email address.
     pub fn matches_user(&self, username: &Localpart, user: &User) -> bool {
-        let (name, email) = (user.name.as_deref(), user.email.as_deref());
-        self.matches_fields([Some(username.as_ref()), name, email])
+        self.matches_fields([
+            Some(username.as_ref()),
+            user.name.as_deref(),
+            user.email.as_deref(),
+        ])
     }
 
     /// Whether each term occurs in one of these strings.
@@ -38,11 +41,13 @@ fn contains(text: &str, word: &str) -> bool {
     if !text.is_ascii() {
         return text.to_lowercase().contains(word);
     }
-    let (text, word) = (text.as_bytes(), word.as_bytes());
+
+    let word = word.as_bytes();
     let Some(first) = word.first() else {
         return true;
     };
-    text.windows(word.len())
+    text.as_bytes()
+        .windows(word.len())
         .any(|part| part[0].eq_ignore_ascii_case(first) && part.eq_ignore_ascii_case(word))
 }
 

@@ -109,40 +109,54 @@ impl UserManager {
         accounts: Vec<Account>,
         on_progress: impl Fn(),
     ) -> Result<(), ServiceError> {
-        let (mut names, min_length) = (BTreeSet::new(), self.backend.min_password_length());
-        let mut checked = Vec::with_capacity(accounts.len());
-        for account in accounts {
-            let account = ValidatedAccount::new(account, min_length)?;
-            check_not_reserved(&self.backend.local_for(caller), &account.username)?;
-            if !names.insert(account.username.clone()) {
-                return Err(Invalid::Duplicate(account.raw_username).into());
-            }
-            checked.push(account);
-        }
-        if checked.len() > 1 {
+        let accounts = self.validate_new_accounts(caller, accounts)?;
+
+        if accounts.len() > 1 {
             // Fail early: the state would refuse a duplicate only after all passwords are hashed.
             let state = self.backend.read_for(caller).await?;
-            let mut taken = checked.iter();
-            if let Some(taken) = taken.find(|account| state.users.contains(&account.username)) {
+            if let Some(taken) = accounts
+                .iter()
+                .find(|account| state.users.contains(&account.username))
+            {
                 return Err(Refusal::UserExists(taken.raw_username.clone()).into());
             }
         }
-        let text = creation_audit_text(&checked);
-        let hashed = checked
+
+        let text = creation_audit_text(&accounts);
+        let hashing = accounts
             .into_iter()
             .map(|account| self.hash(caller, account));
-        let new = stream::iter(hashed)
+        let new_users = stream::iter(hashing)
             .buffered(self.backend.hasher.threads())
             .inspect(|_| on_progress())
             .try_collect()
             .await?;
+
+        let command = Command::Users(User::Create(new_users));
         self.backend
-            .execute(Request::audited(
-                caller,
-                text,
-                Command::Users(User::Create(new)),
-            ))
+            .execute(Request::audited(caller, text, command))
             .await
+    }
+
+    /// Validates each account, and checks that no username occurs twice.
+    fn validate_new_accounts(
+        &self,
+        caller: &Caller,
+        accounts: Vec<Account>,
+    ) -> Result<Vec<ValidatedAccount>, Invalid> {
+        let min_length = self.backend.min_password_length();
+        let mut names = BTreeSet::new();
+        let mut validated = Vec::with_capacity(accounts.len());
+
+        for account in accounts {
+            let account = ValidatedAccount::new(account, min_length)?;
+            check_not_reserved(&self.backend.local_for(caller), &account.username)?;
+            if !names.insert(account.username.clone()) {
+                return Err(Invalid::Duplicate(account.raw_username));
+            }
+            validated.push(account);
+        }
+        Ok(validated)
     }
 
     /// Changes an account. New properties replace all old ones.
@@ -156,13 +170,16 @@ impl UserManager {
         account: Account,
     ) -> Result<(), ServiceError> {
         let text = edit_audit_text(&username, &account);
+
+        // If the user does not exist, that is reported rather than an invalid field.
         let changes = self
-            .changes(caller, &username, account, Blank::Removes)
+            .prepare_changes(caller, &username, account, Blank::Removes)
             .await;
         let changes = self
             .backend
             .prefer_refusal(caller, changes, |state| state.users.check_exists(&username))
             .await?;
+
         let command = Command::Users(User::Update { username, changes });
         self.backend
             .execute(Request::audited(caller, text, command))
@@ -187,9 +204,13 @@ impl UserManager {
             .prefer_refusal(caller, username(&raw_username).map_err(Into::into), exists)
             .await?;
         check_not_reserved(&self.backend.local_for(caller), &to)?;
+
         let text = rename_text(&from, &to, "");
-        let changes = self.changes(caller, &from, account, Blank::Keeps).await;
+        let changes = self
+            .prepare_changes(caller, &from, account, Blank::Keeps)
+            .await;
         let changes = self.backend.prefer_refusal(caller, changes, exists).await?;
+
         let rename = User::Rename {
             from,
             to,
@@ -214,12 +235,9 @@ impl UserManager {
             format!("deleted user {username}"),
             format!("full jid was {}", self.backend.jid(&username)),
         );
+        let command = Command::Users(User::Delete(username));
         self.backend
-            .execute(Request::audited(
-                caller,
-                text,
-                Command::Users(User::Delete(username)),
-            ))
+            .execute(Request::audited(caller, text, command))
             .await
     }
 
@@ -276,7 +294,8 @@ impl UserManager {
         Ok(if is_same { stored } else { new })
     }
 
-    async fn changes(
+    /// Validates the fields of an update, and hashes its password.
+    async fn prepare_changes(
         &self,
         caller: &Caller,
         username: &Localpart,
@@ -287,6 +306,7 @@ impl UserManager {
         let properties = raw.map(|raw| properties(raw, username)).transpose()?;
         let name = blank.change(bounded(account.name, "name", username)?);
         let email = blank.change(bounded(account.email, "email", username)?);
+
         let verifier = match account.password {
             None => None,
             raw => {
@@ -298,6 +318,7 @@ impl UserManager {
                 Some(self.updated_verifier(caller, username, password).await?)
             }
         };
+
         Ok(Changes {
             verifier,
             name,
@@ -378,8 +399,8 @@ fn properties(
     of: &str,
 ) -> Result<Vec<Property>, Invalid> {
     let property = |(key, value): (Option<String>, Option<String>)| {
-        let is_good = |key: &String| (1..=KEY_MAX).contains(&key.chars().count());
-        let key = key.filter(is_good);
+        let has_valid_length = |key: &String| (1..=KEY_MAX).contains(&key.chars().count());
+        let key = key.filter(has_valid_length);
         let key = key.ok_or_else(|| Invalid::Property(of.into()))?;
         Invalid::check_xml_chars(&key, "The property key")?;
         Ok((key, value.unwrap_or_default()))
@@ -394,6 +415,7 @@ fn creation_audit_text(accounts: &[ValidatedAccount]) -> AuditText {
         format!("name = {name}, email = {email}, admin = false")
     };
     let line = |account: &ValidatedAccount| format!("{}: {}", account.username, details(account));
+
     let text = match accounts {
         [one] => {
             AuditText::with_details(format!("created new user {}", one.username), details(one))
@@ -403,6 +425,7 @@ fn creation_audit_text(accounts: &[ValidatedAccount]) -> AuditText {
             accounts.iter().map(line).collect::<Vec<_>>(),
         ),
     };
+
     accounts.iter().fold(text, |text, one| {
         with_personal(
             text,
@@ -425,11 +448,13 @@ fn with_personal(
 
 fn edit_audit_text(username: &Localpart, account: &Account) -> AuditText {
     let shown = |text: &Option<String>| text.clone().unwrap_or_else(|| "(unchanged)".into());
-    let (name, email) = (shown(&account.name), shown(&account.email));
+    let name = shown(&account.name);
+    let email = shown(&account.email);
     let password = match account.password {
         Some(_) => ", set password",
         None => "",
     };
+
     let text = AuditText::with_details(
         format!("edited user {username}"),
         format!("set name = {name}, email = {email}{password}"),

@@ -86,6 +86,7 @@ impl UserManager {
         let state = self.backend.read().await?;
         state.users.check_exists(username)?;
         let found = UserDataCounts::of(&state, &self.backend, username);
+
         let count = async |_| {
             on_progress();
             Ok(())
@@ -112,6 +113,7 @@ impl UserManager {
         if !caller.has_administrator_role() && self.backend.read().await?.messages.has_record() {
             return Err(Refusal::AdministratorsOnly.into());
         }
+
         // An empty erasure is refused while nodes run an old release, so this fails before anything
         // changes.
         self.erase_messages(caller, Vec::new()).await?;
@@ -120,14 +122,8 @@ impl UserManager {
             .nth(1)
             .into_dry_run(&*self.backend.read_for(caller).await?);
         self.delete_user(&dry_run, username.clone()).await?;
-        let text = AuditText::with_details(
-            format!("locked out user {username}"),
-            "until the account is erased",
-        );
-        let lock = Command::Lockouts(Lockout::Lock(username.clone()));
-        self.backend
-            .execute(Request::audited(caller, text, lock))
-            .await?;
+
+        self.lock_for_erasure(caller, &username).await?;
         // An administrator who erases their own account has just locked it.
         let caller = &match &caller.authority {
             Authority::Administrator(own) if *own == username => Caller {
@@ -137,15 +133,16 @@ impl UserManager {
             },
             _ => caller.clone(),
         };
+
         let state = self.backend.read_for(caller).await?;
         let mut found = UserDataCounts::of(&state, &self.backend, &username);
-        match include_sent {
-            true => {
-                self.retract_published(caller, &state, &username, &on_progress)
-                    .await?
-            }
-            false => found.published = 0,
+        if include_sent {
+            self.retract_published(caller, &state, &username, &on_progress)
+                .await?;
+        } else {
+            found.published = 0;
         }
+
         if state.rules().seals_personal_details() {
             let erase = Command::Audit(Audit::EraseDetails(username.clone()));
             self.backend
@@ -153,6 +150,7 @@ impl UserManager {
                 .await?;
         }
         self.erase_files(caller, &state, &username).await?;
+
         let erase = async |batch| {
             on_progress();
             self.erase_messages(caller, batch).await
@@ -160,6 +158,33 @@ impl UserManager {
         let messages = self
             .find_user_messages(state, &username, include_sent, erase)
             .await?;
+
+        self.delete_erased(caller, username, messages).await?;
+        Ok(UserDataCounts { messages, ..found })
+    }
+
+    async fn lock_for_erasure(
+        &self,
+        caller: &Caller,
+        username: &Localpart,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::with_details(
+            format!("locked out user {username}"),
+            "until the account is erased",
+        );
+        let lock = Command::Lockouts(Lockout::Lock(username.clone()));
+        self.backend
+            .execute(Request::audited(caller, text, lock))
+            .await
+    }
+
+    /// Deletes the account, with an audit entry that counts its erased messages.
+    async fn delete_erased(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+        messages: MessageCounts,
+    ) -> Result<(), ServiceError> {
         let details = [
             format!("full jid was {}", self.backend.jid(&username)),
             format!("messages that nobody else had = {}", messages.own),
@@ -167,10 +192,11 @@ impl UserManager {
         ];
         let text = AuditText::with_details(format!("erased user {username}"), details);
         let delete = Command::Users(User::Delete(username));
+
+        // The lockout has used the caller's idempotency key, so this command needs a derived one.
         self.backend
             .execute(Request::audited(&caller.nth(1), text, delete))
-            .await?;
-        Ok(UserDataCounts { messages, ..found })
+            .await
     }
 
     /// Removes the user's files, of which a deletion would leave those that are recorded.
@@ -207,26 +233,32 @@ impl UserManager {
             // One at a time, because a retraction fails as a whole if an owner has just removed one item.
             for item in items {
                 on_progress();
-                let (address, ids) = (address.clone(), vec![Arc::clone(&item.id)]);
-                let retract = PubSub::Retract(Retraction {
-                    address,
+                let retraction = Retraction {
+                    address: address.clone(),
                     by: None,
-                    ids,
+                    ids: vec![Arc::clone(&item.id)],
                     notifies: true,
-                });
-                match self
-                    .backend
-                    .execute_with_reply(Request::privileged(caller, Command::PubSub(retract)))
-                    .await
-                {
-                    Ok(_)
-                    | Err(ServiceError::Refused(Refusal::PubSub(Fault::NoNode | Fault::NoItem))) => {
-                    }
-                    Err(error) => return Err(error),
-                }
+                };
+                self.retract_if_present(caller, retraction).await?;
             }
         }
         Ok(())
+    }
+
+    async fn retract_if_present(
+        &self,
+        caller: &Caller,
+        retraction: Retraction,
+    ) -> Result<(), ServiceError> {
+        let retract = Command::PubSub(PubSub::Retract(retraction));
+        match self
+            .backend
+            .execute(Request::privileged(caller, retract))
+            .await
+        {
+            Err(ServiceError::Refused(Refusal::PubSub(Fault::NoNode | Fault::NoItem))) => Ok(()),
+            result => result,
+        }
     }
 
     async fn erase_messages(
@@ -249,17 +281,19 @@ impl UserManager {
         mut on_batch: impl AsyncFnMut(Vec<Erasure>) -> Result<(), ServiceError>,
     ) -> Result<MessageCounts, ServiceError> {
         let (batches, mut found) = mpsc::channel(1);
-        let find_user_messages = ErasureSearch {
+        let search = ErasureSearch {
             archive: self.archive.open(state).await?.seen_by(Audience::Erasure),
             username: username.clone(),
             jid: self.backend.jid(username),
             include_sent,
             batches,
         };
-        let searching = trace::spawn_blocking(move || find_user_messages.run());
+        let searching = trace::spawn_blocking(move || search.run());
+
         while let Some(batch) = found.recv().await {
             on_batch(batch).await?;
         }
+
         let counted = searching.await.map_err(ServiceError::internal)?;
         Ok(counted.map_err(ArchiveError::from)?)
     }

@@ -40,7 +40,7 @@ impl ErasureSearch {
     /// Reading from disk failed, or the receiver of the batches was dropped.
     pub(crate) fn run(&self) -> io::Result<MessageCounts> {
         let archives = &self.archive.state.messages.archives;
-        let mut course = SearchRun {
+        let mut run = SearchRun {
             search: self,
             owners: archives
                 .iter()
@@ -49,14 +49,16 @@ impl ErasureSearch {
             batch: Vec::new(),
             counts: MessageCounts::default(),
         };
-        course.search_archive()?;
-        course.search_offline()?;
+
+        run.search_archive()?;
+        run.search_offline()?;
         if self.include_sent {
-            let history_ids = course.search_histories()?;
-            course.search_elsewhere(&history_ids)?;
+            let history_ids = run.search_histories()?;
+            run.search_elsewhere(&history_ids)?;
         }
-        course.flush()?;
-        Ok(course.counts)
+
+        run.flush()?;
+        Ok(run.counts)
     }
 }
 
@@ -67,12 +69,14 @@ impl SearchRun<'_> {
         } = self.search;
         let may_have_copies =
             self.search.include_sent && !archive.state.messages.backfill.is_empty();
+
         let mut unshared = Unshared::new();
         for found in archive.of(username) {
             let found = found?;
             let is_shared = self.owners(&found).any(|owner| owner != username);
             let message = &found.archived.message;
             let archives = &archive.state.messages.archives;
+
             if !is_shared {
                 if may_have_copies
                     && archives.is_author(username, message, &found.index_keys)
@@ -91,6 +95,7 @@ impl SearchRun<'_> {
                 self.add_found(&found)?;
             }
         }
+
         self.search_copies(&unshared)
     }
 
@@ -189,11 +194,13 @@ impl SearchRun<'_> {
                 has_body: message.handling.has_body,
             });
         }
+
         let address = Address::of(&message.to.bare)?;
         let room = state.rooms.get(&address.service, &address.room)?;
         if room.history.iter().any(|one| one.id == found.id) {
             return Some(MessageLocation::History(address));
         }
+
         let at = found.archived.at;
         let subject = room.subject.as_ref().filter(|subject| subject.at == at)?;
         (subject.by == message.from.resource).then_some(MessageLocation::Subject(address, at))
