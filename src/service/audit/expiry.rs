@@ -19,27 +19,31 @@ impl AuditManager {
     pub(crate) async fn expire(&self, at: Timestamp) -> Result<(), ServiceError> {
         let _pin = self.backend.backups.pause_deletions();
         let state = self.backend.local();
-        let days = Some(i64::from(AUDIT_DAYS.get(&state))).filter(|days| *days > 0);
-        let Some(days) = days else { return Ok(()) };
+        let days = i64::from(AUDIT_DAYS.get(&state));
+        if days <= 0 {
+            return Ok(());
+        }
+
         let before = at.0.saturating_sub(days.saturating_mul(DAY_MS));
-        let (table, audit) = (self.backend.tables.clone(), state.audit.clone());
+        let table = self.backend.tables.clone();
+        let audit = state.audit.clone();
         let find = move || last_before(&*table, &audit, before);
         let found = tokio::task::spawn_blocking(find).await;
         let found = found.map_err(ServiceError::internal)?;
         let Some(upto) = found.map_err(ServiceError::internal)? else {
             return Ok(());
         };
+
         // The retention period may be extended concurrently, so require it to be unchanged.
-        let (key, item) = (
-            self.backend.tag_key(),
-            Item::Property(AUDIT_DAYS.key.into()),
-        );
+        let key = self.backend.tag_key();
+        let item = Item::Property(AUDIT_DAYS.key.into());
         let unchanged = Precondition {
             if_match: state.tag(&key, &item).map(|tag| Tags::These(vec![tag])),
             if_none_match: None,
             item: Some(item),
             key,
         };
+
         let expire = Command::Audit(Audited::Expire(upto));
         self.backend
             .execute(Request::as_node(expire).only_if(unchanged))
@@ -59,6 +63,7 @@ fn last_before(
     let ids = audit.first()..audit.last() + 1;
     let last = newest(table, ids, Some(before.saturating_sub(MAX_CLOCK_SKEW_MS)))?;
     let last = last.min(audit.last().saturating_sub(1));
+
     // Neither it nor the next entry can be a lost one.
     let kept = table.lost(Keyspace::Audit).gaps(audit.first()..last + 2);
     let last = kept
@@ -68,6 +73,7 @@ fn last_before(
     if last < audit.first() {
         return Ok(None);
     }
+
     match &chunk(table, last, last + 1)?[..] {
         [next, entry] if next.follows(&entry.hash) => Ok(Some(Link {
             id: entry.id,

@@ -84,6 +84,7 @@ impl AuditManager {
         let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);
         ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
+
         let table = Arc::clone(&self.backend.tables);
         let audit = state.audit.clone();
         let read = blocking::run(permit, move || {
@@ -121,7 +122,8 @@ impl AuditManager {
     pub async fn verify(&self) -> Result<Result<u64, AuditError>, ServiceError> {
         let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let _pin = self.backend.backups.pause_deletions();
-        let (table, state) = (Arc::clone(&self.backend.tables), self.backend.local());
+        let table = Arc::clone(&self.backend.tables);
+        let state = self.backend.local();
         let verify = move || verify(table.as_ref(), &state.audit);
         blocking::run(permit, verify).await
     }
@@ -137,6 +139,7 @@ impl AuditManager {
         let permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let (_pin, mut ids) = self.pin_entries(state);
         ids.start = ids.start.max(from).min(ids.end);
+
         let table = Arc::clone(&self.backend.tables);
         let fold = move || {
             let read = each_entry(table.as_ref(), ids, |entry| {
@@ -191,7 +194,8 @@ impl Search {
 fn mentions(text: &str, name: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
     text.match_indices(name).any(|(at, _)| {
-        let (before, after) = (&text[..at], &text[at + name.len()..]);
+        let before = &text[..at];
+        let after = &text[at + name.len()..];
         !before.ends_with(is_part) && !after.starts_with(is_part)
     })
 }
@@ -234,17 +238,7 @@ fn search(
         before => last.min(before - 1),
     };
 
-    // Numbers without an entry do not count towards the limit.
-    let existing = table.lost(Keyspace::Audit).gaps(ids.start..next + 1);
-    let mut budget = MAX_SEARCHED;
-    let mut end = ids.start - 1;
-    for part in existing.iter().rev() {
-        if part.end - part.start >= budget {
-            end = part.end - 1 - budget;
-            break;
-        }
-        budget -= part.end - part.start;
-    }
+    let end = search_floor(table, ids.start, next);
 
     let mut found = Vec::new();
     while next > end {
@@ -263,6 +257,20 @@ fn search(
         }
     }
     Ok((found, next + 1))
+}
+
+/// The highest id that is beyond the reach of a search from `newest` down to `first`. Ids without an
+/// entry do not count towards [`MAX_SEARCHED`].
+fn search_floor(table: &dyn TableReader, first: u64, newest: u64) -> u64 {
+    let existing = table.lost(Keyspace::Audit).gaps(first..newest + 1);
+    let mut budget = MAX_SEARCHED;
+    for part in existing.iter().rev() {
+        if part.end - part.start >= budget {
+            return part.end - 1 - budget;
+        }
+        budget -= part.end - part.start;
+    }
+    first - 1
 }
 
 /// The entries in `ids` that match a query, newest first.
@@ -284,23 +292,30 @@ fn read_within(
     query: &Query,
 ) -> Result<Vec<Entry>, AuditError> {
     let first = ids.start;
-    let (mut next, mut skip) = (newest(table, ids, query.to)?, query.offset);
+    let mut next = newest(table, ids, query.to)?;
+    let mut skip = query.offset;
+
+    // Without a filter, the entries before the offset are skipped without being read.
     if query.is_unfiltered() {
         let kept = table.lost(Keyspace::Audit).gaps(first..next + 1);
         next = kept.into_iter().flatten().nth_back(skip).unwrap_or(0);
         skip = 0;
     }
-    let (mut found, mut examined) = (Vec::new(), 0);
+
+    let mut found = Vec::new();
+    let mut examined = 0;
     while next >= first && found.len() < query.limit {
         for entry in chunk(table, first, std::mem::replace(&mut next, 0))? {
             next = entry.id - 1;
             if query.is_before(&entry) || found.len() == query.limit {
                 return Ok(found);
             }
+
             examined += 1;
             if examined > max_examined {
                 return Err(AuditError::TooMany);
             }
+
             if !query.matches(&entry) {
                 continue;
             }
@@ -319,7 +334,8 @@ impl Query {
     }
 
     fn matches(&self, entry: &Entry) -> bool {
-        let (at, by) = (entry.at.millis(), &entry.text.username);
+        let at = entry.at.millis();
+        let by = &entry.text.username;
         self.username.as_ref().is_none_or(|name| name == by)
             && self.from.is_none_or(|from| at >= from)
             && self.to.is_none_or(|to| at <= to)
@@ -336,8 +352,10 @@ impl Query {
 /// The id of the newest entry that can date from `to` or earlier, found by binary search;
 /// `ids.start - 1` if there is none.
 fn newest(table: &dyn TableReader, ids: Range<u64>, to: Option<i64>) -> Result<u64, AuditError> {
-    let (mut low, mut high) = (ids.start - 1, ids.end - 1);
+    let mut low = ids.start - 1;
+    let mut high = ids.end - 1;
     let Some(to) = to else { return Ok(high) };
+
     while low < high {
         let middle = low + (high - low).div_ceil(2);
         // A lost entry counts as being as old as the one before it.
@@ -413,40 +431,52 @@ fn damaged(what: String) -> io::Error {
 /// The first entry that is missing, damaged or changed, or else the first accepted loss: the chain cannot prove anything
 /// across it.
 pub fn verify(table: &dyn TableReader, head: &Audit) -> Result<u64, AuditError> {
-    let (mut previous, mut lost) = (head.expired(), None);
-    for mut ids in table
+    let mut previous = head.expired();
+    let mut first_loss = None;
+
+    let existing = table
         .lost(Keyspace::Audit)
-        .gaps(head.first()..head.last() + 1)
-    {
+        .gaps(head.first()..head.last() + 1);
+    for mut ids in existing {
         while !ids.is_empty() {
-            let part = ids.start..ids.end.min(ids.start + CHUNK_SIZE as u64);
-            ids.start = part.end;
-            let records =
-                table.range(Keyspace::Audit, part.clone(), Order::Ascending, CHUNK_SIZE)?;
-            for entry in entries(part, records)? {
-                let (id, hash) = (entry.id, entry.hash);
-                if id > previous.id + 1 && !head.skipped().covers(&(previous.id + 1..id)) {
-                    lost.get_or_insert(previous.id + 1..id);
+            for entry in take_oldest_chunk(table, &mut ids)? {
+                let id = entry.id;
+                let gap = previous.id + 1..id;
+                if !gap.is_empty() && !head.skipped().covers(&gap) {
+                    first_loss.get_or_insert(gap);
                 } else if !entry.follows(&previous.hash) {
-                    return Err(damaged(format!(
-                        "entry {id} does not follow from the one before it"
-                    ))
-                    .into());
+                    let reason = format!("entry {id} does not follow from the one before it");
+                    return Err(damaged(reason).into());
                 }
-                previous = Link { id, hash };
+                previous = Link {
+                    id,
+                    hash: entry.hash,
+                };
             }
         }
     }
+
     if previous.hash != *head.head() {
         return Err(damaged(format!("entry {} is not the head of the log", head.last())).into());
     }
-    match lost.map(|ids| Keyspace::Audit.describe(&ids)) {
-        Some(lost) => Err(damaged(format!(
-            "{lost} are an accepted loss; the remaining entries are intact"
-        ))
-        .into()),
-        None => Ok(head.count()),
+    if let Some(ids) = first_loss {
+        let lost = Keyspace::Audit.describe(&ids);
+        let reason = format!("{lost} are an accepted loss; the remaining entries are intact");
+        return Err(damaged(reason).into());
     }
+    Ok(head.count())
+}
+
+/// Reads one chunk of entries from the start of `ids`, oldest first, and removes it from the range.
+fn take_oldest_chunk(
+    table: &dyn TableReader,
+    ids: &mut Range<u64>,
+) -> Result<Vec<Entry>, AuditError> {
+    let part = ids.start..ids.end.min(ids.start + CHUNK_SIZE as u64);
+    ids.start = part.end;
+
+    let records = table.range(Keyspace::Audit, part.clone(), Order::Ascending, CHUNK_SIZE)?;
+    entries(part, records)
 }
 
 #[cfg(test)]

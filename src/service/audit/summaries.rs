@@ -64,7 +64,10 @@ pub(crate) fn recorded_by(entry: &Entry) -> Option<Recorded> {
     }
 
     let mut words = summary.splitn(3, ' ');
-    let (verb, noun, rest) = (words.next()?, words.next()?, words.next()?);
+    let verb = words.next()?;
+    let noun = words.next()?;
+    let rest = words.next()?;
+
     Some(match (verb, noun) {
         ("changed", "communication") => {
             Recorded::RuleEdited(leading_number(rest.strip_prefix("rule ")?)?)

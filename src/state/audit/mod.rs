@@ -286,9 +286,12 @@ impl Audit {
         if let Cow::Owned(summary) = truncate(&text.summary, MAX_SUMMARY_CHARS) {
             text.summary = summary;
         }
+
+        // The hash covers the details in encrypted form, so the chain still verifies after an erasure.
         self.last += 1;
         let sealed = self.keys.seal((self.last, cx.at), &mut text);
         self.head = hash(&self.head, self.last, cx.at, &text, &sealed);
+
         let entry = Entry {
             id: self.last,
             at: cx.at,

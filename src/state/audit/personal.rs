@@ -101,12 +101,17 @@ impl AccountKeys {
         personal
             .spans
             .sort_by_key(|span| (span.field, span.range.start));
-        let (mut sealed, mut new_keys) = (Vec::<Sealed>::new(), 0);
+
+        let mut sealed = Vec::<Sealed>::new();
+        let mut new_keys = 0;
         for spans in personal.spans.chunk_by(|one, next| one.field == next.field) {
             let Some(whole) = spans.first().and_then(|span| text.field(span.field)) else {
                 continue;
             };
-            let (mut rest, mut end) = (String::new(), 0);
+
+            // `rest` is the text without its details, up to byte `end` of `whole`.
+            let mut rest = String::new();
+            let mut end = 0;
             for Span {
                 accounts,
                 field,
@@ -120,17 +125,12 @@ impl AccountKeys {
                 };
                 rest.push_str(before);
                 end = range.end;
+
                 let key = |account| self.key_of(account, id, &mut new_keys, personal.seed);
                 let keys: Vec<KeyId> = accounts.iter().map(key).collect();
-                let mut ciphertext = detail.as_bytes().to_vec();
-                let encrypted = self
-                    .cipher(&keys, (id, at), sealed.len())
-                    .and_then(|cipher| {
-                        cipher
-                            .seal_in_place_append_tag(nonce(), Aad::empty(), &mut ciphertext)
-                            .ok()
-                    });
-                let ciphertext = encrypted.map(|()| ciphertext).unwrap_or_default();
+                let ciphertext = self
+                    .encrypt(detail, &keys, (id, at), sealed.len())
+                    .unwrap_or_default();
                 sealed.push(Sealed {
                     keys,
                     field: *field,
@@ -143,32 +143,54 @@ impl AccountKeys {
         sealed
     }
 
+    fn encrypt(
+        &self,
+        detail: &str,
+        keys: &[KeyId],
+        entry: (u64, Timestamp),
+        position: usize,
+    ) -> Option<Vec<u8>> {
+        let mut bytes = detail.as_bytes().to_vec();
+        let cipher = self.cipher(keys, entry, position)?;
+        cipher
+            .seal_in_place_append_tag(nonce(), Aad::empty(), &mut bytes)
+            .ok()?;
+        Some(bytes)
+    }
+
     /// Puts the personal details back into the text of an entry.
     pub(super) fn reveal(&self, entry: &mut Entry) {
-        let (sealed, mut position) = (std::mem::take(&mut entry.sealed), 0);
+        let sealed = std::mem::take(&mut entry.sealed);
+        let mut position = 0;
+
         for details in sealed.chunk_by(|one, next| one.field == next.field) {
             let Some(rest) = details.first().and_then(|one| entry.text.field(one.field)) else {
                 continue;
             };
+
             // `original` counts the bytes of the text as it was written, and `used` those of `rest`.
-            let (mut whole, mut original, mut used) = (String::new(), 0, 0);
+            let mut whole = String::new();
+            let mut original = 0;
+            let mut used = 0;
             for one in details {
                 let next = used + one.offset.saturating_sub(original);
                 whole.push_str(rest.get(used..next).unwrap_or_default());
-                let detail = self.open(one, (entry.id, entry.at), position);
+                let detail = self.decrypt(one, (entry.id, entry.at), position);
                 whole.push_str(detail.as_deref().unwrap_or(ERASED));
-                original = one.offset
-                    + one
-                        .ciphertext
-                        .len()
-                        .saturating_sub(CHACHA20_POLY1305.tag_len());
-                (used, position) = (next, position + 1);
+
+                let detail_bytes = one
+                    .ciphertext
+                    .len()
+                    .saturating_sub(CHACHA20_POLY1305.tag_len());
+                original = one.offset + detail_bytes;
+                used = next;
+                position += 1;
             }
             *rest = whole + rest.get(used..).unwrap_or_default();
         }
     }
 
-    fn open(&self, sealed: &Sealed, entry: (u64, Timestamp), position: usize) -> Option<String> {
+    fn decrypt(&self, sealed: &Sealed, entry: (u64, Timestamp), position: usize) -> Option<String> {
         let mut bytes = sealed.ciphertext.clone();
         let cipher = self.cipher(&sealed.keys, entry, position)?;
         let plain = cipher
@@ -210,6 +232,7 @@ impl AccountKeys {
         if let Some(id) = self.by_account.get(account) {
             return *id;
         }
+
         let id = (entry, *new_keys);
         *new_keys += 1;
         let derived = digest::digest(
@@ -217,6 +240,7 @@ impl AccountKeys {
             &[&seed.0[..], &id.1.to_be_bytes()].concat(),
         );
         let secret = derived.as_ref().first_chunk().copied().unwrap_or_default();
+
         self.secrets.insert(id, KeyBytes(secret));
         self.by_account.insert(account.clone(), id);
         id
@@ -239,9 +263,9 @@ impl AccountKeys {
     pub(super) fn reinstate(&mut self, account: &Localpart, deletion: u64) {
         let keys = (deletion.saturating_sub(1), (0, 0))..(deletion, (0, 0));
         let retired: Option<(u64, KeyId)> = self.retired.range(keys).next_back().copied();
-        if let Some(retired) = retired {
-            self.retired.remove(&retired);
-            self.by_account.insert(account.clone(), retired.1);
+        if let Some((last, id)) = retired {
+            self.retired.remove(&(last, id));
+            self.by_account.insert(account.clone(), id);
         }
     }
 
