@@ -89,11 +89,13 @@ impl State {
     /// Applies the log entry at `index`.
     pub fn apply(&mut self, index: u64, entry: LogEntry) -> Applied {
         self.index = index;
+
         let mut transaction = Transaction::begin(index, entry, &self.requests);
         while let Some(step) = transaction.next_step() {
             let report = self.perform(&transaction.cx, step);
             transaction.record(report);
         }
+
         let mut executed = transaction.finish(&mut self.requests);
         executed.append_to_audit(&mut self.audit);
         executed.append_to_feed(&mut self.changes);

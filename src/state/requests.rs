@@ -151,6 +151,7 @@ impl Requests {
             Some(_) => (&mut self.keyed, MAX_KEYED_OUTCOMES),
             None => (&mut self.own, MAX_INTERNAL_OUTCOMES),
         };
+
         ids.kept.push_back((index, id));
         if ids.kept.len() > max
             && let Some((index, oldest)) = ids.kept.pop_front()
@@ -159,6 +160,7 @@ impl Requests {
             self.outcomes.remove(&oldest);
             self.large_bytes -= self.large.remove(&index).map_or(0, |(_, bytes)| bytes);
         }
+
         let bytes = quotes::size(&mut outcome);
         if bytes > MAX_SMALL_OUTCOME_BYTES {
             self.large.insert(index, (id, bytes));

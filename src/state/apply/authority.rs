@@ -113,8 +113,11 @@ impl Authority {
         let mut lookups = match self {
             Self::Full | Self::Deleted => return Vec::new(),
             Self::Administrator(name) => {
-                let (user, lock) = (Lookup::User(name.clone()), Lookup::IsLocked(name.clone()));
-                return vec![user, lock, is_admin(name, &cx.domain)];
+                return vec![
+                    Lookup::User(name.clone()),
+                    Lookup::IsLocked(name.clone()),
+                    is_admin(name, &cx.domain),
+                ];
             }
             Self::Key(name) => vec![Lookup::Key(name.clone())],
             Self::DelegatedAdmin(name) => {
@@ -122,6 +125,7 @@ impl Authority {
             }
             Self::Anonymous => Vec::new(),
         };
+
         for name in accounts(cx, command) {
             lookups.extend([is_admin(&name, &cx.domain), Lookup::User(name)]);
         }
@@ -148,51 +152,17 @@ impl Authority {
             }
             Self::Key(_) | Self::DelegatedAdmin(_) | Self::Anonymous => {}
         }
+
         let accounts = accounts(cx, command);
         self.check_role(command, &accounts, reads, cx)?;
         let Some(own) = self.permissions(reads, cx)? else {
             return Ok(());
         };
+
         let needed = scopes(command, cx.rules());
-        let has_one = needed.iter().any(|scope| own.allows(*scope));
-        if let Some(first) = needed
-            .first()
-            .filter(|_| cx.rules().checks_scopes() && !has_one)
-        {
-            return Err(Refusal::LacksScope(*first));
-        }
-        if let Some(account) = &own.account
-            && !needed.is_empty()
-            && !(only_chats(command, cx.rules()) && accounts == [account.clone()])
-        {
-            return Err(Refusal::LimitedToAccount);
-        }
-        if own.account.is_some()
-            && cx.rules().checks_room_access_of_keys()
-            && let Command::Messages(messages::Command::Post(post)) = command
-            && let messages::Recipient::Room(to) = &post.to
-        {
-            to.check_account_key(cx, &post.from, reads)?;
-        }
-        // A caller who sets a delegated administrator's password can log in as them, bypassing an
-        // API key's rate limit.
-        let permissions = |name| reads.user(name)?.permissions.as_deref();
-        let escalates = accounts
-            .iter()
-            .filter_map(permissions)
-            .filter(|theirs| theirs.protects_account(cx.at))
-            // An administrator has privileges in XMPP too, so chatting as one is not harmless.
-            .filter(|theirs| theirs.administrator || !only_chats(command, cx.rules()))
-            .any(|theirs| own.rate.is_some() || !own.covers(theirs));
-        let keys = changed_keys(command, cx.rules());
-        let keys = keys.iter().flat_map(|lookup| reads.keys(lookup));
-        let mut concerned = keys
-            .map(|key| &key.permissions)
-            .chain(granted_permissions(command));
-        if escalates || concerned.any(|permissions| !own.covers(permissions)) {
-            return Err(Refusal::ExceedsOwnPermissions);
-        }
-        Ok(())
+        check_scopes(own, &needed, cx.rules())?;
+        check_account_limit(own, command, &needed, &accounts, reads, cx)?;
+        check_escalation(own, command, &accounts, reads, cx)
     }
 
     /// Refuses what no scope allows. A limited administrator is refused only what controls access,
@@ -259,9 +229,79 @@ impl Authority {
                 )
             }
         };
+
         let permissions = permissions.filter(|permissions| !permissions.is_expired(cx.at));
         permissions.map(Some).ok_or(revoked)
     }
+}
+
+/// Checks that the caller has one of the `needed` scopes, if there are any.
+fn check_scopes(own: &Permissions, needed: &[Scope], rules: FormatRules) -> Result<(), Refusal> {
+    let has_one = needed.iter().any(|scope| own.allows(*scope));
+    match needed.first() {
+        Some(first) if rules.checks_scopes() && !has_one => Err(Refusal::LacksScope(*first)),
+        _ => Ok(()),
+    }
+}
+
+/// A key that is limited to one account may use its scopes only to chat as that account.
+fn check_account_limit(
+    own: &Permissions,
+    command: &Command,
+    needed: &[Scope],
+    accounts: &[Localpart],
+    reads: &ReadSet,
+    cx: &Context,
+) -> Result<(), Refusal> {
+    let Some(account) = &own.account else {
+        return Ok(());
+    };
+
+    let chats_as_account =
+        only_chats(command, cx.rules()) && accounts == std::slice::from_ref(account);
+    if !needed.is_empty() && !chats_as_account {
+        return Err(Refusal::LimitedToAccount);
+    }
+
+    if cx.rules().checks_room_access_of_keys()
+        && let Command::Messages(messages::Command::Post(post)) = command
+        && let messages::Recipient::Room(to) = &post.to
+    {
+        to.check_account_key(cx, &post.from, reads)?;
+    }
+    Ok(())
+}
+
+/// Refuses to change an account or a key with permissions that the caller lacks, or to grant those.
+fn check_escalation(
+    own: &Permissions,
+    command: &Command,
+    accounts: &[Localpart],
+    reads: &ReadSet,
+    cx: &Context,
+) -> Result<(), Refusal> {
+    // A caller who sets a delegated administrator's password can log in as them, bypassing an
+    // API key's rate limit.
+    let permissions_of = |name| reads.user(name)?.permissions.as_deref();
+    let changes_stronger_account = accounts
+        .iter()
+        .filter_map(permissions_of)
+        .filter(|theirs| theirs.protects_account(cx.at))
+        // An administrator has privileges in XMPP too, so chatting as one is not harmless.
+        .filter(|theirs| theirs.administrator || !only_chats(command, cx.rules()))
+        .any(|theirs| own.rate.is_some() || !own.covers(theirs));
+
+    let key_lookup = changed_keys(command, cx.rules());
+    let mut changed_or_granted = key_lookup
+        .iter()
+        .flat_map(|lookup| reads.keys(lookup))
+        .map(|key| &key.permissions)
+        .chain(granted_permissions(command));
+
+    if changes_stronger_account || changed_or_granted.any(|permissions| !own.covers(permissions)) {
+        return Err(Refusal::ExceedsOwnPermissions);
+    }
+    Ok(())
 }
 
 fn is_admin(name: &Localpart, domain: &Domain) -> Lookup {
@@ -320,8 +360,8 @@ fn accounts(cx: &Context, command: &Command) -> Vec<Localpart> {
             new.iter().map(|user| user.username.clone()).collect()
         }
         Command::Users(users::Command::Rename { from, to, .. }) => vec![from.clone(), to.clone()],
-        Command::Users(users::Command::SetDelegation(trust)) => {
-            cx.username(&trust.jid).into_iter().collect()
+        Command::Users(users::Command::SetDelegation(delegation)) => {
+            cx.username(&delegation.jid).into_iter().collect()
         }
         Command::Users(
             users::Command::Update { username: name, .. }
@@ -453,7 +493,9 @@ fn only_chats(command: &Command, rules: FormatRules) -> bool {
 /// The permissions that the command grants.
 fn granted_permissions(command: &Command) -> Option<&Permissions> {
     match command {
-        Command::Users(users::Command::SetDelegation(trust)) => trust.permissions.as_ref(),
+        Command::Users(users::Command::SetDelegation(delegation)) => {
+            delegation.permissions.as_ref()
+        }
         Command::Keys(
             keys::Command::Create { permissions, .. } | keys::Command::Update { permissions, .. },
         ) => Some(permissions),

@@ -148,6 +148,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         if !cx.rules().has_change_feed() {
             return change(self);
         }
+
         self.track();
         let result = change(self);
         let effects = match cx.rules().reports_shared_rosters() {
@@ -155,6 +156,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
             false => Vec::new(),
         };
         let touched = self.touched(cx);
+
         let mut output = result?;
         vec::append(&mut output.effects, effects);
         vec::append(&mut output.touched, touched);
@@ -195,8 +197,9 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
                 Report::Output(self.with_tracking(cx, |own| own.execute(cx, command, &read_set)))
             }
             Task::Refuse(command, read_set, refusal) => {
-                let tried = self.clone().execute(cx, command, &read_set);
-                Report::Output(tried.and(Err(refusal)))
+                // Executed on a copy, only to find out whether the collection refuses it too.
+                let on_copy = self.clone().execute(cx, command, &read_set);
+                Report::Output(on_copy.and(Err(refusal)))
             }
             Task::Deliver(messages, read_set) => {
                 Report::Output(Ok(self.deliver_offered(cx, messages, &read_set)))

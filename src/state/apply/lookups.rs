@@ -106,13 +106,17 @@ impl Lookup {
     ];
 
     pub fn privacy(owner: &BareJid, peer: &BareJid) -> Self {
-        let (owner, peer) = (owner.clone(), peer.clone());
-        Self::Privacy { owner, peer }
+        Self::Privacy {
+            owner: owner.clone(),
+            peer: peer.clone(),
+        }
     }
 
     pub(crate) fn capacity(from: &Jid, to: &Jid) -> Self {
-        let (link, sender) = (LinkId::between(from, to), from.bare.clone());
-        Self::Capacity { link, sender }
+        Self::Capacity {
+            link: LinkId::between(from, to),
+            sender: from.bare.clone(),
+        }
     }
 
     /// Further lookups that depend on this one's result. Few accounts have privacy lists, so
@@ -300,8 +304,11 @@ impl ReadSet {
 
     /// See [`Lookup::GroupRecipients`].
     pub(crate) fn group_recipients(&self, name: &str, from: &BareJid) -> Option<&Arc<Group>> {
-        let (group, from) = (name.to_owned(), from.clone());
-        match self.get(&Lookup::GroupRecipients { group, from }) {
+        let lookup = Lookup::GroupRecipients {
+            group: name.to_owned(),
+            from: from.clone(),
+        };
+        match self.get(&lookup) {
             LookupResult::Group(group) => group.as_ref(),
             _ => None,
         }
@@ -316,8 +323,11 @@ impl ReadSet {
 
     /// See [`Lookup::Shared`].
     pub(crate) fn ties(&self, user: &BareJid, other: &BareJid) -> Option<&SharedGroupLinks> {
-        let (user, other) = (user.clone(), other.clone());
-        match self.get(&Lookup::Shared { user, other }) {
+        let lookup = Lookup::Shared {
+            user: user.clone(),
+            other: other.clone(),
+        };
+        match self.get(&lookup) {
             LookupResult::Ties(ties) => Some(ties),
             _ => None,
         }

@@ -129,7 +129,7 @@ pub struct Transaction {
 }
 
 /// All lookups that a command needs, deduplicated.
-fn lookups(
+fn required_lookups(
     command: &Command,
     authority: &Authority,
     precondition: Option<&Precondition>,
@@ -148,8 +148,9 @@ fn lookups(
 impl Transaction {
     /// Begins to apply the entry at `index`. A retry has no steps.
     pub fn begin(index: u64, entry: LogEntry, requests: &Requests) -> Self {
-        let earlier = requests.deduplicate(&entry);
-        let is_new = earlier.is_none();
+        let earlier_outcome = requests.deduplicate(&entry);
+        let is_new = earlier_outcome.is_none();
+
         let format = entry.format;
         let Proposal {
             id,
@@ -170,11 +171,13 @@ impl Transaction {
             format,
             id_offset: requests.id_offset,
         };
-        let mut lookups = match is_new {
-            true => lookups(&command, &authority, precondition.as_deref(), &cx),
-            false => Vec::new(),
-        };
-        lookups.extend(Credential::lookup(&authority).filter(|_| is_new && credential.is_some()));
+
+        let mut lookups = Vec::new();
+        if is_new {
+            lookups = required_lookups(&command, &authority, precondition.as_deref(), &cx);
+            lookups.extend(Credential::lookup(&authority).filter(|_| credential.is_some()));
+        }
+
         Self {
             cx,
             id: id.filter(|_| is_new),
@@ -192,7 +195,7 @@ impl Transaction {
             outputs: 0,
             table_bytes: 0,
             has_pending_cleanup: false,
-            applied: earlier.unwrap_or(Ok(Reply::Done)).into(),
+            applied: earlier_outcome.unwrap_or(Ok(Reply::Done)).into(),
         }
     }
 
@@ -217,6 +220,7 @@ impl Transaction {
         let Some(mut batch) = self.batch.take() else {
             return false;
         };
+
         let outcome = std::mem::replace(&mut self.applied.outcome, Ok(Reply::Done));
         let Some(request) = batch.next(&outcome, self.has_room_for_line()) else {
             let progress = Box::new(batch.into_progress(self.cx.format));
@@ -224,12 +228,18 @@ impl Transaction {
             self.effects.push_back((CollectionId::Jobs, effect));
             return true;
         };
-        let (command, precondition) = (request.command, request.precondition);
-        (self.authority, self.credential) = (batch.authority.clone(), None);
-        self.lookups = lookups(&command, &self.authority, precondition.as_deref(), &self.cx);
+
+        self.authority = batch.authority.clone();
+        self.credential = None;
+        self.lookups = required_lookups(
+            &request.command,
+            &self.authority,
+            request.precondition.as_deref(),
+            &self.cx,
+        );
         self.read_set = ReadSet::default();
-        self.command = Some(command);
-        self.precondition = precondition;
+        self.command = Some(request.command);
+        self.precondition = request.precondition;
         self.appends.audit = request.audit;
         self.batch = Some(batch);
         true
@@ -238,7 +248,7 @@ impl Transaction {
     /// Before format 3, an entry executes all lines of its batch.
     fn has_room_for_line(&self) -> bool {
         let is_full = self.outputs >= MAX_BATCH_OUTPUTS || self.table_bytes >= MAX_BATCH_BYTES;
-        !self.cx.rules().splits_job_batches() || !is_full && !self.has_pending_cleanup
+        !self.cx.rules().splits_job_batches() || (!is_full && !self.has_pending_cleanup)
     }
 
     /// Takes the trailing lookups that one collection can resolve together.
@@ -252,6 +262,8 @@ impl Transaction {
     fn execute(&mut self) -> Option<Step> {
         let command = self.command.take()?;
         let mut read_set = std::mem::take(&mut self.read_set);
+
+        // A new key or login token records who issued it.
         if matches!(command, Command::Keys(_) | Command::LoginTokens(_))
             && self.cx.rules().records_issuers()
         {
@@ -262,32 +274,34 @@ impl Transaction {
                 .map_or("", |entry| &entry.username);
             read_set.provenance = Some(self.authority.provenance(name, &read_set));
         }
-        Some(match self.allow(&command, &read_set) {
+
+        Some(match self.check_allowed(&command, &read_set) {
             Ok(()) => Step::execute(command, read_set),
             Err(refusal) => Step::refuse(command, read_set, refusal),
         })
     }
 
-    fn allow(&self, command: &Command, read_set: &ReadSet) -> Result<(), Refusal> {
+    fn check_allowed(&self, command: &Command, read_set: &ReadSet) -> Result<(), Refusal> {
         self.authority.check(command, read_set, &self.cx)?;
         if let Some(credential) = self.credential {
             credential.check(&self.authority, read_set, self.cx.at)?;
         }
         ldap_ownership::check(command, read_set)?;
         cleanups::check(command, read_set)?;
-        let precondition = self.precondition.as_ref();
-        if precondition.is_none_or(|one| one.holds(read_set)) {
-            return Ok(());
+
+        match &self.precondition {
+            Some(precondition) if !precondition.holds(read_set) => Err(Refusal::PreconditionFailed),
+            _ => Ok(()),
         }
-        Err(Refusal::PreconditionFailed)
     }
 
+    /// Passes the oldest pending effect to a collection that reacts to it.
     fn follow(&mut self) -> Option<Step> {
         let (collection, effect) = self.effects.pop_front()?;
         Some(Step::follow(collection, effect))
     }
 
-    /// A command without a reply of its own learns how many of its messages were refused.
+    /// Delivers the offered messages in batches, each after its lookups.
     fn deliver_offers(&mut self) -> Option<Step> {
         if let Some(batch) = self.offers.take_batch() {
             return Some(Step::Messages(Task::Deliver(
@@ -295,19 +309,31 @@ impl Transaction {
                 std::mem::take(&mut self.read_set),
             )));
         }
+
         self.lookups = self.offers.begin_batch(&self.cx);
         if !self.lookups.is_empty() {
             return self.resolve_lookups();
         }
-        let refusals = self.offers.take_refusals()?;
+
+        self.report_undelivered();
+        None
+    }
+
+    /// Notes in the audit entry how many offered messages were refused. A command without a reply of
+    /// its own also gets that as its reply.
+    fn report_undelivered(&mut self) {
+        let Some(refusals) = self.offers.take_refusals() else {
+            return;
+        };
+
         if let Some(entry) = &mut self.appends.audit {
-            let (rejected, all) = (refusals.rejected, refusals.rejected + refusals.accepted);
+            let rejected = refusals.rejected;
+            let all = rejected + refusals.accepted;
             entry.add_note(format!("not delivered to {rejected} of {all} users, because too many messages wait for them"));
         }
         if self.applied.outcome == Ok(Reply::Done) {
             self.set_outcome(Ok(Reply::Posted(Box::new(refusals))));
         }
-        None
     }
 
     /// The appends of a job are steps, because their size decides whether another line starts.
@@ -317,6 +343,7 @@ impl Transaction {
             let effect = Effect::Audited(Box::new(entry));
             return Some(Step::follow(CollectionId::Audit, effect));
         }
+
         if !self.cx.rules().reports_each_job_line() {
             return None;
         }
@@ -354,12 +381,14 @@ impl Transaction {
         }
     }
 
+    /// Adds the output of a step to the entry's reply, audit entry, feed changes, effects and events.
     fn collect(&mut self, output: Output) {
         match output.reply {
             Some(Reply::Posted(reply)) if self.offers.count(&reply) => {}
             Some(reply) => self.set_outcome(Ok(reply)),
             None => {}
         }
+
         if let Some(entry) = &mut self.appends.audit {
             entry.changes = output.changes.or(entry.changes.take());
             if let Some(personal) = &mut entry.personal {
@@ -369,40 +398,51 @@ impl Transaction {
                 entry.add_note(note);
             }
         }
+
+        // These totals decide whether another line of a job fits into the entry.
         self.outputs += output.events.len() + output.effects.len() + output.touched.len();
         self.table_bytes += output
             .table
             .iter()
             .map(|put| put.value.len())
             .sum::<usize>();
+
         vec::append(&mut self.appends.touches, output.touched);
         self.batch = self.batch.take().or(output.batch);
         for effect in output.effects {
-            if let Effect::MessageOffered(message) = &effect
-                && self.cx.rules().has_one_delivery_path()
-            {
-                self.offers.push(Arc::clone(message));
-                continue;
-            }
-            if let Effect::UserRenamed { from, to } = &effect {
-                self.appends.origin.renamed = Some((from.to_string(), to.to_string()));
-            }
-            if let Effect::GroupRenamed { from, to, .. } = &effect {
-                self.appends.origin.renamed_group = Some((from.to_string(), to.to_string()));
-            }
-            if let Effect::Rewound(rewind) = &effect {
-                self.cx.id_offset = rewind.first_id.saturating_sub(self.cx.index);
-            }
-            self.has_pending_cleanup |= matches!(effect, Effect::CleanupPending(_));
-            let followers = effect.followers();
-            let copies = std::iter::repeat_n(effect, followers.len());
-            self.effects.extend(followers.iter().copied().zip(copies));
+            self.queue_effect(effect);
         }
         vec::append(&mut self.applied.events, output.events);
+
         if let Some(put) = output.table.iter().find(|put| put.table == Table::Audit) {
             self.appends.set_audit_number(put.key);
         }
         vec::append(&mut self.applied.table, output.table);
+    }
+
+    /// Queues an effect for each collection that reacts to it, or an offered message for delivery.
+    fn queue_effect(&mut self, effect: Effect) {
+        match &effect {
+            Effect::MessageOffered(message) if self.cx.rules().has_one_delivery_path() => {
+                self.offers.push(Arc::clone(message));
+                return;
+            }
+            Effect::UserRenamed { from, to } => {
+                self.appends.origin.renamed = Some((from.to_string(), to.to_string()));
+            }
+            Effect::GroupRenamed { from, to, .. } => {
+                self.appends.origin.renamed_group = Some((from.to_string(), to.to_string()));
+            }
+            Effect::Rewound(rewind) => {
+                self.cx.id_offset = rewind.first_id.saturating_sub(self.cx.index);
+            }
+            Effect::CleanupPending(_) => self.has_pending_cleanup = true,
+            _ => {}
+        }
+
+        let followers = effect.followers();
+        let copies = std::iter::repeat_n(effect, followers.len());
+        self.effects.extend(followers.iter().copied().zip(copies));
     }
 
     /// Ends the transaction and remembers its outcome for retries.
@@ -415,6 +455,7 @@ impl Transaction {
                 requests.forget_large_outcomes();
             }
         }
+
         Executed {
             cx: self.cx,
             applied: self.applied,

@@ -10,6 +10,7 @@ use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use serde::{Deserialize, Serialize};
 
 use super::{Changes, User, Users};
+use crate::audit::Span;
 use crate::diff::difference;
 use crate::groups::{PresumedGroup, memberships_unknown};
 use crate::pubsub::{AccessModel, Split};
@@ -185,11 +186,14 @@ impl Users {
             users,
             adopts_local,
         } = batch;
-        let (mut output, mut changes) = (Output::default(), String::new());
+        let mut output = Output::default();
+        let mut changes = String::new();
         let mut ungrouped = Vec::new();
+
         for synced in users {
             let username = synced.username.clone();
             let old = self.get(&username).cloned();
+
             let is_local = old.as_ref().is_some_and(|old| old.is_local());
             let former = old.as_ref().and_then(|old| old.entry.as_ref());
             // Entries of older formats have no id, so this never applies to them.
@@ -197,27 +201,21 @@ impl Users {
             if is_other || (is_local && !adopts_local) {
                 continue;
             }
+
             // A user who returns was removed from all groups meanwhile.
             if former.is_none_or(|former| former.missing_since.is_some()) {
                 ungrouped.push(BareJid::new(Some(&username), &cx.domain));
             }
             output.append(self.sync_one(cx, old.clone(), synced));
-            let both = old.zip(self.get(&username));
-            let changed =
-                both.and_then(|(old, new)| difference(cx.rules(), &old.values(), &new.values()));
-            if let Some(lines) = changed {
-                changes.extend([
-                    if changes.is_empty() { "" } else { "\n" },
-                    username.as_str(),
-                    ": ",
-                ]);
-                let start = changes.len();
-                changes += &lines.replace('\n', ", ");
-                output
-                    .personal
-                    .push(super::personal_changes(&username, start..changes.len()));
+
+            if let Some((old, new)) = old.zip(self.get(&username))
+                && let Some(lines) = difference(cx.rules(), &old.values(), &new.values())
+            {
+                let span = append_changes(&mut changes, &username, &lines);
+                output.personal.push(span);
             }
         }
+
         output
             .effects
             .extend(memberships_unknown(cx, PresumedGroup::Any, ungrouped));
@@ -233,13 +231,15 @@ impl Users {
             mut entry,
             vcard,
         } = synced;
-        let mut output = Output::default();
+
         let former = old.as_ref().and_then(|old| old.entry.clone());
         if let Some(former) = &former {
             entry.keep_own_profile(former);
         }
         let is_same_password = |former: &Arc<Entry>| former.has_same_password(&entry);
         let keeps_credentials = former.as_ref().is_some_and(is_same_password);
+
+        let mut output = Output::default();
         if old.is_none() {
             output.events.push(Event::UserCreated(username.clone()));
         } else if !keeps_credentials {
@@ -255,6 +255,7 @@ impl Users {
             let user = username.clone();
             output.effects.push(Effect::VcardSynced { user, vcard });
         }
+
         let former = former.filter(|_| keeps_credentials);
         let credentials = old.as_ref().filter(|_| keeps_credentials);
         let user = User {
@@ -306,12 +307,15 @@ impl Users {
             else {
                 continue;
             };
+
             let was_locked = entry.is_locked();
             let entry = Arc::make_mut(entry);
-            (entry.missing_since, entry.verified) = (Some(cx.at), None);
+            entry.missing_since = Some(cx.at);
+            entry.verified = None;
             // Clearing the digest forces a sync if the entry reappears.
             entry.digest = [0; 16];
             user.verifier = no_credentials();
+
             output.effects.extend(logout_effects(&username));
             if !was_locked {
                 output.effects.push(lock_effect(&username, true));
@@ -319,6 +323,7 @@ impl Users {
             self.by_name.insert(username, Arc::new(user));
             count += 1;
         }
+
         output.reply = Some(Reply::Count(count));
         output
     }
@@ -344,6 +349,7 @@ impl Users {
             verifier,
             outdated,
         } = verified;
+
         let mut output = Output::default();
         let Some(user) = self.get(&username) else {
             return output;
@@ -354,6 +360,7 @@ impl Users {
         else {
             return output;
         };
+
         if let Some(outdated) = outdated {
             // A concurrent login with the new password has already revoked them.
             if outdated != user.verifier {
@@ -361,6 +368,7 @@ impl Users {
             }
             output.effects = logout_effects(&username);
         }
+
         let user = User {
             verifier: verifier.unwrap_or_else(|| user.verifier.clone()),
             entry: Some(Arc::new(Entry {
@@ -372,6 +380,16 @@ impl Users {
         self.by_name.insert(username, Arc::new(user));
         output
     }
+}
+
+/// Appends one user's line to the changes of an audit entry, and returns the part that is personal.
+fn append_changes(changes: &mut String, username: &Localpart, lines: &str) -> Span {
+    let separator = if changes.is_empty() { "" } else { "\n" };
+    changes.extend([separator, username.as_str(), ": "]);
+
+    let start = changes.len();
+    changes.push_str(&lines.replace('\n', ", "));
+    super::personal_changes(username, start..changes.len())
 }
 
 /// Effects that force clients authenticated with the old password to log in again.

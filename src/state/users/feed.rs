@@ -6,7 +6,8 @@ use crate::Effect;
 impl Users {
     /// A shared group lists a member only if the account exists, and under its full name.
     pub(super) fn roster_effects(&self) -> Vec<Effect> {
-        let (mut created, mut renamed) = (Vec::new(), Vec::new());
+        let mut created = Vec::new();
+        let mut renamed = Vec::new();
         for (username, old, new) in self.by_name.changes() {
             match (old, new) {
                 (None, Some(_)) => created.push(username.clone()),
@@ -14,6 +15,7 @@ impl Users {
                 _ => {}
             }
         }
+
         let created = (!created.is_empty()).then(|| Effect::UsersCreated(created.into()));
         let renamed = (!renamed.is_empty()).then(|| Effect::FullNamesChanged(renamed.into()));
         created.into_iter().chain(renamed).collect()

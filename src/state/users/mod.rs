@@ -285,10 +285,12 @@ impl Users {
         if let Some(taken) = new.iter().find(|user| self.is_taken(cx, &user.username)) {
             return Err(Refusal::UserExists(taken.raw_username.clone()));
         }
+
         let welcome = reads
             .welcome()
             .filter(|_| cx.rules().sends_welcome_message());
         let welcome: Option<Arc<str>> = welcome.map(|text| stanza::server_message(text).into());
+
         let mut output = Output::default();
         for user in new {
             let account = User {
@@ -303,6 +305,7 @@ impl Users {
             };
             self.by_name
                 .insert(user.username.clone(), Arc::new(account));
+
             let welcome = welcome.clone();
             let welcome = welcome.map(|stanza| welcome_message(cx, &user.username, stanza));
             output.effects.extend(welcome);
@@ -317,34 +320,49 @@ impl Users {
         AccountImport { accounts, replaces }: AccountImport,
     ) -> Output {
         let mut output = Output::default();
-        let mut put = |(name, user): (Localpart, User)| {
-            let old = self.by_name.get(&name);
-            if old.is_some() && !replaces || cx.is_guest(&name) {
-                return Some(Refusal::UserExists(name.to_string()));
-            }
-            if let Some(entry) = old.and_then(|old| old.entry.as_ref()) {
-                return Some(Refusal::InDirectory(entry.dn.to_string()));
-            }
-            if old.is_none() {
-                output.events.push(Event::UserCreated(name.clone()));
-            } else if old.is_some_and(|old| old.verifier != user.verifier) {
-                let changed = Effect::PasswordChanged(name.clone());
-                output.effects.push(changed);
-            }
-            // Imported accounts carry no permissions, so the existing ones are kept.
-            let permissions = old.and_then(|old| old.permissions.clone());
-            let user = User {
-                permissions,
-                ..user
-            };
-            self.by_name.insert(name, Arc::new(user));
-            None
-        };
-        let each = accounts.into_iter().map(&mut put).collect();
-        output.reply = Some(Reply::Each(each));
+        let refusals = accounts
+            .into_iter()
+            .map(|(name, user)| self.import_one(cx, name, user, replaces, &mut output).err())
+            .collect();
+        output.reply = Some(Reply::Each(refusals));
         output
     }
 
+    fn import_one(
+        &mut self,
+        cx: &Context,
+        name: Localpart,
+        user: User,
+        replaces: bool,
+        output: &mut Output,
+    ) -> Result<(), Refusal> {
+        let old = self.by_name.get(&name);
+        if (old.is_some() && !replaces) || cx.is_guest(&name) {
+            return Err(Refusal::UserExists(name.to_string()));
+        }
+        if let Some(entry) = old.and_then(|old| old.entry.as_ref()) {
+            return Err(Refusal::InDirectory(entry.dn.to_string()));
+        }
+
+        match old {
+            None => output.events.push(Event::UserCreated(name.clone())),
+            Some(old) if old.verifier != user.verifier => {
+                output.effects.push(Effect::PasswordChanged(name.clone()));
+            }
+            Some(_) => {}
+        }
+
+        // Imported accounts carry no permissions, so the existing ones are kept.
+        let permissions = old.and_then(|old| old.permissions.clone());
+        let user = User {
+            permissions,
+            ..user
+        };
+        self.by_name.insert(name, Arc::new(user));
+        Ok(())
+    }
+
+    /// A copy of the account with these changes. It is not stored.
     fn changed(
         &self,
         cx: &Context,
@@ -354,6 +372,7 @@ impl Users {
         let found = self
             .get(username)
             .ok_or_else(|| Refusal::UserNotFound(username.to_string()))?;
+
         let mut user = User::clone(found);
         user.modified = cx.at;
         if changes.verifier.is_some() {
@@ -381,6 +400,7 @@ impl Users {
         if let Some(old) = old.filter(|_| cx.rules().ignores_unchanged_updates()) {
             sets_password &= user.verifier != old.verifier;
 
+            // The modification time alone does not count as a change.
             user.modified = old.modified;
             if user == **old {
                 return Ok(Output::default());
@@ -415,6 +435,7 @@ impl Users {
         if self.is_taken(cx, &to) {
             return Err(Refusal::UserExists(raw_username));
         }
+
         self.by_name.remove(&from);
         self.by_name.insert(to.clone(), Arc::new(user));
         Ok(Output::with_effect(Effect::UserRenamed { from, to }))
@@ -450,9 +471,11 @@ impl Users {
             ..User::clone(user)
         };
         if let Some(entry) = user.entry.as_mut().map(Arc::make_mut) {
-            (entry.missing_since, entry.disabled) = (None, false);
+            entry.missing_since = None;
+            entry.disabled = false;
         }
         self.by_name.insert(name.clone(), Arc::new(user));
+
         let mut output = Output::with_event(Event::UserCreated(name.clone()));
         output.append(self.mark_missing(cx, vec![name.clone()]));
         output
@@ -520,7 +543,7 @@ impl Collection for Users {
     fn lookups(cx: &Context, command: &Command) -> Vec<Lookup> {
         match command {
             Command::Delete(_) if cx.rules().guards_retention() => Lookup::RETENTIONS.into(),
-            Command::SetDelegation(trust) => vec![Lookup::IsAdmin(trust.jid.clone())],
+            Command::SetDelegation(delegation) => vec![Lookup::IsAdmin(delegation.jid.clone())],
             Command::Create(_) => vec![Lookup::Welcome],
             _ => Vec::new(),
         }
@@ -566,7 +589,7 @@ impl Collection for Users {
                 Ok(Output::default())
             }
             Command::Import(import) => Ok(self.import(cx, import)),
-            Command::SetDelegation(trust) => self.delegate(cx, trust, reads),
+            Command::SetDelegation(delegation) => self.delegate(cx, delegation, reads),
             Command::SyncFromDirectory(user_sync) => Ok(self.sync(cx, user_sync)),
             Command::MarkMissing(usernames) => Ok(self.mark_missing(cx, usernames)),
             Command::CacheCredentials(verified) => Ok(self.cache_credentials(cx, verified)),
