@@ -62,7 +62,7 @@ impl<E: Into<StreamError>> From<E> for StreamEnd {
 
 pub struct Channel {
     wire: ClientSocket,
-    pace: ClientRateLimiter,
+    rate_limiter: ClientRateLimiter,
     limits: &'static Limits,
     /// The incremental parser. `None` for WebSocket, where each message is its own document.
     reader: Option<Box<Reader>>,
@@ -81,10 +81,10 @@ pub struct Channel {
 }
 
 impl Channel {
-    pub fn new(wire: ClientSocket, pace: ClientRateLimiter) -> Self {
+    pub fn new(wire: ClientSocket, rate_limiter: ClientRateLimiter) -> Self {
         let mut channel = Self {
             wire,
-            pace,
+            rate_limiter,
             limits: &Limits::BEFORE_LOGIN,
             reader: None,
             unread: Bytes::new(),
@@ -107,8 +107,8 @@ impl Channel {
     }
 
     /// A stream to or from another server.
-    pub(crate) fn for_server(wire: ClientSocket, pace: ClientRateLimiter) -> Self {
-        let mut channel = Self::new(wire, pace);
+    pub(crate) fn for_server(wire: ClientSocket, rate_limiter: ClientRateLimiter) -> Self {
+        let mut channel = Self::new(wire, rate_limiter);
         channel.restart_for_server(&Limits::BEFORE_LOGIN);
         channel
     }
@@ -156,7 +156,7 @@ impl Channel {
         self.limits = limits;
     }
 
-    /// From now on, this party pays for large stanzas while they arrive.
+    /// Counts the memory of unfinished stanzas against `intake` from here on.
     pub(crate) fn charge_to(&mut self, intake: Intake) {
         match &mut self.wire {
             ClientSocket::WebSocket(channels) => {
@@ -173,7 +173,7 @@ impl Channel {
             .stanza_bytes
             .min(Limits::AFTER_LOGIN.stanza_bytes);
         let len = stanza.written_len(max);
-        self.pace.count_written(len.unwrap_or(max));
+        self.rate_limiter.count_written(len.unwrap_or(max));
         len.map(drop).ok_or_else(|| {
             StanzaError::new(StanzaCondition::PolicyViolation).with_text(format!(
                 "the stanza exceeds {max} bytes once its text is escaped and its namespace prefixes are expanded"
@@ -186,32 +186,31 @@ impl Channel {
         loop {
             if let Some(received) = self.parse()? {
                 failpoint("xmpp-read");
-                self.pace.count_stanza();
+                self.rate_limiter.count_stanza();
                 self.intake.release();
                 return Ok(received);
             }
+
+            // Reserve memory for the unfinished stanza before more of it is read.
             let buffered = self.reader.as_ref().map_or(0, |reader| reader.buffered());
             while !self.intake.hold_stanza(buffered, self.limits) {
                 Box::pin(sleep(RETRY_INTERVAL)).await; // boxed, because idle sessions must be small
             }
-            self.pace.wait().await;
+
+            self.rate_limiter.wait().await;
             let read = match self.intake.deadline {
                 Some(deadline) => Box::pin(timeout_at(deadline, self.wire.read()))
                     .await
-                    .map_err(|_| {
-                        StreamError::new(StreamCondition::ConnectionTimeout)
-                            .with_text("a large stanza was not completed in time")
-                    })?,
+                    .map_err(|_| stanza_timeout_error())?,
                 None => self.wire.read().await,
             };
-            match read {
-                Ok(Some(bytes)) => {
-                    self.pace.count_bytes(bytes.len());
-                    self.unread = bytes;
-                    self.is_caught_up = false;
-                }
-                Ok(None) | Err(_) => return Err(StreamEnd::ConnectionLost),
-            }
+            let Ok(Some(bytes)) = read else {
+                return Err(StreamEnd::ConnectionLost);
+            };
+
+            self.rate_limiter.count_bytes(bytes.len());
+            self.unread = bytes;
+            self.is_caught_up = false;
         }
     }
 
@@ -223,6 +222,7 @@ impl Channel {
             let received = has_message.then(|| websocket::read(&message, self.limits));
             return received.transpose();
         };
+
         let mut input = &self.unread[..];
         let received = reader.read(&mut input);
         let read = self.unread.len() - input.len();
@@ -350,6 +350,7 @@ impl Channel {
             .accept(socket)
             .await
             .map_err(|_| StreamEnd::ConnectionLost)?;
+
         self.wire = ClientSocket::Tls(socket);
         self.restart(&Limits::BEFORE_LOGIN);
         Ok(bindings)
@@ -368,12 +369,15 @@ impl Channel {
         if matches!(reason, StreamEnd::ConnectionLost) {
             return false;
         }
+
         self.wrapper = None;
         let error = match reason {
             StreamEnd::Error(error) => Some(error.clone()),
             StreamEnd::Moved => Some(StreamCondition::Conflict.into()),
             _ => None,
         };
+
+        // BOSH has no closing tag, and no connection of its own to drain.
         if matches!(self.wire, ClientSocket::Bosh(_)) {
             let _ = timeout(CLOSE_TIMEOUT, self.write()).await; // the client may have stopped polling
             let is_stopping = matches!(reason, StreamEnd::ShuttingDown);
@@ -383,6 +387,7 @@ impl Channel {
             }
             return false;
         }
+
         if let Some(error) = error {
             self.put(&error.to_element());
         }
@@ -390,6 +395,7 @@ impl Channel {
         if !matches!(reason, StreamEnd::ShuttingDown) {
             self.put_with(|transport, text| text.push_str(transport.end()));
         }
+
         let end = async {
             self.write().await?;
             self.wire.shutdown().await;
@@ -405,4 +411,9 @@ impl Channel {
         let drained = async { while let Ok(Some(_)) = self.wire.read().await {} };
         let _ = timeout(CLOSE_TIMEOUT, drained).await;
     }
+}
+
+fn stanza_timeout_error() -> StreamError {
+    StreamError::new(StreamCondition::ConnectionTimeout)
+        .with_text("a large stanza was not completed in time")
 }

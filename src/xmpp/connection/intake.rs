@@ -20,7 +20,7 @@ const STANZA_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a connection that waits for memory tries again. Meanwhile it reads nothing.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Who pays for a connection's input.
+/// The memory of a connection's input, reserved from the share of its account or network.
 #[derive(Debug)]
 pub struct Intake {
     memory: Reservation,
@@ -70,15 +70,17 @@ impl Intake {
     pub(super) fn hold_stanza(&mut self, bytes: usize, limits: &Limits) -> bool {
         if !Self::is_counted(bytes) {
             self.release();
-        } else if self.deadline.is_none() {
-            if !self
-                .memory
-                .resize(Reader::max_buffered(limits).min(MAX_STANZA_BYTES))
-            {
-                return false;
-            }
-            self.deadline = Some(Instant::now() + STANZA_TIMEOUT);
+            return true;
         }
+        if self.deadline.is_some() {
+            return true; // already reserved
+        }
+
+        let needed = Reader::max_buffered(limits).min(MAX_STANZA_BYTES);
+        if !self.memory.resize(needed) {
+            return false;
+        }
+        self.deadline = Some(Instant::now() + STANZA_TIMEOUT);
         true
     }
 

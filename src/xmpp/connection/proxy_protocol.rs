@@ -16,6 +16,13 @@ const MAX_V1_LENGTH: usize = 107;
 /// The maximum accepted length of the addresses and extensions in version 2.
 const MAX_V2_BODY_LENGTH: u16 = 1024;
 
+/// The command of a connection that the proxy makes itself, such as a health check.
+const V2_LOCAL: u8 = 0x20;
+/// The command of a connection that the proxy relays for a client.
+const V2_PROXY: u8 = 0x21;
+const TCP_OVER_IPV4: u8 = 0x11;
+const TCP_OVER_IPV6: u8 = 0x21;
+
 /// The address in the header. `None` if there is no header, or none with an address.
 ///
 /// # Errors
@@ -55,6 +62,7 @@ async fn read_line(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<I
         }
         line.push(socket.read_u8().await?);
     }
+
     let line = std::str::from_utf8(&line).map_err(|_| invalid())?;
     let mut words = line.split_ascii_whitespace();
     match (words.next(), words.next(), words.next()) {
@@ -69,18 +77,25 @@ async fn read_line(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<I
 async fn read_binary(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<IpAddr>> {
     let mut signature = [0; SIGNATURE.len()];
     socket.read_exact(&mut signature).await?;
-    let (command, family) = (socket.read_u8().await?, socket.read_u8().await?);
+    let command = socket.read_u8().await?;
+    let family = socket.read_u8().await?;
     let length = socket.read_u16().await?;
-    if signature != *SIGNATURE || !matches!(command, 0x20 | 0x21) || length > MAX_V2_BODY_LENGTH {
+    if signature != *SIGNATURE
+        || !matches!(command, V2_LOCAL | V2_PROXY)
+        || length > MAX_V2_BODY_LENGTH
+    {
         return Err(invalid());
     }
+
     let mut body = vec![0; length.into()];
     socket.read_exact(&mut body).await?;
-    let is_local = command & 0xf == 0; // the proxy itself, such as a health check
+
+    if command == V2_LOCAL {
+        return Ok(None);
+    }
     Ok(match family {
-        _ if is_local => None,
-        0x11 => Some(first::<4>(&body)?.into()),
-        0x21 => Some(first::<16>(&body)?.into()),
+        TCP_OVER_IPV4 => Some(first::<4>(&body)?.into()),
+        TCP_OVER_IPV6 => Some(first::<16>(&body)?.into()),
         _ => None,
     })
 }

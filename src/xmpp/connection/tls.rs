@@ -45,9 +45,11 @@ impl Acceptor {
     ) -> io::Result<(Box<TlsStream<TcpStream>>, Vec<ChannelBinding>)> {
         let certificate = self.certificate.as_ref();
         let certificate = certificate.ok_or_else(|| io::Error::other("there is no certificate"))?;
+
         let mut config = certificate.server_config(self.alpn);
         let secret = ExporterSecret::capture(&mut config);
         let socket = TlsStream::accept(socket, Arc::new(config)).await?;
+
         let exporter = secret.binding(socket.cipher_suite());
         let end_point = channel_binding::end_point(certificate.leaf());
         let bindings = channel_binding::of_connection(exporter, end_point);

@@ -62,6 +62,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
             is_peer_closed: false,
             has_failed: false,
         });
+
         while stream.tls.is_handshaking() {
             poll_fn(|cx| stream.poll_receive(cx)).await?;
             stream.flush().await?;
@@ -83,6 +84,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         if self.has_failed || self.incoming.len() >= MAX_BUFFERED_BYTES {
             return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
         }
+
         let mut buffer = [MaybeUninit::uninit(); READ_SIZE];
         let mut buffer = ReadBuf::uninit(&mut buffer);
         ready!(Pin::new(&mut self.socket).poll_read(cx, &mut buffer))?;
@@ -90,6 +92,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
             return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into()));
         }
         self.incoming.extend_from_slice(buffer.filled());
+
         let queued = self.outgoing.len();
         let processed = self.process(Output::Nothing);
         if self.outgoing.len() > queued {
@@ -185,6 +188,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for TlsStream<S> {
                 received?;
             }
         }
+
         let count = stream.plaintext.len().min(buffer.remaining());
         buffer.put_slice(&stream.plaintext[..count]);
         consume(&mut stream.plaintext, count);

@@ -57,31 +57,30 @@ impl Port {
 pub(super) async fn accept(server: Arc<Server>, listener: TcpListener, port: Port) {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     loop {
-        match listener.accept().await {
-            Ok((socket, peer)) => {
-                let _ = socket.set_nodelay(true); // only affects latency
-                let address = peer.ip().to_canonical();
-                match port {
-                    Port::Clients(transport_kind) => {
-                        serve_tcp(&server, socket, address, transport_kind)
-                    }
-                    Port::Components => admit_component(&server, socket, address),
-                    Port::Servers { is_direct_tls } => {
-                        admit_server(&server, socket, address, is_direct_tls)
-                    }
-                }
-            }
+        let (socket, peer) = match listener.accept().await {
+            Ok(accepted) => accepted,
             Err(error) => {
                 if let Some(suppressed) = LIMIT.due() {
                     tracing::warn!(%error, suppressed, "cannot accept an XMPP connection");
                 }
                 sleep(ACCEPT_RETRY_DELAY).await;
+                continue;
+            }
+        };
+
+        let _ = socket.set_nodelay(true); // only affects latency
+        let address = peer.ip().to_canonical();
+        match port {
+            Port::Clients(transport_kind) => admit_client(&server, socket, address, transport_kind),
+            Port::Components => admit_component(&server, socket, address),
+            Port::Servers { is_direct_tls } => {
+                admit_server(&server, socket, address, is_direct_tls)
             }
         }
     }
 }
 
-fn serve_tcp(
+fn admit_client(
     server: &Arc<Server>,
     socket: TcpStream,
     address: IpAddr,
@@ -103,7 +102,9 @@ fn admit_component(server: &Arc<Server>, socket: TcpStream, address: IpAddr) {
     let Some((permit, pre_auth)) = server.component_admission.admit(Some(address)) else {
         return record_rejection(address);
     };
-    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+
+    let runtime = &server.node.runtime;
+    let server = Arc::clone(server);
     runtime.spawn(contain(Protocol::Component, async move {
         serve_component(server, socket, address, pre_auth).await;
         drop(permit);
@@ -119,11 +120,13 @@ fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is
     let Some((permit, mut pre_auth)) = admitted else {
         return record_rejection(address);
     };
-    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+
+    let runtime = &server.node.runtime;
+    let server = Arc::clone(server);
     runtime.spawn(contain(Protocol::Server, async move {
         // The peer gets to negotiate even if the node stops meanwhile.
-        let peer = (address, is_proxy);
-        let source = source_address(&mut socket, peer, &mut pre_auth, std::future::pending());
+        let stopped = std::future::pending();
+        let source = source_address(&mut socket, address, is_proxy, &mut pre_auth, stopped);
         if let Some(address) = source.await {
             serve_server(server, socket, (address, is_direct_tls), pre_auth).await;
         }
@@ -133,63 +136,64 @@ fn admit_server(server: &Arc<Server>, mut socket: TcpStream, address: IpAddr, is
 
 /// Serves a client. Returns false if a connection limit is reached.
 pub(crate) fn serve(server: &Arc<Server>, client: IncomingConnection) -> bool {
+    // Behind a proxy, the limit per address applies once the client's own address is known.
     let address = (!client.is_proxy).then_some(client.address);
     let Some((permit, pre_auth)) = server.admission.admit(address) else {
         record_rejection(client.address);
         return false;
     };
-    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+
+    let runtime = &server.node.runtime;
+    let server = Arc::clone(server);
     let connection = handle_connection(server, client, permit, pre_auth);
     runtime.spawn(contain(Protocol::Client, connection));
     true
 }
 
+/// Takes a client from its first byte to a new or resumed session, which then owns the connection.
 async fn handle_connection(
     server: Arc<Server>,
     mut client: IncomingConnection,
     permit: ConnectionPermit,
     mut pre_auth: PreAuthPermit,
 ) {
-    let started = Instant::now();
+    let accepted_at = Instant::now();
     if let ClientSocket::Tcp(socket) = &mut client.wire {
-        let peer = (client.address, client.is_proxy);
-        match Box::pin(source_address(
+        let source = Box::pin(source_address(
             socket,
-            peer,
+            client.address,
+            client.is_proxy,
             &mut pre_auth,
             server.node.stopped(),
-        ))
-        .await
-        {
-            Some(address) => client.address = address,
-            None => return,
-        }
+        ));
+        let Some(address) = source.await else {
+            return;
+        };
+        client.address = address;
     }
-    let (mut channel, meta) = client.into_channel(
-        started,
-        ClientRateLimiter::new(&server.service.config().xmpp),
-    );
+
+    let rate_limiter = ClientRateLimiter::new(&server.service.config().xmpp);
+    let (mut channel, meta) = client.into_channel(accepted_at, rate_limiter);
+
     // Boxed, because the future is large and spawning a task would copy it.
-    let start = Box::pin(negotiate(&server, &mut channel, &meta)).await;
-    let start = match start {
+    let negotiated = Box::pin(negotiate(&server, &mut channel, &meta)).await;
+    let start = match negotiated {
         Ok(start) => start,
-        Err(stop) => {
-            let is_ended = channel.end(&stop).await;
+        Err(end) => {
+            let needs_drain = channel.end(&end).await;
             drop(pre_auth); // shutdown need not wait for the drain
-            if is_ended {
+            if needs_drain {
                 channel.drain().await;
             }
             return;
         }
     };
     drop(pre_auth);
+
     let connection = Connection {
         channel,
         address: meta.address,
-        is_secure: matches!(
-            meta.transport_kind,
-            ClientTransport::StartTls | ClientTransport::Tls
-        ) || meta.is_secure,
+        is_secure: meta.is_secure_after_negotiation(),
         _permit: permit,
         _counted: meta.transport_kind.count(),
     };
@@ -209,6 +213,7 @@ async fn handle_connection(
     }
 }
 
+/// Negotiates TLS, authentication and the session, unless the node stops first.
 async fn negotiate(
     server: &Arc<Server>,
     channel: &mut Channel,
@@ -226,7 +231,8 @@ async fn negotiate(
         login_token: None,
         account_created: None,
     };
-    let bound = async {
+
+    let steps = async {
         match meta.transport_kind {
             ClientTransport::StartTls => negotiation.start_tls().await?,
             ClientTransport::Tls => negotiation.accept_tls().await?,
@@ -237,10 +243,11 @@ async fn negotiate(
     let start = tokio::select! {
         biased;
         () = server.node.stopped() => Err(StreamCondition::SystemShutdown.into()),
-        start = contain(Protocol::Client, bound) => start.unwrap_or_else(|panic| Err(StreamEnd::after_panic(panic))),
+        start = contain(Protocol::Client, steps) => start.unwrap_or_else(|panic| Err(StreamEnd::after_panic(panic))),
     };
-    if let Err(stop) = &start {
-        negotiation.prepare_end(stop);
+
+    if let Err(end) = &start {
+        negotiation.prepare_end(end);
     }
     start
 }
@@ -249,7 +256,8 @@ async fn negotiate(
 /// connection must be closed.
 async fn source_address(
     socket: &mut TcpStream,
-    (peer, is_proxy): (IpAddr, bool),
+    peer: IpAddr,
+    is_proxy: bool,
     pre_auth: &mut PreAuthPermit,
     stopped: impl Future<Output = ()>,
 ) -> Option<IpAddr> {
@@ -263,15 +271,18 @@ async fn source_address(
             Err(_) => None,
         }
     };
+
+    // Anybody can send a header, so only that of a trusted proxy counts.
     if !is_proxy {
         return Some(peer);
     }
+
     let address = source.unwrap_or(peer);
-    let is_admitted = pre_auth.set_address(address);
-    if !is_admitted {
+    if !pre_auth.set_address(address) {
         record_rejection(address);
+        return None;
     }
-    is_admitted.then_some(address)
+    Some(address)
 }
 
 /// Counts and logs a connection that is rejected because of a limit.
@@ -305,11 +316,21 @@ struct ConnectionMeta {
     allows_plain: bool,
 }
 
+impl ConnectionMeta {
+    fn is_secure_after_negotiation(&self) -> bool {
+        let negotiates_tls = matches!(
+            self.transport_kind,
+            ClientTransport::StartTls | ClientTransport::Tls
+        );
+        negotiates_tls || self.is_secure
+    }
+}
+
 impl IncomingConnection {
     fn into_channel(
         self,
         accepted_at: Instant,
-        pace: ClientRateLimiter,
+        rate_limiter: ClientRateLimiter,
     ) -> (Channel, ConnectionMeta) {
         let Self {
             wire,
@@ -326,6 +347,6 @@ impl IncomingConnection {
             is_secure,
             allows_plain,
         };
-        (Channel::new(wire, pace), meta)
+        (Channel::new(wire, rate_limiter), meta)
     }
 }

@@ -37,6 +37,7 @@ pub(super) async fn handle(
                 .body("This is the BOSH endpoint of an XMPP server. Clients use POST.");
         }
     }
+
     let read = hearth_http::read_anonymous(
         origin.address(),
         request,
@@ -50,30 +51,21 @@ pub(super) async fn handle(
                 let wire = ClientSocket::Bosh(Box::new(channels));
                 accept::serve(server, origin.connection(wire, ClientTransport::Bosh))
             };
-            let security = match (origin.is_secure(), origin.is_private()) {
-                (true, _) => Security::Https,
-                (false, true) => Security::Loopback,
-                (false, false) => Security::None,
-            };
-            server
-                .bosh
-                .handle(
-                    body,
-                    (origin.address(), security),
-                    connect,
-                    hearth_http::disconnected(request),
-                )
-                .await
+            let peer = (origin.address(), security(origin));
+            let disconnected = hearth_http::disconnected(request);
+            server.bosh.handle(body, peer, connect, disconnected).await
         }
         Err(BodyError::TooLarge) => Some(Terminal::TooLarge.response()),
         Err(BodyError::TimedOut | BodyError::Broken) => None,
     };
+
     let Some(body) = body else {
         return with_cors(HttpResponse::ServiceUnavailable())
             .insert_header((header::RETRY_AFTER, "1"))
             .force_close()
             .body("The request has not reached its session. Repeat it.");
     };
+
     with_cors(HttpResponse::Ok())
         .content_type("text/xml; charset=utf-8")
         // A form on another site could make a browser show a response, with a message's XHTML in it, as
@@ -85,6 +77,14 @@ pub(super) async fn handle(
         .body(body)
 }
 
+fn security(origin: &Origin) -> Security {
+    match (origin.is_secure(), origin.is_private()) {
+        (true, _) => Security::Https,
+        (false, true) => Security::Loopback,
+        (false, false) => Security::None,
+    }
+}
+
 /// A session needs no cookie, so allowing credentials exposes nothing. Some pages always send them.
 fn add_cors(
     server: &Server,
@@ -94,6 +94,7 @@ fn add_cors(
     let Some(origin) = request.headers().get(header::ORIGIN) else {
         return response;
     };
+
     let state = server.service.local();
     let matches = |allowed: &str| {
         allowed == "*"
@@ -106,6 +107,7 @@ fn add_cors(
     if !CORS_ENABLED.get(&state) || !CORS_ORIGINS.get(&state).iter().any(matches) {
         return response;
     }
+
     response
         .insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone()))
         .insert_header((header::ACCESS_CONTROL_ALLOW_CREDENTIALS, "true"));

@@ -85,50 +85,33 @@ impl Listeners {
     /// # Errors
     /// An explicitly configured address cannot be bound.
     pub fn bind(config: &Config) -> Result<Self, ListenError> {
-        let xmpp = &config.xmpp;
-        if !xmpp.enabled {
+        if !config.xmpp.enabled {
             return Ok(Self::default());
         }
-        let failed = |key| move |error| ListenError { key, error };
-        let ports = [
-            (
-                xmpp.listen,
-                config::Xmpp::DEFAULT_LISTEN,
-                ClientTransport::StartTls,
-            ),
-            (
-                xmpp.tls_listen,
-                config::Xmpp::DEFAULT_TLS_LISTEN,
-                ClientTransport::Tls,
-            ),
-        ];
-        let mut streams = Vec::new();
-        for (configured, default, transport_kind) in ports {
-            let port = Port::Clients(transport_kind);
-            let listener = system::listen_optional(configured, default, "serve XMPP clients");
-            streams.extend(
-                listener
-                    .map_err(failed(port.key()))?
-                    .map(|listener| (listener, port)),
-            );
-        }
-        let listen =
-            |address: Option<_>, key| address.map(system::listen).transpose().map_err(failed(key));
-        let components = listen(config.components.listen, Port::Components.key())?;
+
+        let mut streams = bind_client_ports(&config.xmpp)?;
+        let components = bind_if_configured(config.components.listen, Port::Components.key())?;
         streams.extend(components.map(|listener| (listener, Port::Components)));
+
         let mut federation = Vec::new();
         for (address, is_direct_tls) in [
             (config.federation.listen, false),
             (config.federation.tls_listen, true),
         ] {
-            let port = address.map(|address| FederationPort::reserve(address, is_direct_tls));
             let key = Port::Servers { is_direct_tls }.key();
-            federation.extend(port.transpose().map_err(failed(key))?);
+            let port = address.map(|address| FederationPort::reserve(address, is_direct_tls));
+            federation.extend(
+                port.transpose()
+                    .map_err(|error| ListenError { key, error })?,
+            );
         }
+
         let mut web = Vec::new();
         for (address, has_tls) in [(config.web.listen, false), (config.web.tls_listen, true)] {
-            web.extend(listen(address, web_key(has_tls))?.map(|listener| (listener, has_tls)));
+            let listener = bind_if_configured(address, web_key(has_tls))?;
+            web.extend(listener.map(|listener| (listener, has_tls)));
         }
+
         Ok(Self {
             streams,
             federation,
@@ -148,6 +131,40 @@ impl Listeners {
             .map(|one| Ok((one.port().key(), one.address)));
         self.streams.iter().map(address).chain(federation).collect()
     }
+}
+
+/// Binds the ports for STARTTLS and direct TLS, which have default addresses.
+fn bind_client_ports(xmpp: &config::Xmpp) -> Result<Vec<(TcpListener, Port)>, ListenError> {
+    let ports = [
+        (
+            xmpp.listen,
+            config::Xmpp::DEFAULT_LISTEN,
+            ClientTransport::StartTls,
+        ),
+        (
+            xmpp.tls_listen,
+            config::Xmpp::DEFAULT_TLS_LISTEN,
+            ClientTransport::Tls,
+        ),
+    ];
+
+    let mut bound = Vec::new();
+    for (configured, default, transport_kind) in ports {
+        let port = Port::Clients(transport_kind);
+        let key = port.key();
+        let listener = system::listen_optional(configured, default, "serve XMPP clients")
+            .map_err(|error| ListenError { key, error })?;
+        bound.extend(listener.map(|listener| (listener, port)));
+    }
+    Ok(bound)
+}
+
+fn bind_if_configured(
+    address: Option<SocketAddr>,
+    key: &'static str,
+) -> Result<Option<TcpListener>, ListenError> {
+    let listener = address.map(system::listen).transpose();
+    listener.map_err(|error| ListenError { key, error })
 }
 
 /// The running XMPP server.
@@ -199,6 +216,7 @@ impl Xmpp {
     ) -> Result<Self, XmppError> {
         let threads = ClientRuntime::start(service.config().xmpp.worker_threads())?;
         let runtime = threads.handle.clone();
+
         let service = Arc::clone(service);
         let config = &service.config().federation;
         let is_gateway = service.config().xmpp.enabled && config.listen.is_some();
@@ -210,6 +228,7 @@ impl Xmpp {
             runtime.clone(),
             updates.last.clone(),
         ));
+
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(relay::receive(Arc::clone(&server)));
         maintenance::start(&server, &runtime);
@@ -217,11 +236,13 @@ impl Xmpp {
             &server,
         )));
         crate::bosh::answer_calls(&server.bosh);
+
         let inside = runtime.enter();
         crate::components::expiry::start(&server);
         crate::s2s::start(&server.federation);
         crate::push::start(&server);
         status::start_health_check(&server);
+
         for (listener, port) in listeners.streams {
             serve_streams(&server, listener, port)?;
         }
@@ -229,6 +250,7 @@ impl Xmpp {
             port.serve(&server);
         }
         drop(inside);
+
         Ok(Self {
             web: serve_web(&server, listeners.web)?,
             server,
@@ -253,31 +275,15 @@ impl Xmpp {
         for client in self.server.router.clients.all() {
             client.outbox.stop();
         }
-        let time = match handover_candidates(&self.server.service).is_empty() {
+
+        let round_timeout = match handover_candidates(&self.server.service).is_empty() {
             true => SHUTDOWN_TIMEOUT,
             false => SHUTDOWN_TIMEOUT + HANDOVER_TIMEOUT,
         };
-        let (clients, admission) = (&self.server.router.clients, &self.server.admission);
-        let gone = async {
-            tokio::join!(
-                clients.wait_until_empty(),
-                admission.wait_for_logins(),
-                self.server.router.components.wait_until_empty(),
-                self.server.federation.wait_until_closed()
-            )
-        };
-        let is_gone = async {
-            let mut gone = std::pin::pin!(gone);
-            for _ in 0..MAX_SHUTDOWN_ROUNDS {
-                let before = clients.len();
-                let is_gone = timeout(time, &mut gone).await.is_ok();
-                if is_gone || clients.len() >= before || !self.server.handovers.is_offering() {
-                    return is_gone;
-                }
-            }
-            false
-        };
-        if let (false, ()) = tokio::join!(is_gone, meanwhile) {
+        let clients = &self.server.router.clients;
+        let (all_closed, ()) =
+            tokio::join!(wait_for_streams(&self.server, round_timeout), meanwhile);
+        if !all_closed {
             // The remaining clients are not reading, or no node has taken them over.
             let left = clients.len();
             tracing::warn!(
@@ -285,15 +291,39 @@ impl Xmpp {
                 "shutdown timed out: some XMPP clients lose their sessions"
             );
         }
-        let _ = timeout(
-            SHUTDOWN_TIMEOUT,
-            maintenance::report_activity(&self.server, clients.take_final_activity()),
-        )
-        .await;
+
+        let report = maintenance::report_activity(&self.server, clients.take_final_activity());
+        let _ = timeout(SHUTDOWN_TIMEOUT, report).await;
+
         if let Some(web) = self.web {
             web.stop().await;
         }
     }
+}
+
+/// Waits until all streams have closed, and returns false if it gives up. It waits for another round
+/// only while sessions are still being handed over and their number falls.
+async fn wait_for_streams(server: &Server, round_timeout: Duration) -> bool {
+    let clients = &server.router.clients;
+    let mut closed = std::pin::pin!(async {
+        tokio::join!(
+            clients.wait_until_empty(),
+            server.admission.wait_for_logins(),
+            server.router.components.wait_until_empty(),
+            server.federation.wait_until_closed()
+        )
+    });
+
+    for _ in 0..MAX_SHUTDOWN_ROUNDS {
+        let clients_before = clients.len();
+        if timeout(round_timeout, &mut closed).await.is_ok() {
+            return true;
+        }
+        if clients.len() >= clients_before || !server.handovers.is_offering() {
+            return false;
+        }
+    }
+    false
 }
 
 fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io::Result<()> {
@@ -304,6 +334,7 @@ fn serve_streams(server: &Arc<Server>, listener: TcpListener, port: Port) -> io:
         .node
         .runtime
         .spawn(accept::accept(Arc::clone(server), listener, port));
+
     if let Port::Clients(transport) = port {
         let has_tls = transport == ClientTransport::Tls;
         let listener = (port.key(), ListenerKind::Clients, has_tls);
@@ -336,16 +367,20 @@ fn serve_web(
     if ports.is_empty() {
         return Ok(None);
     }
+
     let config = server.service.config();
     let limit = config.web.connections;
     let connections = Connections::new(limit + REFUSED_CONNECTIONS);
+
     let mut listeners = Vec::new();
     for (port, has_tls) in ports {
-        let (key, scheme) = (web_key(has_tls), if has_tls { "https" } else { "http" });
+        let key = web_key(has_tls);
+        let scheme = if has_tls { "https" } else { "http" };
         tracing::info!(
             "serving BOSH and WebSocket on {} ({scheme})",
             port.local_addr()?
         );
+
         let connections = connections.clone();
         status::watch(server, (key, ListenerKind::Web, has_tls), move |server| {
             status::full_if(connections.open() >= limit || server.admission.is_full())
@@ -355,6 +390,7 @@ fn serve_web(
             false => Listener::Port(port),
         });
     }
+
     let settings = Settings {
         workers: config.xmpp.worker_threads(),
         connections: connections.clone(),

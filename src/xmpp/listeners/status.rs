@@ -45,32 +45,34 @@ fn lacks_descriptors() -> bool {
 }
 
 pub(super) fn start_health_check(server: &Arc<Server>) {
-    let (workers, server) = (server.service.workers(), Arc::clone(server));
-    workers.spawn(
-        Worker::per_node("listeners")
-            .every(CHECK_INTERVAL)
-            .initial_delay(CHECK_INTERVAL),
-        move || {
-            let problem = server.service.cluster.listeners().problem(None, None);
-            let warning =
-                problem
-                    .filter(|_| !server.node.is_stopping())
-                    .and_then(|(key, status)| {
-                        let reason = match status {
-                            ListenerStatus::Full => "it has reached its limit",
-                            _ if lacks_descriptors() => "raise the limit on open files",
-                            _ if server.service.lease().is_valid() => {
-                                "its address is not available"
-                            }
-                            _ => return None, // closed for lack of a quorum, which has its own check
-                        };
-                        Some(format!("{key} accepts no connections: {reason}"))
-                    });
-            server
-                .service
-                .findings()
-                .set_warning(Check::Listeners, warning);
-            std::future::ready(Ok(Next::Idle))
-        },
-    );
+    let workers = server.service.workers();
+    let worker = Worker::per_node("listeners")
+        .every(CHECK_INTERVAL)
+        .initial_delay(CHECK_INTERVAL);
+
+    let server = Arc::clone(server);
+    workers.spawn(worker, move || {
+        let warning = health_warning(&server);
+        server
+            .service
+            .findings()
+            .set_warning(Check::Listeners, warning);
+        std::future::ready(Ok(Next::Idle))
+    });
+}
+
+/// Names a listener that accepts no connections, and says why.
+fn health_warning(server: &Server) -> Option<String> {
+    let (key, status) = server.service.cluster.listeners().problem(None, None)?;
+    if server.node.is_stopping() {
+        return None;
+    }
+
+    let reason = match status {
+        ListenerStatus::Full => "it has reached its limit",
+        _ if lacks_descriptors() => "raise the limit on open files",
+        _ if server.service.lease().is_valid() => "its address is not available",
+        _ => return None, // closed for lack of a quorum, which has its own check
+    };
+    Some(format!("{key} accepts no connections: {reason}"))
 }

@@ -58,9 +58,11 @@ impl HttpService for WebService {
                     Err(_) => return overloaded(),
                 },
             };
+
             let allows_plain = is_dedicated && service.config().web.allow_plain;
             let origin = Origin::of(&service.forwarding, &request, allows_plain);
             let is_allowed = is_dedicated || origin.is_private();
+
             match request.path() {
                 HOST_META => self.host_meta(&request, "application/xrd+xml", xml),
                 HOST_META_JSON => self.host_meta(&request, "application/json", json),
@@ -104,6 +106,7 @@ impl WebService {
                 .insert_header((header::ALLOW, "GET, HEAD"))
                 .finish();
         }
+
         let (is_secure, host) = requested_origin(&self.server.service.forwarding, request);
         let prefix = hearth_http::path_prefix(&self.server.service.forwarding, request);
         let s = if is_secure { "s" } else { "" };
@@ -113,6 +116,7 @@ impl WebService {
             let bosh = format!("http{s}://{host}{prefix}{BOSH}");
             links.push(("urn:xmpp:alt-connections:xbosh", bosh));
         }
+
         HttpResponse::Ok()
             .content_type(kind)
             .insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"))

@@ -45,6 +45,8 @@ pub(super) async fn connect(
     if !speaks_xmpp(request) {
         return HttpResponse::BadRequest().body("the WebSocket subprotocol must be xmpp");
     }
+
+    // Input counts against the client's network until the login sends the account's `Intake`.
     let (login, logged_in) = oneshot::channel();
     let meter = Rc::new(RefCell::new(Meter {
         intake: Intake::anonymous(origin.address()),
@@ -54,6 +56,7 @@ pub(super) async fn connect(
     let mut metered: dev::Payload = dev::Payload::Stream {
         payload: Box::pin(metered(payload, Rc::clone(&meter))),
     };
+
     let payload = Payload::from_request(request, &mut metered).await;
     let (mut response, session, messages) =
         match payload.and_then(|payload| actix_ws::handle(request, payload)) {
@@ -64,18 +67,22 @@ pub(super) async fn connect(
     response
         .headers_mut()
         .insert(header::SEC_WEBSOCKET_PROTOCOL, protocol);
+
     let max_bytes = Limits::AFTER_LOGIN.stanza_bytes;
     let messages = messages
         .max_frame_size(max_bytes)
         .aggregate_continuations()
         .max_continuation_size(max_bytes);
+
     let (to_server, incoming) = mpsc::channel(CHANNEL_CAPACITY);
     let (outgoing, to_client) = mpsc::channel(CHANNEL_CAPACITY);
     let receiving = receive(messages, session.clone(), to_server, meter);
     actix_web::rt::spawn(contain(Protocol::Client, receiving));
+
     let demand = Rc::new(Notify::new());
     let sending = send(session, to_client, Rc::clone(&demand));
     actix_web::rt::spawn(contain(Protocol::Client, sending));
+
     let wire = ClientSocket::WebSocket(WebSocketChannels {
         incoming,
         outgoing,
