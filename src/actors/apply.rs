@@ -48,18 +48,26 @@ impl ApplyContext {
         mut observer: O,
     ) -> Result<O::Output, FatalError> {
         let mut subscriber = self.subscriber.lock().await;
+
         let mut batch = self.apply(entries).await?;
+
+        // A batch that became full ends before its first unapplied entry.
         let unapplied = batch.take_unapplied();
         let upto = unapplied.first().map_or(upto, |(index, _)| index - 1);
         observer.applied(std::mem::take(&mut batch.applied), unapplied);
+
         let state = Arc::new(self.state(&batch, upto).await?);
-        let (before, events) = (self.views.load_full(), std::mem::take(&mut batch.events));
+        let before = self.views.load_full();
+        let events = std::mem::take(&mut batch.events);
         let is_needed = subscriber.needs(&before, &state, &events);
+
+        // The index is set before readers can see the state; see `LastUpdate`.
         if is_needed {
             self.last_update.set(upto);
         }
         self.views.store(Arc::clone(&state));
         self.pinned_snapshots.prune(upto);
+
         if is_needed {
             subscriber.wait_for_room(batch.output_bytes).await;
             subscriber
@@ -70,9 +78,11 @@ impl ApplyContext {
                 })
                 .await;
         }
+
         Ok(observer.published())
     }
 
+    /// Takes a batch from actor to actor, until it can be published.
     async fn apply(&self, entries: Vec<(u64, Bytes)>) -> Result<Box<PendingBatch>, FatalError> {
         failpoint("apply");
 

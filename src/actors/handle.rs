@@ -44,10 +44,12 @@ impl Actors {
                 tracing::error!(%error, "the actor thread has stopped");
             }
         };
+
         std::thread::Builder::new()
             .name("actors".into())
             .spawn(run)
             .map_err(|error| FatalError(format!("cannot start the actors: {error}")))?;
+
         let (mailboxes, system) = starting
             .recv()
             .map_err(|_| FatalError("the actors did not start".into()))?;
@@ -95,6 +97,7 @@ impl Actors {
         let run = async move {
             let _ = done.send(work.await); // the receiver is dropped on shutdown
         };
+
         let stopped = || FatalError("the actor thread has stopped".into());
         if !self.system.arbiter().spawn(run) {
             return Err(stopped());

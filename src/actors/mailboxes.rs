@@ -56,6 +56,8 @@ impl Mailboxes {
     /// Makes the batch's outstanding appends to the audit log and the feed.
     pub(crate) async fn append(&self, batch: &mut PendingBatch) -> Result<(), FatalError> {
         let mut entries = std::mem::take(&mut batch.executed);
+
+        // The audit log comes first, because a change in the feed has the number of its audit entry.
         if entries.iter().any(Executed::has_audit_entry) {
             batch.changed.insert(CollectionId::Audit);
             let appended = self.audit.send(Append(entries));
@@ -66,6 +68,7 @@ impl Mailboxes {
             let appended = self.changes.send(Append(entries));
             entries = appended.await.map_err(actor_stopped)?;
         }
+
         let applied = entries.into_iter().map(|entry| entry.applied);
         batch.applied.extend(applied);
         Ok(())

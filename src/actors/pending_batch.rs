@@ -90,48 +90,68 @@ impl PendingBatch {
     /// Finishes and begins entries until the batch needs an actor.
     pub(crate) fn advance(&mut self) -> Next {
         loop {
-            while let Some(transaction) = &mut self.transaction
-                && let Some(step) = transaction.next_step()
-            {
-                self.changed.extend(step.changes());
-                if Executed::must_precede(&step) && !self.executed.is_empty() {
-                    return Next::AppendBefore(step);
-                }
-                if self.changed.contains(&step.collection()) {
-                    return Next::Perform(step);
-                }
-                match self.published.resolve(&transaction.cx, step) {
-                    Ok(report) => transaction.record(report),
-                    Err(step) => return Next::Perform(step),
-                }
+            if let Some(next) = self.next_actor_step() {
+                return next;
             }
-            if let Some(transaction) = self.transaction.take() {
-                let mut executed = transaction.finish(&mut self.requests);
-                let index = executed.cx.index;
-                let events = std::mem::take(&mut executed.applied.events);
-                let stored = executed.applied.table.iter().map(|put| put.value.len());
-                self.output_bytes += stored.sum::<usize>() + EVENT_BYTES * events.len();
-                let is_marked = events.contains(&Event::Marked);
-                self.events
-                    .extend(events.into_iter().map(|event| (index, event)));
-                self.executed.push(executed);
-                if is_marked {
-                    return Next::Pin(index);
-                }
+            if let Some(index) = self.finish_entry() {
+                return Next::Pin(index);
             }
-            let is_full = self.output_bytes >= MAX_OUTPUT_BYTES;
-            let Some((index, payload)) = (!is_full).then(|| self.entries.next()).flatten() else {
+
+            if self.output_bytes >= MAX_OUTPUT_BYTES {
+                return Next::Publish;
+            }
+            let Some((index, payload)) = self.entries.next() else {
                 return Next::Publish;
             };
-            match LogEntry::decode(&payload) {
-                Ok(entry) => {
-                    self.transaction = Some(Transaction::begin(index, entry, &self.requests));
-                }
-                Err(error) => {
-                    let reason = format!("entry {index} cannot be read: {error}");
-                    return Next::Fail(FatalError(reason));
-                }
+            if let Err(error) = self.begin_entry(index, &payload) {
+                return Next::Fail(error);
             }
         }
+    }
+
+    /// The next step of the current entry that needs an actor. Lookups in collections that the batch
+    /// has not changed are answered on the way, from the published state.
+    fn next_actor_step(&mut self) -> Option<Next> {
+        let transaction = self.transaction.as_mut()?;
+
+        while let Some(step) = transaction.next_step() {
+            self.changed.extend(step.changes());
+            if Executed::must_precede(&step) && !self.executed.is_empty() {
+                return Some(Next::AppendBefore(step));
+            }
+            if self.changed.contains(&step.collection()) {
+                return Some(Next::Perform(step));
+            }
+
+            match self.published.resolve(&transaction.cx, step) {
+                Ok(report) => transaction.record(report),
+                Err(step) => return Some(Next::Perform(step)),
+            }
+        }
+        None
+    }
+
+    /// Finishes the current entry, if there is one. Returns its index if it asks for the state to be
+    /// pinned.
+    fn finish_entry(&mut self) -> Option<u64> {
+        let mut executed = self.transaction.take()?.finish(&mut self.requests);
+        let index = executed.cx.index;
+        let events = std::mem::take(&mut executed.applied.events);
+
+        let stored = executed.applied.table.iter().map(|put| put.value.len());
+        self.output_bytes += stored.sum::<usize>() + EVENT_BYTES * events.len();
+
+        let pins_state = events.contains(&Event::Marked);
+        self.events
+            .extend(events.into_iter().map(|event| (index, event)));
+        self.executed.push(executed);
+        pins_state.then_some(index)
+    }
+
+    fn begin_entry(&mut self, index: u64, payload: &[u8]) -> Result<(), FatalError> {
+        let entry = LogEntry::decode(payload)
+            .map_err(|error| FatalError(format!("entry {index} cannot be read: {error}")))?;
+        self.transaction = Some(Transaction::begin(index, entry, &self.requests));
+        Ok(())
     }
 }

@@ -40,20 +40,12 @@ pub struct PinnedSnapshots(Arc<Mutex<Vec<Snapshot>>>);
 impl PinnedSnapshots {
     pub fn add(&self, state: State) {
         self.prune(state.index);
+
         let mut snapshots = self.snapshots();
-        if snapshots.len() >= COUNT_MAX {
-            let read = snapshots
-                .iter()
-                .filter(|snapshot| snapshot.last_read.is_some())
-                .count();
-            let evicts_read = read > PROTECTED_MAX;
-            let candidates = snapshots.iter().enumerate();
-            let candidates =
-                candidates.filter(|(_, snapshot)| snapshot.last_read.is_some() == evicts_read);
-            let oldest = candidates.min_by_key(|(_, snapshot)| snapshot.last_used());
-            if let Some(position) = oldest.map(|(position, _)| position) {
-                snapshots.remove(position);
-            }
+        if snapshots.len() >= COUNT_MAX
+            && let Some(position) = next_to_evict(&snapshots)
+        {
+            snapshots.remove(position);
         }
         snapshots.push(Snapshot {
             state: Arc::new(state),
@@ -111,6 +103,24 @@ impl PinnedSnapshots {
     fn snapshots(&self) -> MutexGuard<'_, Vec<Snapshot>> {
         self.0.lock()
     }
+}
+
+/// The position of the oldest snapshot that was never read or, if more than [`PROTECTED_MAX`] were
+/// read, of the least recently read one.
+fn next_to_evict(snapshots: &[Snapshot]) -> Option<usize> {
+    let was_read = |snapshot: &Snapshot| snapshot.last_read.is_some();
+    let read_count = snapshots
+        .iter()
+        .filter(|snapshot| was_read(snapshot))
+        .count();
+    let evicts_read = read_count > PROTECTED_MAX;
+
+    snapshots
+        .iter()
+        .enumerate()
+        .filter(|(_, snapshot)| was_read(snapshot) == evicts_read)
+        .min_by_key(|(_, snapshot)| snapshot.last_used())
+        .map(|(position, _)| position)
 }
 
 #[cfg(test)]
