@@ -9,9 +9,10 @@ use hearth_base::jid::Localpart;
 use hearth_base::secrets::{ScramHash, Secret};
 use hearth_base::telemetry::metrics::Bound;
 use hearth_base::telemetry::metrics::xmpp::LOGINS;
+use hearth_service::Service;
 use hearth_service::ldap::Verdict;
 use hearth_xml::ns;
-use hearth_xml::{ClientHeader, Element, StreamCondition, StreamError, before_login};
+use hearth_xml::{Element, StreamCondition, StreamError, before_login};
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -29,60 +30,90 @@ use crate::sm::failed;
 const IDLE_TIMEOUT_AFTER_REFUSAL: Duration = Duration::from_secs(3);
 
 impl Negotiation<'_> {
+    /// Runs SASL exchanges until one succeeds, or the client has failed too often.
     pub(crate) async fn authenticate(&mut self) -> Result<PostAuth, StreamEnd> {
         let mut login = with_deadline(self.accepted_at + LOGIN_TIMEOUT, self.offer()).await?;
+        // The name that the client has claimed last. Failures are counted against it.
         let mut name = String::new();
-        let (mut is_registering, mut deadline) = (false, None);
+        let mut is_registering = false;
+
         loop {
-            let element = self.pre_auth_element(is_registering);
-            let element = match deadline.take() {
+            let element = self.next_sasl_element(&mut is_registering).await?;
+            let mut action = login.receive(&element);
+            self.perform_lookups(&mut login, &mut name, &mut action)
+                .await;
+
+            if let SaslAction::Done(user, success) = action {
+                self.login_token = login.login_token;
+                let request = login.request.take();
+                match self.complete_login(user, success, request).await? {
+                    Ok(post_auth) => return Ok(post_auth),
+                    Err(failure) => action = login.fail(failure),
+                }
+            }
+
+            self.send_challenge_or_failure(action, &name).await?;
+        }
+    }
+
+    /// Waits for a SASL element, and meanwhile answers the other requests that may precede a login.
+    async fn next_sasl_element(&mut self, is_registering: &mut bool) -> Result<Element, StreamEnd> {
+        let mut idle_deadline = None;
+        loop {
+            let element = self.pre_auth_element(*is_registering);
+            let element = match idle_deadline.take() {
                 Some(deadline) => with_deadline(deadline, element).await?,
                 None => element.await?,
             };
-            let (service, address) = (&self.server.service, self.address);
-            if let Some(response) = register::handle_pre_auth(service, address, &element).await {
-                is_registering = true;
+
+            let service = &self.server.service;
+            if let Some(response) = register::handle_pre_auth(service, self.address, &element).await
+            {
+                *is_registering = true;
                 self.channel.send(&response).await?;
                 continue;
             }
-            // The client can still log in (XEP-0198 §3).
+
+            // Stream management is refused, but the client can still log in (XEP-0198 §3).
             if element.namespace() == ns::SM {
                 self.channel.send(&failed("unexpected-request")).await?;
-                deadline = Some(Instant::now() + IDLE_TIMEOUT_AFTER_REFUSAL);
+                idle_deadline = Some(Instant::now() + IDLE_TIMEOUT_AFTER_REFUSAL);
                 continue;
             }
+
             if !matches!(element.namespace(), ns::SASL | ns::SASL2) {
                 let error = StreamError::new(StreamCondition::NotAuthorized);
                 return Err(error.with_text("authentication is required").into());
             }
-            let mut next = login.receive(&element);
-            loop {
-                let reads_credentials = matches!(
-                    next,
-                    SaslAction::Credential { .. }
-                        | SaslAction::Password { .. }
-                        | SaslAction::Tokens { .. }
-                );
-                let Some(step) = self.look_up(&mut login, &mut name, &mut next).await else {
-                    break;
-                };
-                if reads_credentials {
-                    let state = self.server.service.local();
-                    self.account_created = state.users.get(&name).map(|user| user.created);
-                }
-                next = step;
+            return Ok(element);
+        }
+    }
+
+    /// Advances `action` through the state machine's lookups, until it is a response to the client.
+    async fn perform_lookups(
+        &mut self,
+        login: &mut Login,
+        name: &mut String,
+        action: &mut SaslAction,
+    ) {
+        loop {
+            let reads_credentials = matches!(
+                action,
+                SaslAction::Credential { .. }
+                    | SaslAction::Password { .. }
+                    | SaslAction::Tokens { .. }
+            );
+            let Some(next) = self.look_up(login, name, action).await else {
+                return;
+            };
+
+            // By the time the client binds a resource, another account may have this name. The
+            // creation time tells the two apart.
+            if reads_credentials {
+                let state = self.server.service.local();
+                self.account_created = state.users.get(name).map(|user| user.created);
             }
-            if let SaslAction::Done(user, success) = next {
-                self.login_token = login.login_token;
-                match self
-                    .complete_login(user, success, login.request.take())
-                    .await?
-                {
-                    Ok(entry) => return Ok(entry),
-                    Err(failure) => next = login.fail(failure),
-                }
-            }
-            self.send_step(next, &name).await?;
+            *action = next;
         }
     }
 
@@ -93,7 +124,7 @@ impl Negotiation<'_> {
         success: Element,
         request: Option<Box<InlineRequest>>,
     ) -> Result<PostAuthResult, StreamEnd> {
-        let entry = match request {
+        let outcome = match request {
             Some(request) => {
                 let deadline = self.accepted_at + BIND_TIMEOUT;
                 with_deadline(deadline, self.run_inline_requests(user, success, *request)).await?
@@ -103,45 +134,50 @@ impl Negotiation<'_> {
                 Ok(PostAuth::Restart(user))
             }
         };
-        if entry.is_ok() {
+
+        if outcome.is_ok() {
             LOGINS.count("success");
         }
-        Ok(entry)
+        Ok(outcome)
     }
 
     /// Opens the stream and offers the mechanisms available to the account in the header's `from`.
     async fn offer(&mut self) -> Result<Login, StreamEnd> {
         let header = self.exchange_headers().await?;
+        let domain = self.server.service.domain();
+        let name = header
+            .from
+            .as_ref()
+            .and_then(|from| from.local_user(domain));
+
+        let offer = self.sasl_offer(name.as_deref()).await;
         let service = &self.server.service;
-        let name = |header: &ClientHeader| header.from.as_ref()?.local_user(service.domain());
-        let name = name(&header);
-        let hashes = service.auth.scram_hashes(name.as_deref()).await;
+        let features = features_before_login(service, &offer);
+        self.channel.send(&features).await?;
+
+        Ok(Login::new(service.domain().clone(), offer).from(header.from))
+    }
+
+    /// What this connection can offer to a client that has named the account `name`, or none.
+    async fn sasl_offer(&mut self, name: Option<&str>) -> SaslOffer {
+        let service = &self.server.service;
+        let hashes = service.auth.scram_hashes(name).await;
         let bindings = match service.auth.channel_binding_enabled() {
             true => std::mem::take(&mut self.bindings),
             false => Vec::new(),
         };
+
         let mut offer = SaslOffer::new(&hashes, bindings, self.is_secure);
         offer.has_guests = service.sessions.admits_guests(&service.local());
         if self.allows_plain {
             offer.allow_plain();
         }
+
         // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
-        let offer = match service.local().rules().has_devices() {
-            false => offer,
-            true => offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some()),
-        };
-        let features = before_login(
-            offer
-                .mechanisms()
-                .chain(offer.has_guests.then_some(super::offer::ANONYMOUS)),
-            offer.bindings(),
-        );
-        let mut bind_features = vec![ns::CARBONS, ns::SM];
-        bind_features.extend(csi::feature(&service.local()).map(|_| ns::CLIENT_STATE));
-        let features = features.with_children(offer.feature(&bind_features));
-        let register = register::stream_feature(&service.local());
-        self.channel.send(&features.with_children(register)).await?;
-        Ok(Login::new(service.domain().clone(), offer).from(header.from))
+        if !service.local().rules().has_devices() {
+            return offer;
+        }
+        offer.with_sasl2(name.is_some(), service.devices.token_lifetime().is_some())
     }
 
     /// Performs the lookup that the state machine requests. `None` if it requests none.
@@ -149,63 +185,66 @@ impl Negotiation<'_> {
         &self,
         login: &mut Login,
         name: &mut String,
-        next: &mut SaslAction,
+        action: &mut SaslAction,
     ) -> Option<SaslAction> {
-        match next {
+        let auth = &self.server.service.auth;
+        let next = match action {
             SaslAction::Credential {
-                name: username,
+                name: claimed,
                 hash,
             } => {
-                name.clone_from(username);
-                Some(self.credential(login, name, *hash).await)
+                name.clone_from(claimed);
+                self.look_up_credentials(login, name, *hash).await
             }
             SaslAction::Password {
-                name: username,
+                name: claimed,
                 password,
             } => {
-                name.clone_from(username);
+                name.clone_from(claimed);
                 let password = std::mem::take(password);
-                Some(self.password(login, name, password).await)
+                self.verify_password(login, name, password).await
             }
             SaslAction::Tokens {
-                name: username,
+                name: claimed,
                 device,
             } => {
-                name.clone_from(username);
-                Some(self.tokens(login, name, *device).await)
+                name.clone_from(claimed);
+                self.look_up_tokens(login, name, *device).await
             }
-            SaslAction::Guest => Some(match hearth_base::guests::new_name() {
+            SaslAction::Guest => match hearth_base::guests::new_name() {
                 Ok(name) => login.guest(name),
                 Err(_) => login.unavailable(),
-            }),
-            SaslAction::Locked(user) => {
-                Some(login.locked(self.server.service.auth.is_locked(user)))
-            }
-            SaslAction::Salt(user) => Some(match self.server.service.auth.upgrade_salt(user) {
+            },
+            SaslAction::Locked(user) => login.locked(auth.is_locked(user)),
+            SaslAction::Salt(user) => match auth.upgrade_salt(user) {
                 Ok((salt, iterations)) => login.salt(salt, iterations),
                 Err(_) => login.unavailable(),
-            }),
+            },
             SaslAction::Upgrade(upgrade) => {
                 let HashUpgrade {
                     user,
                     weak,
-                    upgraded: better,
+                    upgraded,
                 } = &**upgrade;
-                let service = &self.server.service;
-                service
-                    .auth
-                    .add_scram_credential(user, weak, better.clone())
+                auth.add_scram_credential(user, weak, upgraded.clone())
                     .await;
-                Some(login.upgraded())
+                login.upgraded()
             }
-            SaslAction::Send(_) | SaslAction::Done(..) | SaslAction::End(..) => None,
-        }
+            SaslAction::Send(_) | SaslAction::Done(..) | SaslAction::End(..) => return None,
+        };
+        Some(next)
     }
 
-    async fn credential(&self, login: &mut Login, name: &str, hash: ScramHash) -> SaslAction {
+    async fn look_up_credentials(
+        &self,
+        login: &mut Login,
+        name: &str,
+        hash: ScramHash,
+    ) -> SaslAction {
         if self.is_throttled(name) {
             return login.throttled();
         }
+
         let credential = self.server.service.auth.credentials(name, hash).await;
         match (credential, ids::random_bytes()) {
             (Ok(credentials), Ok(nonce)) => login.credential(credentials, nonce),
@@ -213,14 +252,16 @@ impl Negotiation<'_> {
         }
     }
 
-    async fn password(&self, login: &mut Login, name: &str, password: Secret) -> SaslAction {
+    async fn verify_password(&self, login: &mut Login, name: &str, password: Secret) -> SaslAction {
         if self.is_throttled(name) {
             return login.throttled();
         }
+
         let Ok((verdict, token)) = self.server.service.auth.verify_user(name, password).await
         else {
             return login.unavailable();
         };
+
         login.login_token = token;
         match verdict {
             Verdict::Accepted => login.password(true),
@@ -230,10 +271,11 @@ impl Negotiation<'_> {
         }
     }
 
-    async fn tokens(&self, login: &mut Login, name: &str, device: Uuid) -> SaslAction {
+    async fn look_up_tokens(&self, login: &mut Login, name: &str, device: Uuid) -> SaslAction {
         if self.is_throttled(name) {
             return login.throttled();
         }
+
         match self.server.service.devices.tokens(name, device).await {
             Ok(tokens) => login.tokens(&tokens, Timestamp::now()),
             Err(_) => login.unavailable(),
@@ -242,20 +284,20 @@ impl Negotiation<'_> {
 
     /// Whether logins are throttled after recent failures for this username or address.
     fn is_throttled(&self, name: &str) -> bool {
-        let wait = self
-            .server
-            .service
-            .login_throttle
-            .retry_after(self.address, Some(name));
-        let is_throttled = wait.is_some();
+        let throttle = &self.server.service.login_throttle;
+        let is_throttled = throttle.retry_after(self.address, Some(name)).is_some();
         if is_throttled {
             Bound::Logins.hit();
         }
         is_throttled
     }
 
-    async fn send_step(&mut self, next: SaslAction, name: &str) -> Result<(), StreamEnd> {
-        match next {
+    async fn send_challenge_or_failure(
+        &mut self,
+        action: SaslAction,
+        name: &str,
+    ) -> Result<(), StreamEnd> {
+        match action {
             SaslAction::End(failure, error) => {
                 self.record_failure(&failure, name).await;
                 self.channel.put(&failure);
@@ -269,19 +311,30 @@ impl Negotiation<'_> {
         }
     }
 
-    /// Records a failed login, to throttle password guessing.
+    /// Counts the response if it is a failure. Only wrong credentials count towards the throttle.
     async fn record_failure(&self, response: &Element, name: &str) {
-        let condition = response.children().next().map_or("", Element::name);
         if response.name() != "failure" {
             return;
         }
+
+        let condition = response.children().next().map_or("", Element::name);
         LOGINS.count(condition);
         if condition == "not-authorized" {
-            let service = &self.server.service;
-            service
-                .login_throttle
-                .record_failure(self.address, Some(name), VIA)
-                .await;
+            let throttle = &self.server.service.login_throttle;
+            throttle.record_failure(self.address, Some(name), VIA).await;
         }
     }
+}
+
+/// The stream features of an unauthenticated client: SASL, SASL2 and in-band registration.
+fn features_before_login(service: &Service, offer: &SaslOffer) -> Element {
+    let anonymous = offer.has_guests.then_some(super::offer::ANONYMOUS);
+    let features = before_login(offer.mechanisms().chain(anonymous), offer.bindings());
+
+    let mut bind_features = vec![ns::CARBONS, ns::SM];
+    bind_features.extend(csi::feature(&service.local()).map(|_| ns::CLIENT_STATE));
+
+    features
+        .with_children(offer.feature(&bind_features))
+        .with_children(register::stream_feature(&service.local()))
 }

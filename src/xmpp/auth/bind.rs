@@ -2,6 +2,7 @@
 
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
+use hearth_base::telemetry::LogRateLimit;
 use hearth_service::{Connection, ServiceError};
 use hearth_state::Refusal;
 use hearth_state::devices::DeviceLogin;
@@ -27,21 +28,22 @@ impl Negotiation<'_> {
             let error = StreamError::new(StreamCondition::NotAuthorized);
             return Err(error.with_text("bind a resource first").into());
         };
+
         let refuse = |error: StanzaError| {
-            Ok(Err(error
-                .reply_to(request)
-                .unwrap_or_else(|| result(request))))
+            let reply = error.reply_to(request).unwrap_or_else(|| result(request));
+            Ok(Err(reply))
         };
         let resource = match resource(user, payload) {
             Ok(resource) => resource,
             Err(error) => return refuse(error),
         };
+
         let bare = BareJid::new(Some(user), self.server.service.domain());
         let options = SessionOptions {
             carbons: false,
             device: self.device.clone(),
         };
-        match open(self, Jid::new(bare, Some(resource)), options).await {
+        match open_session(self, Jid::new(bare, Some(resource)), options).await {
             Ok(bound) => {
                 let jid = Element::new("jid", ns::BIND).with_text(bound.jid.to_string());
                 let bind = Element::new("bind", ns::BIND).with_child(jid);
@@ -77,7 +79,8 @@ pub(crate) struct SessionOptions {
     pub device: Option<DeviceLogin>,
 }
 
-pub(crate) async fn open(
+/// Registers the client on this node, and opens its session in the replicated state.
+pub(crate) async fn open_session(
     negotiation: &Negotiation<'_>,
     jid: Jid,
     options: SessionOptions,
@@ -93,23 +96,17 @@ pub(crate) async fn open(
         login_token: negotiation.login_token,
         account_created: negotiation.account_created,
     };
-    match server
-        .service
-        .sessions
-        .open_session(jid.clone(), &connection)
-        .await
-    {
-        Ok(serial) => {
-            // Cannot fail: this is the only place that sets it.
-            let _ = client.session.set((jid.clone(), serial));
-            Ok(BoundClient {
-                client,
-                jid,
-                serial,
-            })
-        }
-        Err(error) => Err(error),
-    }
+
+    let sessions = &server.service.sessions;
+    let serial = sessions.open_session(jid.clone(), &connection).await?;
+
+    // Cannot fail: this is the only place that sets it.
+    let _ = client.session.set((jid.clone(), serial));
+    Ok(BoundClient {
+        client,
+        jid,
+        serial,
+    })
 }
 
 /// Maps a failure to its stanza error (RFC 6120 §7.6.2, §7.7.2). An account that has just been
@@ -129,7 +126,7 @@ fn bind_error(error: &ServiceError, session_limit: usize) -> Result<StanzaError,
             ))
         }
         ServiceError::Refused(refusal @ Refusal::TooMany(_)) => {
-            static LIMIT: hearth_base::telemetry::LogRateLimit = hearth_base::telemetry::LogRateLimit::new();
+            static LIMIT: LogRateLimit = LogRateLimit::new();
             if let Some(suppressed) = LIMIT.due() {
                 tracing::warn!(reason = %refusal, suppressed, "refused a session");
             }

@@ -1,6 +1,8 @@
 //! Inline features of SASL2 (XEP-0388): stream resumption, Bind 2 (XEP-0386) and FAST tokens
 //! (XEP-0484). They give a client a usable session after one round trip.
 
+use std::sync::Arc;
+
 use data_encoding::BASE32_NOPAD;
 use hearth_base::ids;
 use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
@@ -12,13 +14,13 @@ use hearth_state::devices::DeviceLogin;
 use hearth_xml::ns;
 use hearth_xml::{Element, Limits, after_binding, after_login};
 
-use super::bind::{SessionOptions, open};
+use super::bind::{SessionOptions, open_session};
 use super::negotiation::{Negotiation, PostAuth, SessionStart, features};
 use super::{BindRequest, InlineRequest, SaslFailure};
 use crate::connection::channel::StreamEnd;
 use crate::csi;
 use crate::mam::metadata;
-use crate::session::clients::BoundClient;
+use crate::session::clients::{BoundClient, Client};
 use crate::session::progress::InFlight;
 use crate::sm::resumption::detach_timeout;
 
@@ -37,27 +39,54 @@ impl Negotiation<'_> {
         let token = self.new_token(&user, &mut request);
         success = success.with_children(token.map(|token| token_element(&token)));
         let device = request.device.take();
+
         if let Some(resume) = &request.resume {
             match self.find_session(&user, resume).await? {
                 Ok((client, received)) => {
-                    let (jid, serial) = client.session.get().cloned().unzip();
-                    if let Err(error) = self.record_device(&user, device, serial).await {
-                        return Ok(Err(sasl_failure(&error)));
-                    }
-                    let jid = jid.map_or_else(|| self.bare_jid_of(&user), |jid| jid.to_string());
-                    self.channel.set_limits(&Limits::AFTER_LOGIN);
-                    self.channel
-                        .wrap_next_element(with_authorization_identifier(success, jid));
-                    return Ok(Ok(PostAuth::SessionReady(SessionStart::Resumed(
-                        client, received,
-                    ))));
+                    let resumed = self.resume_inline(&user, success, device, client, received);
+                    return Ok(resumed.await);
                 }
+                // The client gets a new session instead, and the success tells it why.
                 Err(failed) => success.push(failed),
             }
         }
-        if let Some(bind) = request.bind {
-            return self.begin_session(user, success, bind, device).await;
+
+        match request.bind {
+            Some(bind) => Ok(self.bind_inline(user, success, bind, device).await),
+            None => self.succeed_without_session(user, success, device).await,
         }
+    }
+
+    /// Prepares the success for a resumed session, which sends it around its `<resumed/>`.
+    async fn resume_inline(
+        &mut self,
+        user: &Localpart,
+        success: Element,
+        device: Option<DeviceLogin>,
+        client: Arc<Client>,
+        received: u32,
+    ) -> PostAuthResult {
+        let (jid, serial) = client.session.get().cloned().unzip();
+        if let Err(error) = self.record_device(user, device, serial).await {
+            return Err(sasl_failure(&error));
+        }
+
+        let jid = jid.map_or_else(|| self.bare_jid_of(user), |jid| jid.to_string());
+        let success = with_authorization_identifier(success, jid);
+        self.channel.set_limits(&Limits::AFTER_LOGIN);
+        self.channel.wrap_next_element(success);
+
+        let start = SessionStart::Resumed(client, received);
+        Ok(PostAuth::SessionReady(start))
+    }
+
+    /// Sends the success and the stream features to a client that binds its resource separately.
+    async fn succeed_without_session(
+        &mut self,
+        user: Localpart,
+        success: Element,
+        device: Option<DeviceLogin>,
+    ) -> Result<PostAuthResult, StreamEnd> {
         // Kept, so that the session that is bound next is associated with the device.
         self.device = device.clone().map(|login| DeviceLogin {
             presented: None,
@@ -67,61 +96,62 @@ impl Negotiation<'_> {
         if let Err(error) = self.record_device(&user, device, None).await {
             return Ok(Err(sasl_failure(&error)));
         }
+
+        let success = with_authorization_identifier(success, self.bare_jid_of(&user));
         self.channel.set_limits(&Limits::AFTER_LOGIN);
-        self.channel.put(&with_authorization_identifier(
-            success,
-            self.bare_jid_of(&user),
-        ));
+        self.channel.put(&success);
+
         let features = after_login(features(&self.server.service));
         self.channel.send(&features).await?;
         Ok(Ok(PostAuth::AwaitBind(user)))
     }
 
-    async fn begin_session(
+    /// Opens a session for a Bind 2 request, and queues the success and the stream features.
+    async fn bind_inline(
         &mut self,
         user: Localpart,
         success: Element,
         bind: BindRequest,
         device: Option<DeviceLogin>,
-    ) -> Result<PostAuthResult, StreamEnd> {
+    ) -> PostAuthResult {
         let service = &self.server.service;
-        let own = device.as_ref().map(|login| login.id);
-        let Some(resource) = self.resource(&user, &bind, own) else {
-            return Ok(Err(SaslFailure::TemporaryAuthFailure));
+        let device_id = device.as_ref().map(|login| login.id);
+        let Some(resource) = self.resource(&user, &bind, device_id) else {
+            return Err(SaslFailure::TemporaryAuthFailure);
         };
         let bare = BareJid::new(Some(&user), service.domain());
         let jid = Jid::new(bare, Some(resource));
+
         // A device that binds a new session has abandoned its earlier one.
-        let earlier = own.and_then(|id| service.devices.session_of_device(&user, id));
+        let earlier = device_id.and_then(|id| service.devices.session_of_device(&user, id));
         if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid) {
             service.sessions.replace_session(&earlier).await;
         }
+
         let options = SessionOptions {
             carbons: bind.carbons,
             device,
         };
-        let bound_element = match open(self, jid, options).await {
-            Ok(bound_element) => bound_element,
-            Err(error) => return Ok(Err(sasl_failure(&error))),
-        };
+        let opened = open_session(self, jid, options).await;
+        let bound = opened.map_err(|error| sasl_failure(&error))?;
+
         let mut progress = InFlight::default();
         let reply = self
-            .bound_element(&user, &bound_element, &bind, &mut progress)
+            .bound_element(&user, &bound, &bind, &mut progress)
             .await;
         let success =
-            with_authorization_identifier(success, bound_element.jid.to_string()).with_child(reply);
+            with_authorization_identifier(success, bound.jid.to_string()).with_child(reply);
         self.channel.set_limits(&Limits::AFTER_LOGIN);
         self.channel.put(&success);
+
         // A client that is offered stream management again enables it twice, which fails.
         let is_managed = progress.management.is_some();
         let features = features(&self.server.service);
         let features = features.filter(|feature| !(is_managed && feature.is("sm", ns::SM)));
         self.channel.put(&after_binding(features));
-        Ok(Ok(PostAuth::SessionReady(SessionStart::New(
-            user,
-            bound_element,
-            Box::new(progress),
-        ))))
+
+        let start = SessionStart::New(user, bound, Box::new(progress));
+        Ok(PostAuth::SessionReady(start))
     }
 
     /// The `<bound/>` element: the results of the inline session features, and the archive's
@@ -129,18 +159,19 @@ impl Negotiation<'_> {
     async fn bound_element(
         &self,
         user: &Localpart,
-        bound_element: &BoundClient,
+        bound: &BoundClient,
         bind: &BindRequest,
         progress: &mut InFlight,
     ) -> Element {
         let service = &self.server.service;
         let state = service.local();
         let enable = bind.enable.as_ref();
-        let enabled = enable
-            .map(|enable| progress.enable(enable, bound_element.serial, detach_timeout(&state)));
+        let enabled =
+            enable.map(|enable| progress.enable(enable, bound.serial, detach_timeout(&state)));
         if bind.is_inactive {
-            bound_element.client.outbox.set_state(csi::inactive(&state));
+            bound.client.outbox.set_state(csi::inactive(&state));
         }
+
         let archive = metadata(service, Owner::User(user.clone())).await;
         Element::new("bound", ns::BIND2)
             .with_children(archive.ok())
@@ -155,7 +186,7 @@ impl Negotiation<'_> {
         bind: &BindRequest,
         device: Option<uuid::Uuid>,
     ) -> Option<Resource> {
-        let own = match device {
+        let id = match device {
             Some(device) => {
                 let state = self.server.service.local();
                 let key = state.properties.cluster_key().as_bytes();
@@ -165,8 +196,9 @@ impl Negotiation<'_> {
             }
             None => ids::random_secret().ok()?,
         };
+
         let tag = bind.tag.as_ref();
-        let text = tag.map_or_else(|| own.clone(), |tag| format!("{tag}/{own}"));
+        let text = tag.map_or_else(|| id.clone(), |tag| format!("{tag}/{id}"));
         Resource::parse(&text).ok()
     }
 
@@ -192,16 +224,11 @@ impl Negotiation<'_> {
         device: Option<DeviceLogin>,
         session: Option<u64>,
     ) -> Result<(), ServiceError> {
-        match device {
-            Some(login) => {
-                let service = &self.server.service;
-                service
-                    .devices
-                    .record_device_login(user, login, session)
-                    .await
-            }
-            None => Ok(()),
-        }
+        let Some(login) = device else {
+            return Ok(());
+        };
+        let devices = &self.server.service.devices;
+        devices.record_device_login(user, login, session).await
     }
 
     fn bare_jid_of(&self, user: &Localpart) -> String {
@@ -213,10 +240,10 @@ fn with_authorization_identifier(success: Element, jid: String) -> Element {
     success.with_child(Element::new("authorization-identifier", ns::SASL2).with_text(jid))
 }
 
-fn token_element((token, text): &KnownToken) -> Element {
+fn token_element((token, secret): &KnownToken) -> Element {
     Element::new("token", ns::FAST)
         .with_attr("expiry", token.expires_at.to_stamp())
-        .with_attr("token", text.expose())
+        .with_attr("token", secret.expose())
 }
 
 /// An account may have been locked or deleted, or a token revoked, since it was looked up.

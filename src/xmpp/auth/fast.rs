@@ -19,26 +19,26 @@ const MECHANISMS: [(TokenBinding, &str); 3] = [
 /// The channel binding of the mechanism with this name.
 pub(super) fn mechanism(name: &str) -> Option<TokenBinding> {
     let mut all = MECHANISMS.into_iter();
-    all.find_map(|(signed, own)| (own == name).then_some(signed))
+    all.find_map(|(binding, own)| (own == name).then_some(binding))
 }
 
 impl SaslOffer {
     /// Whether tokens with this channel binding can be used on this connection.
-    pub(super) fn supports_token(&self, binding_data: TokenBinding) -> bool {
-        self.has_tokens && self.binding_data(binding_data).is_some()
+    pub(super) fn supports_token(&self, binding: TokenBinding) -> bool {
+        self.has_tokens && self.binding_data(binding).is_some()
     }
 
     /// The names of the available token mechanisms.
     pub(super) fn token_mechanisms(&self) -> impl Iterator<Item = &'static str> {
         let known = MECHANISMS
             .iter()
-            .filter(|(binding_data, _)| self.supports_token(*binding_data));
+            .filter(|(binding, _)| self.supports_token(*binding));
         known.map(|(_, name)| *name)
     }
 
     /// This connection's data for the channel binding, or `None` if it is unavailable.
-    fn binding_data(&self, binding_data: TokenBinding) -> Option<&[u8]> {
-        let kind = match binding_data {
+    fn binding_data(&self, binding: TokenBinding) -> Option<&[u8]> {
+        let kind = match binding {
             TokenBinding::Exporter => BindingType::Exporter,
             TokenBinding::ServerEndPoint => BindingType::ServerEndPoint,
             TokenBinding::Nothing => return Some(&[]),
@@ -51,7 +51,7 @@ impl SaslOffer {
 /// The client's proof that it holds a token.
 #[derive(Debug)]
 pub(super) struct TokenProof {
-    signed: TokenBinding,
+    binding: TokenBinding,
     channel: Vec<u8>,
     signature: Vec<u8>,
 }
@@ -70,19 +70,20 @@ impl TokenProof {
 
 impl Login {
     /// Handles the initial response of a token mechanism. `None` for any other mechanism.
-    pub(super) fn token(
+    pub(super) fn start_fast(
         &mut self,
         name: &str,
         message: &[u8],
     ) -> Option<Result<SaslAction, SaslFailure>> {
-        let signed = mechanism(name).filter(|_| self.offer.has_tokens)?;
-        let channel = self.offer.binding_data(signed)?.to_vec();
-        Some(self.parse_token_proof(signed, channel, message))
+        let binding = mechanism(name).filter(|_| self.offer.has_tokens)?;
+        let channel = self.offer.binding_data(binding)?.to_vec();
+        Some(self.parse_token_proof(binding, channel, message))
     }
 
+    /// Parses the initial response: the username, a NUL byte and the HMAC.
     fn parse_token_proof(
         &mut self,
-        signed: TokenBinding,
+        binding: TokenBinding,
         channel: Vec<u8>,
         message: &[u8],
     ) -> Result<SaslAction, SaslFailure> {
@@ -92,11 +93,13 @@ impl Login {
             .position(|byte| *byte == 0)
             .ok_or(malformed)?;
         let name = std::str::from_utf8(&message[..end]).map_err(|_| malformed)?;
+
         let device = self.request.as_ref().and_then(|one| one.device.as_ref());
         let device = device.ok_or(malformed)?.id;
         let (account, name) = self.account(name, None)?;
+
         let proof = TokenProof {
-            signed,
+            binding,
             channel,
             signature: message[end + 1..].into(),
         };
@@ -127,23 +130,29 @@ impl Login {
         if tokens.is_empty() {
             return Err(SaslFailure::CredentialsExpired);
         }
-        let own = tokens.iter().filter(|(one, _)| one.binding == proof.signed);
-        let mut matching = own.filter_map(|(one, text)| Some((*one, proof.verify(text)?)));
-        let (token, responder_proof) = matching.next().ok_or(SaslFailure::NotAuthorized)?;
+
+        let (token, responder_proof) = tokens
+            .iter()
+            .filter(|(token, _)| token.binding == proof.binding)
+            .find_map(|(token, secret)| Some((*token, proof.verify(secret)?)))
+            .ok_or(SaslFailure::NotAuthorized)?;
         if token.expires_at <= now {
             return Err(SaslFailure::CredentialsExpired);
         }
+
         let (Some(user), Some(request)) = (account, &mut self.request) else {
             return Err(SaslFailure::NotAuthorized);
         };
-        let shown = PresentedToken {
+
+        // The token may be revoked before the login is replicated, so the command carries it.
+        let presented = PresentedToken {
             number: token.number,
             count: None,
             invalidate: request.invalidates_token,
         };
-        request.used_token = Some(token).filter(|_| !shown.invalidate);
+        request.used_token = Some(token).filter(|_| !presented.invalidate);
         if let Some(device) = &mut request.device {
-            device.presented = Some(shown);
+            device.presented = Some(presented);
         }
         Ok(self.authenticated(user, responder_proof, None))
     }

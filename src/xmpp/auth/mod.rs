@@ -153,25 +153,32 @@ impl Login {
 
     /// Handles a SASL element from the client.
     pub(crate) fn receive(&mut self, element: &Element) -> SaslAction {
-        let (step, profile) = (std::mem::take(&mut self.step), Profile::of(element));
+        let step = std::mem::take(&mut self.step);
+        let profile = Profile::of(element);
+
+        // A new attempt chooses between SASL and SASL2, and inherits nothing from a failed one.
         if matches!(step, SaslState::Auth) {
-            (self.profile, self.request, self.login_token) = (profile, None, None);
+            self.profile = profile;
+            self.request = None;
+            self.login_token = None;
         }
-        let is_same = profile == self.profile;
+
         let next = match (element.name(), step) {
             ("abort", _) => Err(SaslFailure::Aborted),
-            _ if !is_same => Err(SaslFailure::MalformedRequest),
-            ("auth", SaslState::Auth) if profile == Profile::Core => self.auth(element),
+            _ if profile != self.profile => Err(SaslFailure::MalformedRequest),
+            ("auth", SaslState::Auth) if profile == Profile::Core => self.start_mechanism(element),
             ("authenticate", SaslState::Auth) if profile == Profile::Extensible => {
-                self.authenticate(element)
+                self.start_sasl2(element)
             }
-            ("response", SaslState::First(mechanism)) => self.first(mechanism, element),
+            ("response", SaslState::First(mechanism)) => {
+                self.receive_first_message(mechanism, element)
+            }
             ("response", SaslState::Proof(exchange, account)) => {
-                self.proof(&exchange, account, element)
+                self.verify_scram_proof(&exchange, account, element)
             }
             ("next", SaslState::Task(weak)) => self.begin_task(weak, element),
-            ("task-data", SaslState::Keys(weak, salt, rounds)) => {
-                self.receive_salted_password(weak, (salt, rounds), element)
+            ("task-data", SaslState::Keys(weak, salt, iterations)) => {
+                self.receive_salted_password(weak, (salt, iterations), element)
             }
             _ => Err(SaslFailure::MalformedRequest),
         };
@@ -241,71 +248,76 @@ impl Login {
         self.fail(SaslFailure::TemporaryAuthFailure)
     }
 
-    fn auth(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
+    /// Starts an attempt with the mechanism that the client has chosen.
+    fn start_mechanism(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
         let mechanism = element.attr("mechanism");
-        // Its optional trace data is ignored (XEP-0175 §3).
+        // The optional trace data of ANONYMOUS is ignored (XEP-0175 §3).
         if mechanism == Some(offer::ANONYMOUS)
             && self.offer.has_guests
             && self.profile == Profile::Core
         {
             return Ok(SaslAction::Guest);
         }
+
         let mechanism = mechanism.and_then(|name| self.offer.mechanism(name));
         let mechanism = mechanism.ok_or(SaslFailure::InvalidMechanism)?;
         let Some(first) = self.profile.initial_response(element) else {
             self.step = SaslState::First(mechanism);
             return Ok(SaslAction::Send(self.profile.challenge("")));
         };
-        self.first(mechanism, first)
+        self.receive_first_message(mechanism, first)
     }
 
     /// Handles the `<authenticate/>` of SASL2, which also supports FAST tokens.
-    fn authenticate(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
+    fn start_sasl2(&mut self, element: &Element) -> Result<SaslAction, SaslFailure> {
         if !self.offer.has_sasl2 {
             return Err(SaslFailure::InvalidMechanism);
         }
+
         let mut request = InlineRequest::parse(element)?;
         request.token = request
             .token
-            .filter(|signed| self.offer.supports_token(*signed));
+            .filter(|binding| self.offer.supports_token(*binding));
         self.request = Some(Box::new(request));
+
         let name = element.attr("mechanism").unwrap_or_default();
         if let Some(first) = self.profile.initial_response(element) {
             let message = self.profile.payload(first)?;
-            if let Some(next) = self.token(name, &message) {
+            if let Some(next) = self.start_fast(name, &message) {
                 return next;
             }
         }
-        self.auth(element)
+        self.start_mechanism(element)
     }
 
-    fn first(
+    fn receive_first_message(
         &mut self,
         mechanism: Mechanism,
         element: &Element,
     ) -> Result<SaslAction, SaslFailure> {
         let message = sasl::text(self.profile.payload(element)?)?;
         match mechanism.scram() {
-            Some((hash, binds)) => self.scram(hash, binds, &message),
-            None => self.plain(&message),
+            Some((hash, binds)) => self.start_scram(hash, binds, &message),
+            None => self.start_plain(&message),
         }
     }
 
-    fn scram(
+    fn start_scram(
         &mut self,
         hash: ScramHash,
         binds: bool,
         message: &str,
     ) -> Result<SaslAction, SaslFailure> {
         let mut first = ClientFirst::parse(message)?;
-        let signed = first.flag.expected(binds, &self.offer.bindings)?;
-        first.channel.extend(signed);
+        let binding_data = first.flag.expected(binds, &self.offer.bindings)?;
+        first.channel.extend(binding_data);
+
         let (account, name) = self.account(&first.name, first.authzid.as_deref())?;
         self.step = SaslState::Credential(first, account);
         Ok(SaslAction::Credential { name, hash })
     }
 
-    fn plain(&mut self, message: &str) -> Result<SaslAction, SaslFailure> {
+    fn start_plain(&mut self, message: &str) -> Result<SaslAction, SaslFailure> {
         let [authzid, name, password] = plain::parse(message)?;
         let authzid = Some(authzid).filter(|authzid| !authzid.is_empty());
         let (account, name) = self.account(name, authzid)?;
@@ -324,39 +336,51 @@ impl Login {
     ) -> Result<(ClaimedAccount, String), SaslFailure> {
         let account = userref::path_user(name, &self.domain).local().cloned();
         if let Some(authzid) = authzid {
-            let own = account
-                .as_ref()
-                .map(|user| BareJid::new(Some(user), &self.domain).into());
-            let is_other = |from: &BareJid| Some(Jid::from(from.clone())) != own;
-            let is_other =
-                self.profile == Profile::Extensible && self.from.as_ref().is_some_and(is_other);
-            if own.is_none() || Jid::parse(authzid).ok() != own || is_other {
-                return Err(SaslFailure::InvalidAuthzid);
-            }
+            self.check_authzid(account.as_ref(), authzid)?;
         }
+
         let name = account.as_ref().map_or(name, Localpart::as_str).to_owned();
         Ok((account, name))
     }
 
-    fn proof(
+    /// An authorization identity must be the account's own JID. In SASL2 it must also match the `from`
+    /// of the stream header, if there is one (XEP-0388).
+    fn check_authzid(&self, account: Option<&Localpart>, authzid: &str) -> Result<(), SaslFailure> {
+        let user = account.ok_or(SaslFailure::InvalidAuthzid)?;
+        let own: Jid = BareJid::new(Some(user), &self.domain).into();
+
+        let is_own = Jid::parse(authzid).is_ok_and(|jid| jid == own);
+        let contradicts_header = self.profile == Profile::Extensible
+            && self
+                .from
+                .as_ref()
+                .is_some_and(|from| Jid::from(from.clone()) != own);
+        if !is_own || contradicts_header {
+            return Err(SaslFailure::InvalidAuthzid);
+        }
+        Ok(())
+    }
+
+    fn verify_scram_proof(
         &mut self,
         exchange: &ScramExchange,
         account: ClaimedAccount,
         element: &Element,
     ) -> Result<SaslAction, SaslFailure> {
-        let (signature, token) = exchange.finish(&sasl::text(self.profile.payload(element)?)?)?;
+        let message = sasl::text(self.profile.payload(element)?)?;
+        let (signature, token) = exchange.finish(&message)?;
         let user = account.ok_or(SaslFailure::NotAuthorized)?;
-        let supports_upgrade = self
-            .request
-            .as_ref()
-            .is_some_and(|one| one.supports_upgrade);
         self.login_token = token;
+
+        let request = self.request.as_ref();
+        let supports_upgrade = request.is_some_and(|request| request.supports_upgrade);
         // An upgrade would make a login token the account's password.
         let wants_upgrade = supports_upgrade && self.offer.offers_upgrade && token.is_none();
         let weak = wants_upgrade.then(|| exchange.credentials.account.clone());
         Ok(self.authenticated(user, signature.into_bytes(), weak))
     }
 
+    /// The client has proved its credentials. The lockout check comes next.
     fn authenticated(
         &mut self,
         user: Localpart,
@@ -374,6 +398,7 @@ impl Login {
         if self.failures < MAX_FAILURES {
             return SaslAction::Send(element);
         }
+
         let error = StreamError::new(StreamCondition::PolicyViolation);
         SaslAction::End(
             element,

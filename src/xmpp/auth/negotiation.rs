@@ -80,12 +80,13 @@ impl Negotiation<'_> {
         self.bindings = with_deadline(self.accepted_at + TLS_TIMEOUT, async {
             self.open_stream(&before_tls()).await?;
             self.expect_starttls().await?;
+
             let proceed = Element::new("proceed", ns::TLS);
             self.channel.send(&proceed).await?;
             self.channel.skip_to_handshake().await?;
-            self.channel
-                .start_tls(&Acceptor::for_starttls(&self.server.service))
-                .await
+
+            let tls = Acceptor::for_starttls(&self.server.service);
+            self.channel.start_tls(&tls).await
         })
         .await?;
         self.is_secure = true;
@@ -103,21 +104,26 @@ impl Negotiation<'_> {
 
     /// Authenticates the client, then binds a new session or resumes an existing one.
     pub(crate) async fn log_in(&mut self) -> Result<SessionStart, StreamEnd> {
+        // This is only the outer limit. `pre_auth_element` applies the shorter `LOGIN_TIMEOUT` to a
+        // client that is not registering.
         let outcome =
             with_deadline(self.accepted_at + REGISTRATION_TIMEOUT, self.authenticate()).await?;
         self.channel.charge_to(self.intake(&outcome));
+
         match outcome {
             PostAuth::Restart(user) => {
                 self.channel.restart(&Limits::AFTER_LOGIN);
                 let features = after_login(features(&self.server.service));
                 with_deadline(self.accepted_at + BIND_TIMEOUT, self.open_stream(&features)).await?;
-                self.bind(user).await
+                self.bind_or_resume(user).await
             }
-            PostAuth::AwaitBind(user) => self.bind(user).await,
+            PostAuth::AwaitBind(user) => self.bind_or_resume(user).await,
             PostAuth::SessionReady(start) => Ok(start),
         }
     }
 
+    /// Whose share of memory the large stanzas of this connection count against: the account's, or
+    /// for a guest that of the address.
     fn intake(&self, outcome: &PostAuth) -> Intake {
         let user = match outcome {
             PostAuth::Restart(user)
@@ -132,7 +138,9 @@ impl Negotiation<'_> {
             .map_or_else(|| Intake::anonymous(self.address), Intake::of)
     }
 
-    async fn bind(&mut self, user: Localpart) -> Result<SessionStart, StreamEnd> {
+    /// Waits for a request that binds a resource or resumes a session. The client can try again after
+    /// a refusal.
+    async fn bind_or_resume(&mut self, user: Localpart) -> Result<SessionStart, StreamEnd> {
         with_deadline(self.accepted_at + BIND_TIMEOUT, async {
             loop {
                 let request = self.element().await?;
@@ -145,6 +153,7 @@ impl Negotiation<'_> {
                     let bound = self.bind_resource(&user, &request).await?;
                     bound.map(|bound| SessionStart::New(user.clone(), bound, Box::default()))
                 };
+
                 match start {
                     Ok(start) => return Ok(start),
                     Err(refusal) => self.channel.send(&refusal).await?,
@@ -177,8 +186,10 @@ impl Negotiation<'_> {
                 Received::End => return Err(StreamEnd::ClosedByClient),
             }
         };
+
+        // Our header goes first, because a stream error cannot precede it.
         self.put_header(header.from.as_ref());
-        self.check(&header).await?;
+        self.check_can_serve(&header).await?;
         Ok(header)
     }
 
@@ -192,10 +203,11 @@ impl Negotiation<'_> {
         });
     }
 
-    async fn check(&self, header: &ClientHeader) -> Result<(), StreamError> {
+    async fn check_can_serve(&self, header: &ClientHeader) -> Result<(), StreamError> {
         if header.to.as_ref() != Some(self.server.service.domain()) {
             return Err(StreamCondition::HostUnknown.into());
         }
+
         // A node that has just started may be connected to the cluster without holding a lease yet.
         let service = &self.server.service;
         if !service.lease().is_valid() && service.read().await.is_err() {
@@ -209,12 +221,12 @@ impl Negotiation<'_> {
         &mut self,
         is_registering: bool,
     ) -> Result<Element, StreamEnd> {
-        let time = if is_registering {
+        let timeout = if is_registering {
             REGISTRATION_TIMEOUT
         } else {
             LOGIN_TIMEOUT
         };
-        with_deadline(self.accepted_at + time, self.element()).await
+        with_deadline(self.accepted_at + timeout, self.element()).await
     }
 
     /// The next element, skipping whitespace keepalives.

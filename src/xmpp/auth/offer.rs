@@ -77,18 +77,19 @@ impl SaslOffer {
     pub(crate) fn feature(&self, bind_features: &[&'static str]) -> Option<Element> {
         let mechanism =
             |namespace| move |name| Element::new("mechanism", namespace).with_text(name);
-        let feature = |name: &&'static str| {
-            let name = *name;
-            Element::new("feature", ns::BIND2).with_attr("var", name)
-        };
-        let bind_features = bind_features.iter().map(feature);
+
+        let bind_features = bind_features
+            .iter()
+            .map(|&name| Element::new("feature", ns::BIND2).with_attr("var", name));
         let bind_features = Element::new("inline", ns::BIND2).with_children(bind_features);
         let bind = Element::new("bind", ns::BIND2).with_child(bind_features);
+
         let tokens = self.token_mechanisms().map(mechanism(ns::FAST));
         let fast = Element::new("fast", ns::FAST).with_children(tokens);
         let inline = Element::new("inline", ns::SASL2)
             .with_children([Element::new("sm", ns::SM), bind])
             .with_children(self.has_tokens.then_some(fast));
+
         let upgrade = Element::new("upgrade", ns::UPGRADE).with_text(scram_upgrade::TASK);
         let authentication = Element::new("authentication", ns::SASL2)
             .with_children(self.mechanisms().map(mechanism(ns::SASL2)))

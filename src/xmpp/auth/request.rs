@@ -52,27 +52,29 @@ impl InlineRequest {
         let agent = authenticate.child("user-agent", ns::SASL2);
         let fast = authenticate.child("fast", ns::FAST);
         let token = authenticate.child("request-token", ns::FAST);
+
         // The count guards against replays of TLS early data (XEP-0484), which Hearth never accepts.
         let count = fast.and_then(|fast| fast.attr("count"));
         if count.is_some_and(|count| count.parse::<u32>().is_err()) {
             return Err(SaslFailure::MalformedRequest);
         }
-        let mut upgrades = authenticate.children();
+
+        let device = agent.map_or(Ok(None), parse_device)?;
+        let bind = authenticate.child("bind", ns::BIND2);
+        let bind = bind.map(BindRequest::parse).transpose()?;
+        let invalidate = fast.and_then(|fast| fast.attr("invalidate"));
+        let supports_upgrade = authenticate
+            .children()
+            .any(|child| child.is("upgrade", ns::UPGRADE) && child.text() == TASK);
+
         Ok(Self {
-            device: agent.map_or(Ok(None), device)?,
+            device,
             resume: authenticate.child("resume", ns::SM).cloned(),
-            bind: match authenticate.child("bind", ns::BIND2) {
-                Some(bind) => Some(BindRequest::parse(bind)?),
-                None => None,
-            },
+            bind,
             token: token.and_then(|token| mechanism(token.attr("mechanism")?)),
             used_token: None,
-            invalidates_token: matches!(
-                fast.and_then(|fast| fast.attr("invalidate")),
-                Some("true" | "1")
-            ),
-            supports_upgrade: upgrades
-                .any(|one| one.is("upgrade", ns::UPGRADE) && one.text() == TASK),
+            invalidates_token: matches!(invalidate, Some("true" | "1")),
+            supports_upgrade,
         })
     }
 }
@@ -97,7 +99,7 @@ impl BindRequest {
 }
 
 /// The device that `<user-agent/>` describes. `None` if it has no id.
-fn device(agent: &Element) -> Result<Option<DeviceLogin>, SaslFailure> {
+fn parse_device(agent: &Element) -> Result<Option<DeviceLogin>, SaslFailure> {
     let Some(id) = agent.attr("id") else {
         return Ok(None);
     };

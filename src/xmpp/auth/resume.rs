@@ -43,6 +43,7 @@ impl Negotiation<'_> {
         let (Some(id), Some(received)) = (id, received) else {
             return Ok(Err(failed("item-not-found")));
         };
+
         let service = &self.server.service;
         // The session may move during the lookup.
         for _ in 0..LOOKUP_ATTEMPTS {
@@ -51,10 +52,12 @@ impl Negotiation<'_> {
             let Some(session) = sessions.find(|session| session.serial == id.serial) else {
                 break;
             };
+
             // A session has the restrictions of the login that opened it.
             if self.login_token.is_some() && self.login_token != session.login_token {
                 return Ok(Err(failed("item-not-found")));
             }
+
             let client = self.server.router.clients.get(session.stream);
             if let Some(client) = client.filter(|client| client.has(session)) {
                 return Ok(Ok((client, received)));
@@ -63,6 +66,7 @@ impl Negotiation<'_> {
                 return Ok(Ok((client, received)));
             }
         }
+
         self.end_unreachable_session(user, id.serial).await;
         let state = service.local();
         Ok(Err(id.failed(state.sessions.last_message(user, id.serial))))
@@ -77,6 +81,7 @@ impl Negotiation<'_> {
         let Some(session) = sessions.find(|session| session.serial == serial) else {
             return;
         };
+
         service.sessions.replace_session(session).await;
         let last = Activity {
             jid: session.jid.clone(),

@@ -35,14 +35,16 @@ impl ClientFirst {
         let authzid = if authzid.is_empty() {
             None
         } else {
-            Some(name(authzid, "a=")?)
+            Some(sasl_name(authzid, "a=")?)
         };
+
         let mut attributes = bare.split(',');
-        let name = name(attributes.next().unwrap_or_default(), "n=")?;
+        let name = sasl_name(attributes.next().unwrap_or_default(), "n=")?;
         let nonce = value(attributes.next(), "r=")?;
         if nonce.is_empty() || !nonce.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(SaslFailure::MalformedRequest);
         }
+
         Ok(Self {
             authzid,
             name,
@@ -78,15 +80,14 @@ impl ScramExchange {
         let salt = STANDARD.encode(credential.salt());
         let challenge = format!("r={nonce},s={salt},i={}", credential.iterations());
         let auth_message = format!("{},{challenge}", first.bare);
-        (
-            Self {
-                credentials,
-                nonce,
-                channel: first.channel,
-                auth_message,
-            },
-            challenge,
-        )
+
+        let exchange = Self {
+            credentials,
+            nonce,
+            channel: first.channel,
+            auth_message,
+        };
+        (exchange, challenge)
     }
 
     /// Verifies the client's proof, and returns the `server-final-message` with the server's
@@ -101,14 +102,20 @@ impl ScramExchange {
         let proof = STANDARD
             .decode(proof)
             .map_err(|_| SaslFailure::MalformedRequest)?;
+
         let auth_message = format!("{},{rest}", self.auth_message);
-        let mut all = self.credentials.iter();
-        let matching = all.find(|(one, _)| is_valid_proof(one, &proof, &auth_message));
-        let matching = matching.filter(|_| nonce == self.nonce);
-        let (credential, token) = matching.ok_or(SaslFailure::NotAuthorized)?;
+        let (credential, token) = self
+            .credentials
+            .iter()
+            .find(|(credential, _)| is_valid_proof(credential, &proof, &auth_message))
+            .ok_or(SaslFailure::NotAuthorized)?;
+        if nonce != self.nonce {
+            return Err(SaslFailure::NotAuthorized);
+        }
         if channel != STANDARD.encode(&self.channel) {
             return Err(SaslFailure::OtherChannel);
         }
+
         let hash = credential.hash();
         let signature = hash.hmac(credential.server_key(), auth_message.as_bytes());
         Ok((format!("v={}", STANDARD.encode(signature)), token))
@@ -117,7 +124,9 @@ impl ScramExchange {
 
 /// Whether the proof was made with the `ClientKey` whose hash is the `StoredKey`.
 fn is_valid_proof(credential: &Credential, proof: &[u8], auth_message: &str) -> bool {
-    let (hash, stored_key) = (credential.hash(), credential.stored_key());
+    let hash = credential.hash();
+    let stored_key = credential.stored_key();
+
     let signature = hash.hmac(stored_key, auth_message.as_bytes());
     let client_key: Vec<u8> = signature.iter().zip(proof).map(|(a, b)| a ^ b).collect();
     let key_matches = hash.digest(&client_key).ct_eq(stored_key);
@@ -130,7 +139,7 @@ fn value<'m>(attribute: Option<&'m str>, name: &str) -> Result<&'m str, SaslFail
 }
 
 /// Decodes a `saslname` attribute, in which `=2C` is a comma and `=3D` an equals sign.
-fn name(attribute: &str, prefix: &str) -> Result<String, SaslFailure> {
+fn sasl_name(attribute: &str, prefix: &str) -> Result<String, SaslFailure> {
     let mut parts = value(Some(attribute), prefix)?.split('=');
     let mut name = parts.next().unwrap_or_default().to_owned();
     for part in parts {

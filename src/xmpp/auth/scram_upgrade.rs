@@ -83,6 +83,7 @@ impl Login {
         if salted.len() != SALTED_PASSWORD_BYTES {
             return Err(SaslFailure::MalformedRequest);
         }
+
         self.step = SaslState::Upgraded(user.clone());
         Ok(SaslAction::Upgrade(Box::new(HashUpgrade {
             user,
