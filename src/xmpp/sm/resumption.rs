@@ -34,11 +34,11 @@ impl Session {
         match (request.name(), &mut progress.management) {
             ("enable", None) => {
                 // A guest gets a new name at each login, and so could not resume.
-                let sleep = match self.is_guest() {
+                let resumable_for = match self.is_guest() {
                     true => Duration::ZERO,
                     false => detach_timeout(&self.service().local()),
                 };
-                channel.put(&progress.enable(request, self.serial, sleep));
+                channel.put(&progress.enable(request, self.serial, resumable_for));
             }
             ("r", Some(_)) => self.acknowledge(channel, progress),
             ("a", Some(management)) => {
@@ -75,27 +75,29 @@ impl Session {
         if self.server.node.is_stopping() {
             return Err(StreamEnd::ShuttingDown);
         }
+
         let outbox = &self.client.outbox;
         let unsent = outbox.detach(progress.backlog.take());
         progress.backlog.push_back(unsent);
-        let time = self.detach().await.ok_or(StreamEnd::ConnectionLost)?;
-        let finished = self.commit_pending_messages(progress).await;
-        finished.map_err(|_| StreamEnd::ConnectionLost)?;
-        self.write_backlog(None, progress)
-            .await
-            .map_err(|_| StreamEnd::ConnectionLost)?;
+        let resumable_for = self.detach().await.ok_or(StreamEnd::ConnectionLost)?;
+
+        let committed = self.commit_pending_messages(progress).await;
+        committed.map_err(|_| StreamEnd::ConnectionLost)?;
+        let written = self.write_backlog(None, progress).await;
+        written.map_err(|_| StreamEnd::ConnectionLost)?;
+
         if self.has_push() {
-            // What the log has delivered before it knew that the connection was lost.
+            // Messages that were delivered before the log recorded the lost connection need a push
+            // notification too.
             self.server.node.wait_until_dispatched().await;
-            progress
-                .backlog
-                .push_back(outbox.items().now_or_never().unwrap_or_default());
-            self.write_backlog(None, progress)
-                .await
-                .map_err(|_| StreamEnd::ConnectionLost)?;
+            let delivered = outbox.items().now_or_never().unwrap_or_default();
+            progress.backlog.push_back(delivered);
+            let written = self.write_backlog(None, progress).await;
+            written.map_err(|_| StreamEnd::ConnectionLost)?;
             self.wake_if_missed(progress, Missed::WhileConnected).await;
         }
-        let mut expiry = std::pin::pin!(sleep(time));
+
+        let mut expiry = std::pin::pin!(sleep(resumable_for));
         loop {
             tokio::select! {
                 biased;
@@ -118,38 +120,41 @@ impl Session {
     /// ended.
     async fn detach(&self) -> Option<Duration> {
         let service = self.service();
-        let mut time = detach_timeout(&service.local());
+        let mut timeout = detach_timeout(&service.local());
         if self.has_push() {
             let seconds = properties::PUSH_DETACH_SECONDS.get(&service.local());
-            time = time.max(Duration::from_secs(seconds.into()));
+            timeout = timeout.max(Duration::from_secs(seconds.into()));
         }
-        // A session that has moved here from another node is already detached.
+
         let state = service.local();
         let session = state.sessions.get(&self.jid)?;
         if session.node != service.own_node() {
-            return Some(time); // it is moving to another node
+            return Some(timeout); // it is moving to another node
         }
-        let Some(since) = session.detached else {
-            // An eviction passes on what the log has as unacknowledged, so the log must be up to date.
-            let confirmed = self.client.confirmed();
-            let is_new = !session.deliveries.confirmed(confirmed).is_empty();
-            let last = is_new.then(|| Activity {
-                jid: self.jid.clone(),
-                serial: self.serial,
-                active: session.active,
-                confirmed,
-            });
-            let detach = service
-                .sessions
-                .detach_session(self.jid.clone(), self.serial, last);
-            return tokio::select! {
-                detached = detach => detached.is_ok().then_some(time),
-                () = self.server.node.quorum_lost() => None,
-            };
-        };
-        let detached_for = Timestamp::now().millis().saturating_sub(since.millis());
-        let detached_for = Duration::from_millis(detached_for.try_into().unwrap_or(0));
-        Some(time.saturating_sub(detached_for).max(MIN_DETACH_TIME))
+
+        // A session that has moved here from another node is already detached.
+        if let Some(since) = session.detached {
+            return Some(remaining_detach_time(timeout, since));
+        }
+
+        // An eviction redelivers the messages that the log has as unacknowledged, so the log must be
+        // up to date.
+        let confirmed = self.client.confirmed();
+        let has_new_acks = !session.deliveries.confirmed(confirmed).is_empty();
+        let last = has_new_acks.then(|| Activity {
+            jid: self.jid.clone(),
+            serial: self.serial,
+            active: session.active,
+            confirmed,
+        });
+
+        let detach = service
+            .sessions
+            .detach_session(self.jid.clone(), self.serial, last);
+        tokio::select! {
+            detached = detach => detached.is_ok().then_some(timeout),
+            () = self.server.node.quorum_lost() => None,
+        }
     }
 
     /// Resumes the session on a new connection, and resends the unacknowledged stanzas.
@@ -161,10 +166,12 @@ impl Session {
     ) -> Result<(), StreamError> {
         self.client.touch();
         self.client.outbox.cancel_timeout();
+
         // In-flight messages must count as handled, or the client would resend them.
-        let finished = self.commit_pending_messages(progress).await;
-        finished.map_err(|_| StreamCondition::InternalServerError)?;
+        let committed = self.commit_pending_messages(progress).await;
+        committed.map_err(|_| StreamCondition::InternalServerError)?;
         let handled = progress.handled();
+
         let Some(management) = &mut progress.management else {
             return Err(StreamCondition::InternalServerError.into());
         };
@@ -173,23 +180,34 @@ impl Session {
             .with_attr("previd", management.id(self.serial).to_string())
             .with_attr("h", management.count(handled));
         connection.channel.put(&resumed);
+
         let own = self.jid.to_string();
-        for one in management.unacked() {
-            let to = one.is_addressed.then_some(&*own);
-            connection.channel.put_stanza(&one.stanza, to);
+        for unacked in management.unacked() {
+            let to = unacked.is_addressed.then_some(&*own);
+            connection.channel.put_stanza(&unacked.stanza, to);
         }
+
         // A resumed client is active until it says otherwise (XEP-0352 §5.2).
         self.client.outbox.set_state(ClientState::Active);
-        let (address, is_secure) = (connection.address, connection.is_secure);
-        let resume = self.service().sessions.resume_session(
-            self.jid.clone(),
-            self.serial,
-            address,
-            is_secure,
-        );
-        let resumed = resume.await;
-        resumed.map_err(|_| StreamCondition::ResourceConstraint.into())
+
+        self.service()
+            .sessions
+            .resume_session(
+                self.jid.clone(),
+                self.serial,
+                connection.address,
+                connection.is_secure,
+            )
+            .await
+            .map_err(|_| StreamCondition::ResourceConstraint.into())
     }
+}
+
+/// What is left of `timeout` for a session that was detached at `since`, on another node.
+fn remaining_detach_time(timeout: Duration, since: Timestamp) -> Duration {
+    let elapsed_ms = Timestamp::now().millis().saturating_sub(since.millis());
+    let elapsed = Duration::from_millis(elapsed_ms.try_into().unwrap_or(0));
+    timeout.saturating_sub(elapsed).max(MIN_DETACH_TIME)
 }
 
 /// How long a detached session stays resumable.

@@ -79,30 +79,50 @@ fn report_lost(jid: &Jid, reason: &str) {
 /// the new one.
 pub(crate) fn relocate(server: &Server, before: &Session, session: &Session) {
     let here = server.service.own_node();
-    let (stream, user) = (session.stream, &session.jid.bare);
-    if before.node == here
-        && let Some(client) = server.router.local_client(before)
-    {
-        client.is_local.store(false, Ordering::Relaxed);
-        server.router.clients.move_away(stream, session.node);
-        let departure = Departure {
-            to: session.node,
-            interest: server.pubsub.interests.lock().take(user, stream),
-            directed_senders: server.router.directed.remove_recipient(stream),
-        };
-        let _ = client.departure.set(Box::new(departure)); // a client departs only once
-        client.outbox.move_away();
+    if before.node == here {
+        release_client(server, before, session);
     }
-    if session.node == here
-        && let Some(client) = server
-            .router
-            .clients
-            .get(stream)
-            .filter(|one| one.has(session))
-    {
-        client.is_local.store(true, Ordering::Relaxed);
-        if session.presence.available {
-            server.pubsub.interests.lock().add(user, client);
-        }
+    if session.node == here {
+        adopt_client(server, session);
+    }
+}
+
+/// Stops dispatching to the client, and tells its session to send its state to the new node.
+fn release_client(server: &Server, before: &Session, session: &Session) {
+    let Some(client) = server.router.local_client(before) else {
+        return;
+    };
+
+    let stream = session.stream;
+    client.is_local.store(false, Ordering::Relaxed);
+    server.router.clients.move_away(stream, session.node);
+
+    let departure = Departure {
+        to: session.node,
+        interest: server
+            .pubsub
+            .interests
+            .lock()
+            .take(&session.jid.bare, stream),
+        directed_senders: server.router.directed.remove_recipient(stream),
+    };
+    let _ = client.departure.set(Box::new(departure)); // a client departs only once
+    client.outbox.move_away();
+}
+
+/// Starts dispatching to the client that this node registered before it proposed the move.
+fn adopt_client(server: &Server, session: &Session) {
+    let client = server.router.clients.get(session.stream);
+    let Some(client) = client.filter(|client| client.has(session)) else {
+        return;
+    };
+
+    client.is_local.store(true, Ordering::Relaxed);
+    if session.presence.available {
+        server
+            .pubsub
+            .interests
+            .lock()
+            .add(&session.jid.bare, client);
     }
 }

@@ -85,33 +85,18 @@ impl HandoverRecord {
         progress: &mut InFlight,
         format: u8,
     ) -> Result<Self, StreamError> {
-        let (client, mut position) = (&session.client, PositionRecord::default());
-        match FormatRules::of(format).hands_over_positions() {
-            false => session.fill_backlog(progress, Amount::All),
-            true => client
+        let client = &session.client;
+        let mut position = PositionRecord::default();
+        if FormatRules::of(format).hands_over_positions() {
+            client
                 .outbox
-                .edit_position(|own| position = own.take_record()),
+                .edit_position(|own| position = own.take_record());
+        } else {
+            // This format has no position, so what the client has not seen travels as stanzas.
+            session.fill_backlog(progress, Amount::All);
         }
-        let mut queued = Vec::new();
-        let items = progress.backlog.take().into_iter();
-        for item in items.chain(client.outbox.drain()?) {
-            match item {
-                Item::Stanza(one) => queued.push(QueuedItem::Stanza((&one).into())),
-                Item::List(list) => {
-                    let list = list.take(MAX_QUEUED_ITEMS + 1);
-                    queued.extend(list.map(|one| QueuedItem::Stanza((&one).into())));
-                }
-                Item::History(messages) => queued.push(QueuedItem::History(messages)),
-                Item::Offline(messages) => queued.push(QueuedItem::Offline(messages)),
-                Item::Notification(one) => {
-                    let written = session.notification(one).await?;
-                    queued.extend(written.map(|one| QueuedItem::Stanza((&one).into())));
-                }
-            }
-            if queued.len() > MAX_QUEUED_ITEMS {
-                return Err(StreamCondition::ResourceConstraint.into());
-            }
-        }
+        let queued = take_queued_items(session, progress).await?;
+
         let handled = progress.handled();
         let management = progress.management.as_mut();
         let management = management.ok_or(StreamCondition::InternalServerError)?;
@@ -155,6 +140,7 @@ impl HandoverRecord {
             .store(self.has_blocklist, Ordering::SeqCst);
         let seen = self.seen_bookmarks;
         client.seen_bookmarks.store(seen, Ordering::Relaxed);
+
         let unacked = self.unacked.into_iter().map(|one| one.restore(texts));
         let management = StreamManagement::resumed(self.counts, unacked.collect());
         let mut progress = InFlight {
@@ -162,27 +148,55 @@ impl HandoverRecord {
             management: Some(Box::new(management)),
             ..InFlight::default()
         };
+
         let queued = self.queued.into_iter().map(|item| match item {
             QueuedItem::Stanza(one) => Item::Stanza(one.restore(texts)),
             QueuedItem::History(messages) => Item::History(messages),
             QueuedItem::Offline(messages) => Item::Offline(messages),
         });
-        // A record without a position can have more roster pushes than a detached session holds.
-        let queued =
-            queued.filter(
-                |item| match item.stanza().and_then(|one| pushed_contact(one)) {
-                    Some(contact) => {
-                        self.position
-                            .topics
-                            .push((Topic::RosterItem(contact), true));
-                        false
-                    }
-                    None => true,
-                },
-            );
+        // A record without a position can have more roster pushes than a detached session holds,
+        // so they become topics of the position.
+        let queued = queued.filter(|item| {
+            let Some(contact) = item.stanza().and_then(|stanza| pushed_contact(stanza)) else {
+                return true;
+            };
+            self.position
+                .topics
+                .push((Topic::RosterItem(contact), true));
+            false
+        });
         progress.backlog.push_back(queued.collect());
         (progress, self.position)
     }
+}
+
+/// Empties the session's backlog and then its outbox. Fails if they hold too many items.
+async fn take_queued_items(
+    session: &Session,
+    progress: &mut InFlight,
+) -> Result<Vec<QueuedItem>, StreamError> {
+    let mut queued = Vec::new();
+    let items = progress.backlog.take().into_iter();
+    for item in items.chain(session.client.outbox.drain()?) {
+        match item {
+            Item::Stanza(one) => queued.push(QueuedItem::Stanza((&one).into())),
+            Item::List(list) => {
+                let list = list.take(MAX_QUEUED_ITEMS + 1);
+                queued.extend(list.map(|one| QueuedItem::Stanza((&one).into())));
+            }
+            Item::History(messages) => queued.push(QueuedItem::History(messages)),
+            Item::Offline(messages) => queued.push(QueuedItem::Offline(messages)),
+            Item::Notification(one) => {
+                let written = session.notification(one).await?;
+                queued.extend(written.map(|one| QueuedItem::Stanza((&one).into())));
+            }
+        }
+
+        if queued.len() > MAX_QUEUED_ITEMS {
+            return Err(StreamCondition::ResourceConstraint.into());
+        }
+    }
+    Ok(queued)
 }
 
 #[cfg(test)]

@@ -51,26 +51,33 @@ impl Session {
         if may_reconnect && let Ok(stop) = timeout(CLIENT_RESUME_TIMEOUT, self.ended()).await {
             return stop;
         }
+
         let handovers = &self.server.handovers;
         let offered = async {
-            progress.handover_permit = Some(
-                Arc::clone(&handovers.offer_permits)
-                    .acquire_owned()
-                    .await
-                    .ok()?,
-            );
-            let accepted = handovers.accepted.load(Ordering::Relaxed);
+            let permits = Arc::clone(&handovers.offer_permits);
+            let Ok(permit) = permits.acquire_owned().await else {
+                return;
+            };
+            progress.handover_permit = Some(permit);
+
+            let accepted_before = handovers.accepted.load(Ordering::Relaxed);
             self.offer().await;
-            (accepted == handovers.accepted.load(Ordering::Relaxed))
-                .then(|| handovers.offer_permits.close())
+
+            // No node has taken any session in all that time, so those still waiting give up too.
+            if handovers.accepted.load(Ordering::Relaxed) == accepted_before {
+                handovers.offer_permits.close();
+            }
         };
+
         tokio::select! {
             biased;
             stop = self.ended() => {
-                handovers.accepted.fetch_add(matches!(stop, StreamEnd::Moved).into(), Ordering::Relaxed);
+                if matches!(stop, StreamEnd::Moved) {
+                    handovers.accepted.fetch_add(1, Ordering::Relaxed);
+                }
                 stop
             }
-            _ = offered => {
+            () = offered => {
                 report_lost(&self.jid, "no other node took it over");
                 StreamCondition::SystemShutdown.into()
             }
@@ -84,6 +91,8 @@ impl Session {
         if others.iter().any(can_reach) {
             others.retain(can_reach);
         }
+
+        // Starting at the serial number spreads the sessions over the nodes.
         let first = usize::try_from(self.serial).unwrap_or_default() % others.len().max(1);
         for node in others.iter().cycle().skip(first).take(MAX_OFFERS) {
             let take = HandoverMessage::Take(SessionRef {
@@ -113,6 +122,7 @@ impl Session {
             self.commit_pending_messages(&mut progress),
         )
         .await;
+
         let arrived = match self.client.departure.get() {
             Some(departure) => self.send_to(departure, &mut progress).await,
             None => None,
@@ -124,6 +134,7 @@ impl Session {
         }
     }
 
+    /// Sends the record in chunks. `None` unless the new node confirms that it has arrived.
     async fn send_to(&self, departure: &Departure, progress: &mut InFlight) -> Option<()> {
         let format = self.service().local().nodes.format();
         let mut record = HandoverRecord::pack(self, progress, format).await.ok()?;
@@ -135,18 +146,20 @@ impl Session {
             .directed_senders
             .extend(departure.directed_senders.iter().cloned());
         let encoded = record.encode(format)?;
+
         let stream = self.client.stream;
         let arrival = server.handovers.arrival(stream);
         let arrived = timeout(TRANSFER_TIMEOUT, async {
             for part in HandoverChunk::all(stream, &encoded) {
-                if !send_handover_message(server, departure.to, &HandoverMessage::Part(part)).await
-                {
+                let message = HandoverMessage::Part(part);
+                if !send_handover_message(server, departure.to, &message).await {
                     return None;
                 }
             }
             arrival.await.ok()
         });
         let arrived = arrived.await.ok().flatten();
+
         server.handovers.confirm(stream); // removes the entry, which has no waiter left
         arrived
     }

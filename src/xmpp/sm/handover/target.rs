@@ -5,17 +5,20 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hearth_base::jid::Jid;
+use hearth_base::jid::{BareJid, Jid};
 use hearth_base::panics::{Protocol, contain};
 use hearth_service::rosters::visibility::watched;
+use hearth_state::State;
 use hearth_state::sessions::{self, SessionRef};
 use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::record::HandoverRecord;
 use super::{HandoverMessage, report_lost, send_handover_message};
+use crate::catch_up::position::PositionRecord;
 use crate::connection::channel::StreamEnd;
 use crate::delivery::stanzas::unavailable;
+use crate::pubsub::interest::Interest;
 use crate::pubsub::notifications::due;
 use crate::server::Server;
 use crate::session::Session;
@@ -47,20 +50,22 @@ pub(crate) async fn take_over(
 
 /// Takes over a session from a node that is shutting down.
 pub(super) fn accept_offer(server: &Arc<Server>, from: Uuid, named: SessionRef) {
-    let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+    let runtime = &server.node.runtime;
+    let server = Arc::clone(server);
     runtime.spawn(async move {
         let _permit = server.handovers.takeover_permits.acquire().await;
+
         let state = server.service.local();
-        let session = state.sessions.get(&named.jid);
-        let is_match =
-            |one: &&Arc<sessions::Session>| one.serial == named.serial && one.node == from;
-        if let Some(session) = session
-            .filter(is_match)
-            .filter(|_| !server.node.is_stopping())
-        {
-            let taking = move_session_here(Arc::clone(&server), Arc::clone(session));
-            let _ = contain(Protocol::Client, taking).await; // a panic has been recorded
+        let Some(session) = state.sessions.get(&named.jid) else {
+            return;
+        };
+        let is_offered_session = session.serial == named.serial && session.node == from;
+        if !is_offered_session || server.node.is_stopping() {
+            return;
         }
+
+        let taking = move_session_here(Arc::clone(&server), Arc::clone(session));
+        let _ = contain(Protocol::Client, taking).await; // a panic has been recorded
     });
 }
 
@@ -68,39 +73,40 @@ async fn move_session_here(
     server: Arc<Server>,
     session: Arc<sessions::Session>,
 ) -> Option<Arc<Client>> {
-    let (stream, jid) = (session.stream, session.jid.clone());
+    // The old node sends the state as soon as it applies the move, so be ready before proposing it.
     let registered = server.router.clients.add_moving(&session)?;
-    let encoded = server.handovers.expect_session(stream);
+    let encoded = server.handovers.expect_session(session.stream);
+
     let moved = server.service.sessions.move_session(&session).await;
-    let arrived = match &moved {
-        Ok(()) => tokio::select! {
-            biased;
-            encoded = encoded => encoded.ok(),
-            () = session_ended(&registered) => None,
-            () = server.service.messages.wait_unreachable(session.node) => None,
-            () = sleep(STATE_TRANSFER_TIMEOUT) => None,
-        },
-        Err(_) => None,
-    };
-    server.handovers.forget(stream);
-    let record = arrived.and_then(|encoded| HandoverRecord::decode(&encoded));
-    match (record, moved) {
-        (Some(record), _) => Some(restore_session(&server, &session, registered, record).await),
-        // The session has already moved on, and the next node will end it.
-        (None, Ok(())) if registered.departure.get().is_some() => None,
-        (None, Ok(())) => {
-            report_lost(&jid, "its state did not arrive from its last node");
-            // It is unknown what the client has received. Its messages remain in the replicated
-            // state.
-            server
-                .service
-                .sessions
-                .lose_session(jid, session.serial)
-                .await;
-            None
-        }
-        (None, Err(_)) => None,
+    if moved.is_err() {
+        server.handovers.forget(session.stream);
+        return None;
     }
+
+    let arrived = tokio::select! {
+        biased;
+        encoded = encoded => encoded.ok(),
+        () = session_ended(&registered) => None,
+        () = server.service.messages.wait_unreachable(session.node) => None,
+        () = sleep(STATE_TRANSFER_TIMEOUT) => None,
+    };
+    server.handovers.forget(session.stream);
+    if let Some(record) = arrived.and_then(|encoded| HandoverRecord::decode(&encoded)) {
+        return Some(restore_session(&server, &session, registered, record).await);
+    }
+
+    // The session has already moved on, and the next node will end it.
+    if registered.departure.get().is_some() {
+        return None;
+    }
+
+    // It is unknown what the client has received. Its messages remain in the replicated state.
+    report_lost(&session.jid, "its state did not arrive from its last node");
+    let sessions = &server.service.sessions;
+    sessions
+        .lose_session(session.jid.clone(), session.serial)
+        .await;
+    None
 }
 
 /// Restores the session on this node, detached until its client resumes it.
@@ -112,46 +118,68 @@ async fn restore_session(
 ) -> Arc<Client> {
     // Events are only dispatched to the client once the dispatcher has seen the move.
     server.node.wait_until_dispatched().await;
+
     let client = Arc::clone(&registered);
-    let (interest, directed_senders) = (
-        record.interest.take(),
-        std::mem::take(&mut record.directed_senders),
-    );
-    let (mut progress, mut position) = record.unpack(&client, &server.handovers.texts);
-    let (own, state) = (&session.jid.bare, server.service.local());
-    if let Some(next) = position.next_contact.take() {
-        let contacts = server.presence.contacts(&state, own);
-        client
-            .outbox
-            .send_presence_of(Box::new(contacts.skip_while(move |one| *one < next)));
+    let interest = record.interest.take();
+    let directed_senders = std::mem::take(&mut record.directed_senders);
+    let (mut progress, position) = record.unpack(&client, &server.handovers.texts);
+
+    let user = &session.jid.bare;
+    let state = server.service.local();
+    restore_position(server, &state, user, &client, position);
+    if let Some(interest) = interest {
+        restore_interest(server, &state, user, &client, interest, &mut progress);
     }
-    client
-        .outbox
-        .edit_position(|here| here.restore(&server.router.journal, position, state.index));
-    let restore = |interest| {
-        server
-            .pubsub
-            .interests
-            .lock()
-            .restore(own, client.stream, interest)
-    };
-    let restored = interest.map(restore).transpose();
-    let gained = restored.unwrap_or_else(|interest| {
-        progress.interest = Some(interest);
-        None
-    });
-    if let Some(gained) = gained.flatten() {
-        let publishers = Box::new(watched(&state, server.service.domain(), own));
-        let missed = due(&server.service, own, gained, publishers);
-        client.outbox.push_notifications(Box::new(missed));
+    for sender in &directed_senders {
+        restore_directed_presence(server, sender, &client);
     }
-    directed_senders
-        .iter()
-        .for_each(|sender| restore_directed_presence(server, sender, &client));
+
     spawn_detached(server, session, registered, progress);
     let arrived = HandoverMessage::Arrived(client.stream);
     send_handover_message(server, session.node, &arrived).await;
     client
+}
+
+/// Restores what the client has yet to catch up on, including the rest of its contacts' presence.
+fn restore_position(
+    server: &Server,
+    state: &Arc<State>,
+    user: &BareJid,
+    client: &Client,
+    mut position: PositionRecord,
+) {
+    if let Some(next) = position.next_contact.take() {
+        let contacts = server.presence.contacts(state, user);
+        let remaining = contacts.skip_while(move |contact| *contact < next);
+        client.outbox.send_presence_of(Box::new(remaining));
+    }
+
+    client
+        .outbox
+        .edit_position(|here| here.restore(&server.router.journal, position, state.index));
+}
+
+/// Restores the client's interest in PubSub notifications, and queues those that it has missed. If
+/// the client is not registered for notifications, its session keeps the interest.
+fn restore_interest(
+    server: &Server,
+    state: &Arc<State>,
+    user: &BareJid,
+    client: &Client,
+    interest: Interest,
+    progress: &mut InFlight,
+) {
+    let interests = &server.pubsub.interests;
+    let restored = interests.lock().restore(user, client.stream, interest);
+    match restored {
+        Ok(Some(gained)) => {
+            let publishers = Box::new(watched(state, server.service.domain(), user));
+            let missed = due(&server.service, user, gained, publishers);
+            client.outbox.push_notifications(Box::new(missed));
+        }
+        Ok(None) => {}
+        Err(interest) => progress.interest = Some(interest),
+    }
 }
 
 /// Restores directed presence from a sender that may have gone offline in the meantime.
@@ -180,6 +208,7 @@ fn spawn_detached(
     let Some(user) = session.to_username() else {
         return; // every session has a user
     };
+
     // The client's address is set when it resumes.
     let unspecified = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
     let session = Session::new(Arc::clone(server), user, unspecified, bound);
