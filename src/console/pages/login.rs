@@ -40,7 +40,7 @@ pub(crate) fn redirect_to_login(
     if request.path().ends_with("/live") {
         return response(StatusCode::NO_CONTENT).finish(); // 204 stops `EventSource` from reconnecting
     }
-    let had_login = Cookie::Login.of(request, client.is_secure).is_some();
+
     let query = request.query_string();
     let name = request.path().trim_start_matches("/console/");
     let to = if query.is_empty() {
@@ -48,7 +48,9 @@ pub(crate) fn redirect_to_login(
     } else {
         format!("{name}?{query}")
     };
+
     // The app password page has a login of its own.
+    let had_login = Cookie::Login.of(request, client.is_secure).is_some();
     let has_ended = had_login && name != SELF_SERVICE_PAGE;
     let reason = if has_ended { "ended" } else { "" };
     redirect(&link("login", &[("to", &to), ("why", reason)])).finish()
@@ -157,10 +159,12 @@ pub(crate) async fn submit(
     if !origin::is_same_origin(&console.service, request) {
         return error_page(StatusCode::FORBIDDEN, origin::refusal(request));
     }
+
     let timeout = console.service.config().limits.request_timeout();
     let Some(form) = Fields::read(payload, MAX_FORM_SIZE, timeout).await else {
         return error_page(StatusCode::BAD_REQUEST, "This form cannot be read.");
     };
+
     match console.log_in(&form, client).await {
         // Always issue a new token, to prevent session fixation.
         Ok(token) => redirect(safe_redirect_path(form.get("to")))
@@ -184,48 +188,52 @@ pub(super) fn safe_redirect_path(to: &str) -> &str {
 }
 
 impl Console {
+    /// Checks the name and password, and returns the token of the new login.
     async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, PageError> {
         let name = names::username(&self.service.local(), form.get("name"));
-        let (name, password) = (name.as_str(), form.get("password"));
-        let (service, address) = (&self.service, client.address);
-        let operator = match service.login_throttle.retry_after(address, Some(name)) {
+        let name = name.as_str();
+
+        // The password of a throttled client is not checked.
+        let throttle = &self.service.login_throttle;
+        let operator = match throttle.retry_after(client.address, Some(name)) {
             Some(_) => None,
-            None => self.operator(name, password, client).await?,
+            None => {
+                self.verify_operator(name, form.get("password"), client)
+                    .await?
+            }
         };
         let Some(operator) = operator else {
-            return Err(
-                match service
-                    .login_throttle
-                    .record_failure(address, Some(name), VIA)
-                    .await
-                {
-                    Some(seconds) => {
-                        let text = format!("Too many failed logins. Try again in {seconds} s.");
-                        PageError::new(StatusCode::TOO_MANY_REQUESTS, text)
-                    }
-                    None => {
-                        let text = match OIDC_REQUIRED_FOR_ADMINS.get(&service.local()) {
-                            true => {
-                                "Invalid username or password, or this user must use single sign-on."
-                            }
-                            false => {
-                                "Invalid username or password, or this user is not an administrator."
-                            }
-                        };
-                        PageError::new(StatusCode::UNAUTHORIZED, text)
-                    }
-                },
-            );
+            return Err(self.refuse_login(name, client).await);
         };
+
         let caller = Caller::operator(&operator, client.address, VIA);
         let name = operator.name;
         match self.service.auth.begin_login(&caller, name.clone()).await {
+            // Without a quorum the login cannot be replicated, so it is read-only and local.
             Err(ServiceError::Unavailable(_)) => Ok(self.begin_local_login(name)?),
             begun => Ok(begun?),
         }
     }
 
-    async fn operator(
+    /// Counts a failed login, and returns the error to show.
+    async fn refuse_login(&self, name: &str, client: &Client) -> PageError {
+        let throttle = &self.service.login_throttle;
+        if let Some(seconds) = throttle
+            .record_failure(client.address, Some(name), VIA)
+            .await
+        {
+            let text = format!("Too many failed logins. Try again in {seconds} s.");
+            return PageError::new(StatusCode::TOO_MANY_REQUESTS, text);
+        }
+
+        let text = match OIDC_REQUIRED_FOR_ADMINS.get(&self.service.local()) {
+            true => "Invalid username or password, or this user must use single sign-on.",
+            false => "Invalid username or password, or this user is not an administrator.",
+        };
+        PageError::new(StatusCode::UNAUTHORIZED, text)
+    }
+
+    async fn verify_operator(
         &self,
         name: &str,
         password: &str,
@@ -235,11 +243,10 @@ impl Console {
             Ok(state) => state,
             Err(_) => self.service.local(),
         };
-        let (login, from) = ((name, password), client.address);
-        Ok(self
-            .service
-            .auth
-            .verify_operator(&state, login, from)
+
+        let auth = &self.service.auth;
+        Ok(auth
+            .verify_operator(&state, (name, password), client.address)
             .await?)
     }
 }
@@ -248,6 +255,7 @@ impl Console {
 pub(crate) async fn log_out(call: &Call, client: &Client) -> HttpResponse {
     call.console.end_local_login(&call.viewer.token);
     call.console.import.forget_login(&call.viewer.token);
+
     let ended = call
         .service()
         .auth
@@ -261,6 +269,7 @@ pub(crate) async fn log_out(call: &Call, client: &Client) -> HttpResponse {
             &PageError::from(error).text,
         );
     }
+
     let mut response = redirect("login?why=out");
     for cookie in [Cookie::Login, Cookie::SelfService] {
         response.append_header((header::SET_COOKIE, cookie.set("", client.is_secure, None)));
