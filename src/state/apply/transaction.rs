@@ -97,8 +97,8 @@ impl Executed {
     /// Call it after [`Executed::append_to_audit`].
     pub fn append_to_feed(&mut self, feed: &mut Changes) {
         if let Some(changes) = self.appends.take_changes() {
-            let (cx, table) = (&self.cx, &mut self.applied.table);
-            formats::with_format(cx.format, || feed.append(cx, changes, table));
+            let table = &mut self.applied.table;
+            formats::with_format(self.cx.format, || feed.append(&self.cx, changes, table));
         }
     }
 }
