@@ -105,6 +105,8 @@ impl Archives {
                 index_keys.extend([index_key(number, None), index_key(number, Some(contact))]);
             }
         }
+
+        // For a message to oneself, the second pair of keys repeats the first.
         index_keys.truncate(if from == to { 2 } else { 4 });
         index_keys
     }

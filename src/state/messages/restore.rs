@@ -153,6 +153,7 @@ impl Messages {
         if batch.messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
+
         let known = match offset {
             0 => self.resume_position(source, rules),
             _ => self.restored(source),
@@ -160,6 +161,7 @@ impl Messages {
         if offset > known {
             return Err(Refusal::MessagesMissing);
         }
+
         let mut skipped = match known {
             0 => Skipped::default(),
             _ => self.skipped.clone(),
@@ -167,11 +169,12 @@ impl Messages {
         let mut all = Vec::new();
         for (position, restored) in (offset..).zip(&batch.messages) {
             let mut owners = restored.owners(domain);
+            let is_new = position >= known;
             owners.retain(
-                |owner| match (rules.backfills_imported_messages(), position >= known) {
+                |owner| match (rules.backfills_imported_messages(), is_new) {
                     (true, true) => skipped.admit_new(owner, position, exists(owner)),
                     (true, false) => skipped.admit_again(owner, position, exists(owner)),
-                    (false, is_new) => is_new && exists(owner),
+                    (false, _) => is_new && exists(owner),
                 },
             );
             all.push(owners);
@@ -179,6 +182,7 @@ impl Messages {
         if skipped.gaps.len() > GAPS_MAX {
             return Err(Refusal::TooMany(Exceeded::ImportGaps));
         }
+
         let position = known.max(offset + all.len() as u64);
         Ok(RestorePlan {
             known,
@@ -201,6 +205,7 @@ impl Messages {
             ArchiveOwner::Room(address) => reads.room(address).is_some(),
         };
         let plan = self.plan_restore(&batch, &cx.domain, cx.rules(), exists)?;
+
         let history = batch.history;
         let mut output = Output::default();
         for (restored, owners) in batch.messages.into_iter().zip(&plan.owners) {
@@ -212,6 +217,7 @@ impl Messages {
                 None => self.restore_user(cx, restored, owners),
             });
         }
+
         self.skipped = plan.skipped;
         self.restored = Some((batch.source, plan.position));
         output.reply = Some(Reply::Count(plan.position));
@@ -231,6 +237,7 @@ impl Messages {
             is_offline,
             ..
         } = restored;
+
         let id = self.last + 1;
         let is_owner = |user: &Localpart| owners.contains(&ArchiveOwner::User(user.clone()));
         let index_keys = match message.handling.is_transient {
@@ -240,6 +247,7 @@ impl Messages {
                 archives.assign_index_keys_for(&cx.domain, id, &message, is_owner)
             }
         };
+
         let recipient = message.to.bare.local_user(&cx.domain);
         let recipient = recipient.filter(|user| is_offline && is_owner(user));
         if let Some(user) = recipient {
@@ -249,7 +257,9 @@ impl Messages {
                 offline.pop_front();
             }
         }
-        self.archive_imported(cx, at, message, None, index_keys).1
+
+        let (_id, output) = self.archive_imported(cx, at, message, None, index_keys);
+        output
     }
 
     fn restore_room(
@@ -268,11 +278,13 @@ impl Messages {
         else {
             return Output::default();
         };
+
         let mut index_keys = index_keys(room, &message, &speaker.bare);
         let author = speaker.bare.local_user(&cx.domain);
         let author = author.filter(|user| reads.user(user).is_some());
         let author = author.map(|user| self.archives.assign_author_key(&user, self.last + 1));
         index_keys.extend(author);
+
         let (id, mut output) =
             self.archive_imported(cx, at, message, Some(speaker.clone()), index_keys);
         let message = GroupchatMessage {
@@ -307,6 +319,7 @@ impl Messages {
         if backfilled.is_none() {
             self.times.force_trust(at);
         }
+
         let at = backfilled.unwrap_or(at);
         let cx = Context { at, ..cx.clone() };
         let super::Appended { id, put, .. } =

@@ -99,8 +99,10 @@ impl Backlog {
             }
             self.routed += pending.cost;
         }
+
         self.cost += pending.cost;
         self.items.push_back(pending);
+
         if self.cost >= FIRST_COALESCING_BYTES.max(2 * self.coalesced) {
             coalescing::coalesce(&mut self.items, |one| match &one.content {
                 Content::Routed(_) => None,
@@ -140,6 +142,7 @@ impl Backlog {
         }
         let mut costs = Vec::from_iter(costs);
         costs.sort_by_key(|(_, cost)| *cost);
+
         let mut dropped = BTreeSet::new();
         let mut freed = 0;
         while 2 * freed < self.cost - self.routed
@@ -148,6 +151,7 @@ impl Backlog {
             dropped.insert(source.clone());
             freed += cost;
         }
+
         self.items
             .retain(|one| one.source().is_none_or(|source| !dropped.contains(source)));
         self.overflowed.append(&mut dropped);
@@ -163,10 +167,14 @@ impl Backlog {
     pub(crate) fn pop_before(&mut self, index: u64) -> Option<Pending> {
         self.items.front().filter(|first| first.index < index)?;
         let first = self.items.pop_front()?;
+
         self.cost -= first.cost;
-        self.routed -= first.source().map_or(first.cost, |_| 0);
+        if first.source().is_none() {
+            self.routed -= first.cost;
+        }
         self.coalesced = self.coalesced.min(self.cost);
         self.reserve(self.cost);
+
         if self.items.is_empty() {
             self.items = VecDeque::new(); // frees the buffer of a burst
         }
@@ -193,7 +201,7 @@ impl Backlog {
         let mut routed = Vec::new();
         self.items.retain(|one| {
             let is_removed = is_selected(one);
-            if let (true, Content::Routed(stanza)) = (is_removed, &one.content) {
+            if is_removed && let Content::Routed(stanza) = &one.content {
                 routed.push(Arc::clone(stanza));
             }
             !is_removed

@@ -170,7 +170,7 @@ impl Links {
     pub(crate) fn retire(&self, id: &LinkId, has_work: impl FnOnce() -> bool) -> bool {
         let mut ownership = lock(&self.ownership);
         let is_done = !has_work();
-        if let (true, Ownership::Owner(links)) = (is_done, &mut *ownership) {
+        if is_done && let Ownership::Owner(links) = &mut *ownership {
             links.remove(id);
         }
         is_done

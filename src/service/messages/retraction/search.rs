@@ -42,6 +42,7 @@ impl RetractionSearch {
             Some(found) => self.versions_of(found, &index_keys)?,
             None => self.with_client_id(id, &index_keys)?,
         };
+
         match versions.first() {
             Some(named) if !self.is_own(&named.found) => return Err(RetractionError::NotAuthor),
             Some(_) => versions.retain(|one| self.is_own(&one.found)),
@@ -57,6 +58,7 @@ impl RetractionSearch {
     pub(crate) fn any_message(&self, stanza_id: &str) -> Result<Vec<Version>, RetractionError> {
         let found = self.room_message(stanza_id)?;
         let found = found.ok_or(RetractionError::NotFound)?;
+
         // Format 1 recorded the author by address only.
         let by_address = || {
             let (address, room) = self.room()?;
@@ -88,6 +90,7 @@ impl RetractionSearch {
         if !messages.archived().contains(&number) || messages.erased.contains(number) {
             return Ok(from_history(address, room, number));
         }
+
         let is_of_room = |found: &IndexedMessage| {
             let index_key = room_index_key(&address.jid(), room.since, None);
             found.index_keys.contains(&index_key) || found.archived.at >= room.created
@@ -128,13 +131,8 @@ impl RetractionSearch {
     /// The index key of the messages with `peer` in the archive of a contact, who must be local.
     fn contact_index_key(&self, contact: &BareJid, peer: &BareJid) -> Option<IndexKey> {
         let name = contact.local_user(&self.domain)?;
-        Some(
-            self.archive
-                .state
-                .messages
-                .archives
-                .index_key(&name, Some(peer)),
-        )
+        let archives = &self.archive.state.messages.archives;
+        Some(archives.index_key(&name, Some(peer)))
     }
 
     fn is_own(&self, found: &IndexedMessage) -> bool {
@@ -215,12 +213,14 @@ impl RetractionSearch {
         if versions.is_empty() && older.is_exhausted() {
             return Err(RetractionError::TooOld);
         }
+
         older.limit(COPY_DISTANCE);
         while let Some(one) = self.next(&mut older)? {
             if versions.last().is_some_and(|last| one.is_copy_of(last)) {
                 versions.push(one);
             }
         }
+
         self.add_corrections(&mut versions, index_keys)?;
         Ok(versions)
     }
@@ -254,9 +254,11 @@ impl RetractionSearch {
         let Some(oldest) = known.first() else {
             return Ok(());
         };
+
         let ids = versions.iter();
         let ids = ids.flat_map(|one| one.client_ids().chain(one.corrects()));
         let mut ids: BTreeSet<String> = ids.map(str::to_owned).collect();
+
         let newer = self.archived().start.max(oldest + 1)..self.archived().end;
         let mut newer = Scan::new(&self.archive, index_keys, newer, Order::Ascending);
         while let Some(one) = self.next(&mut newer)? {
@@ -273,6 +275,7 @@ impl RetractionSearch {
                 }
             }
         }
+
         if newer.is_exhausted() {
             self.add_indexed_corrections(versions, *oldest)?;
         }
@@ -290,11 +293,8 @@ impl RetractionSearch {
         };
         let resolver = Resolver::new(&self.archive, &self.domain);
         let known: BTreeSet<u64> = versions.iter().map(Version::number).collect();
-        for number in resolver
-            .updates(&original, true)?
-            .versions
-            .difference(&known)
-        {
+        let indexed = resolver.updates(&original, true)?.versions;
+        for number in indexed.difference(&known) {
             versions.extend(self.archive.get(*number)?.map(Version::new));
         }
         Ok(())

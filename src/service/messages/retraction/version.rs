@@ -121,6 +121,7 @@ impl Version {
             let id = repeatable(self.content.child_id(name, namespace))?;
             Some(Element::new(name, namespace).with_attr("id", id))
         });
+
         let stanza = Element::new("message", ns::CLIENT)
             .with_optional_attr("type", repeatable(self.content.0.attr("type")))
             .with_optional_attr("id", repeatable(self.content.0.attr("id")))
@@ -128,12 +129,14 @@ impl Version {
             .with_children(has("x", ns::MUC_USER).then(|| Element::new("x", ns::MUC_USER)))
             .with_children(markers.iter().cloned());
         let was_subject = has("subject", ns::CLIENT) && !has("body", ns::CLIENT);
+
         let mut archived = self.found.archived;
         let sent = std::mem::replace(
             &mut archived.message.stanza,
             StanzaText::new(stanza).as_str().into(),
         );
         archived.original = messages.is_recorded(self.found.id).then_some(sent);
+
         Tombstone {
             message: self.found.id,
             archived,
