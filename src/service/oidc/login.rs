@@ -74,13 +74,17 @@ pub enum LoginError {
 
 impl LoginError {
     fn refused(reason: impl Into<String>) -> Self {
-        let (name, reason) = (None, reason.into());
-        Self::Refused { name, reason }
+        Self::Refused {
+            name: None,
+            reason: reason.into(),
+        }
     }
 
     pub(super) fn refused_user(name: &str, reason: impl ToString) -> Self {
-        let (name, reason) = (Some(name.to_owned()), reason.to_string());
-        Self::Refused { name, reason }
+        Self::Refused {
+            name: Some(name.to_owned()),
+            reason: reason.to_string(),
+        }
     }
 }
 
