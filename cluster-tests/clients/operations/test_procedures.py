@@ -195,6 +195,8 @@ def await_archived(node, host):
     """Waits until the archive on `host` has everything that the cluster has committed by now."""
     cluster = overview(node)
     committed = int(re.search(r"(?m)^committed +(\d+)", node.run("hearth cluster status || true"))[1])
+    # The status commits an entry of its own. A follower holds entries that are no writes for five minutes, unless a write follows.
+    node.run(f"hearth property set test.archived {committed}")
 
     def is_archived():
         periods = host.query(f"hearth backup verify /{ARCHIVE}")["periods"]
