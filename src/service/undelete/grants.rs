@@ -1,7 +1,7 @@
 //! Finds out from the tombstones which links of a backup still held at a deletion.
 //!
-//! A link ends with the first of its two ends that is deleted. So it held at a deletion if that one's tombstone has it, or
-//! the tombstone of the other end, which was absent at the time.
+//! A link has two ends, such as a group and its member, and is recorded in the tombstone of the end that is deleted first. So
+//! it counts as held if the item's own tombstone has it, or that of the other end, if that end was already deleted then.
 
 use std::borrow::Cow;
 
@@ -55,7 +55,7 @@ impl Comparison<'_> {
         lowered + before - links.len()
     }
 
-    /// Whether the tombstone says anything about this kind of link.
+    /// Whether the tombstone records this kind of link, so that its absence there means that it was revoked.
     fn is_covered(&self, link: &Link) -> bool {
         match self.deletion.evidence {
             Evidence::Complete => true,
@@ -64,8 +64,10 @@ impl Comparison<'_> {
         }
     }
 
-    /// An account returns locked out then, so an administrator can review its links. A group needs its members for its
-    /// restrictions.
+    /// Whether a link returns although the tombstone cannot confirm it.
+    ///
+    /// An account keeps all its links, because it returns locked out and an administrator can review them. A group or a room
+    /// loses its grants. Membership is not counted as one, because a group's restrictions apply through it.
     fn keeps_uncovered(&self, link: &Link) -> bool {
         let is_grant = match link {
             Link::Affiliation { affiliation, .. } => *affiliation != Affiliation::Outcast,
@@ -74,7 +76,7 @@ impl Comparison<'_> {
         !is_grant || matches!(self.holder.name, Name::User(_))
     }
 
-    /// True for a link that grants nothing.
+    /// Whether a grant still held at the deletion. Always true for a link that grants nothing.
     fn has_held(&self, link: &Link) -> bool {
         match link {
             Link::Member { group, jid, .. } => {
@@ -127,18 +129,20 @@ impl Comparison<'_> {
     fn contact_as_held(&self, ends: &[End; 2], contact: &Contact) -> Option<Contact> {
         use Subscription::{Both, From, None, To};
 
-        let states = [Both, None, To, From].into_iter();
-        let mut states =
-            states.flat_map(|subscription| [(subscription, false), (subscription, true)]);
-        let (held, was_pre_approved) = states.find(|(subscription, is_pre_approved)| {
+        // A digest cannot be read, so try each state that the roster item can have had.
+        let mut states = [Both, None, To, From]
+            .into_iter()
+            .flat_map(|subscription| [(subscription, false), (subscription, true)]);
+        let (at_deletion, was_pre_approved) = states.find(|(subscription, is_pre_approved)| {
             self.held(ends, |owner, other| {
                 owner.contact(other, *subscription, *is_pre_approved)
             })
         })?;
 
-        let subscription = match (contact.subscription, held) {
-            (own, Both) | (Both, own) => own,
-            (own, held) if own == held => own,
+        // Keep only the directions that both the backup and the tombstone have.
+        let subscription = match (contact.subscription, at_deletion) {
+            (other, Both) | (Both, other) => other,
+            (in_backup, at_deletion) if in_backup == at_deletion => in_backup,
             _ => None,
         };
         Some(Contact {
@@ -148,9 +152,9 @@ impl Comparison<'_> {
         })
     }
 
-    /// What the tombstone has for this link if it is a ban or a block.
+    /// The digest that the tombstone would have for this link. `None` unless it is a ban or a block.
     pub(super) fn barrier(&self, link: &Link) -> Option<Digest> {
-        let then = |end: End| self.digest_at(&end, self.deletion.position);
+        let at_deletion = |end: End| self.digest_at(&end, self.deletion.position);
 
         match link {
             Link::Affiliation {
@@ -158,21 +162,21 @@ impl Comparison<'_> {
                 affiliate,
                 affiliation: Affiliation::Outcast,
                 ..
-            } => Some(
-                Digest::room(room)
-                    .link(then(self.end_of_affiliate(affiliate)), Affiliation::Outcast),
-            ),
+            } => {
+                let outcast = at_deletion(self.end_of_affiliate(affiliate));
+                Some(Digest::room(room).link(outcast, Affiliation::Outcast))
+            }
             Link::NodeAffiliation {
                 node,
                 jid,
                 affiliation: ban @ pubsub::Affiliation::Outcast,
             } => {
-                let node = then(self.end_of_host(node)).node(&node.address.node);
-                Some(node.node_affiliation(then(self.end_of_jid(jid)), *ban))
+                let node = at_deletion(self.end_of_host(node)).node(&node.address.node);
+                Some(node.node_affiliation(at_deletion(self.end_of_jid(jid)), *ban))
             }
             Link::PrivacyItem { owner, item, .. } if !item.allows => {
-                let owner = then(self.end(Name::User(owner.clone())));
-                Some(owner.denial(&item.peer, |jid| then(self.end_of_jid(jid))))
+                let owner = at_deletion(self.end(Name::User(owner.clone())));
+                Some(owner.denial(&item.peer, |jid| at_deletion(self.end_of_jid(jid))))
             }
             _ => None,
         }
@@ -184,7 +188,7 @@ impl Comparison<'_> {
         self.held(&ends, |group, user| group.link(user, Affiliation::Member))
     }
 
-    /// Whether a rule was deleted with this account, or with its other account while that was absent.
+    /// Whether a rule was deleted with this account, or with the other account that it names, if that was deleted first.
     pub(super) fn has_ended_with_account(&self, id: u64, rule: &Rule) -> bool {
         let accounts = Vec::from_iter(rule.parties().into_iter().filter_map(|party| match party {
             Party::User(jid) => Some(self.end_of_jid(jid)),
@@ -194,7 +198,7 @@ impl Comparison<'_> {
             .any(|deletion| deletion.tombstone.rules.contains(&id))
     }
 
-    /// `fact` gives the digest of the link from those of its ends.
+    /// Whether one of the relevant tombstones has a link. `fact` computes the link's digest from those of its ends.
     fn held(&self, ends: &[End; 2], fact: impl Fn(Digest, Digest) -> Digest) -> bool {
         self.relevant_deletions(ends).any(|deletion| {
             let [first, second] = ends
@@ -204,7 +208,7 @@ impl Comparison<'_> {
         })
     }
 
-    /// This deletion, and those of the ends that were absent at its time.
+    /// The deletion that is being undone, and those of the ends that were already deleted at its time.
     fn relevant_deletions<'s>(&'s self, ends: &'s [End]) -> impl Iterator<Item = &'s Deletion> {
         let all = ends.iter().flat_map(|end| match end {
             End::Holder(holder) => holder.deletions.as_slice(),

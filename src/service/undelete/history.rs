@@ -1,4 +1,5 @@
-//! What has happened since a backup, according to the journal. The audit log stands in for the time before that begins.
+//! What has happened since a backup, according to the journal. For the time before the journal begins, the texts of the
+//! audit log are read instead.
 //!
 //! The log's hash chain proves that the backup is from this cluster's past. The cluster id cannot: a
 //! restore or a recovery changes it, and may abandon the history in which the backup was taken.
@@ -39,9 +40,9 @@ pub(super) enum Unusable {
 
 #[derive(Debug, Default)]
 pub(super) struct History {
-    /// The newest entry of the backup.
+    /// The newest audit entry of the backup.
     pub anchor: Link,
-    /// The newest entry that has been read.
+    /// The newest audit entry that has been read.
     pub last: Link,
     problem: Option<Unusable>,
     pub holders: Holders,
@@ -50,8 +51,9 @@ pub(super) struct History {
     /// The number of the next entry of the journal.
     next_change: u64,
     pub edited_rules: HashSet<u64>,
-    /// The files that somebody has removed: by their ids, and before the journal under all numbers that they have had.
+    /// The files that somebody has removed, by the digests of their ids.
     pub removed_files: HashSet<Digest>,
+    /// The files that were removed before the journal begins, under all numbers that they have had.
     pub removed_numbers: HashSet<u64>,
     /// The number that each undeleted file had before.
     former_numbers: HashMap<u64, u64>,
@@ -125,17 +127,22 @@ impl History {
     }
 
     fn problem_with(&self, entry: &Entry) -> Option<Unusable> {
+        if !entry.follows(&self.last.hash) {
+            // If the entry right after the backup has another predecessor, the backup is from another history.
+            let next = self.last.id.saturating_add(1);
+            let is_first_after_backup = entry.id == next && self.last == self.anchor;
+            return Some(match is_first_after_backup {
+                true => Unusable::Foreign,
+                false => Unusable::Gap(next),
+            });
+        }
+
         let numbers = self.times.len()
             + self.edited_rules.len()
             + self.removed_files.len()
             + self.removed_numbers.len()
             + self.former_numbers.len();
-        let next = self.last.id.saturating_add(1);
-        match entry.follows(&self.last.hash) {
-            false if entry.id == next && self.last == self.anchor => Some(Unusable::Foreign),
-            false => Some(Unusable::Gap(next)),
-            true => (self.holders.size() + numbers / 8 > TRACKED_MAX).then_some(Unusable::TooOld),
-        }
+        (self.holders.size() + numbers / 8 > TRACKED_MAX).then_some(Unusable::TooOld)
     }
 
     fn next_position(&mut self, at: Timestamp) -> Position {

@@ -17,6 +17,7 @@ pub(super) enum Evidence {
     Complete,
     /// The tombstone of format 5 has only memberships, affiliations, blocks and the settings of a room.
     Partial,
+    /// There is no tombstone: the deletion precedes format 5, or its tombstone was dropped or replaced by a later one.
     None,
 }
 
@@ -30,7 +31,7 @@ pub(super) struct Deletion {
     pub at: Timestamp,
     pub by: Option<String>,
     pub evidence: Evidence,
-    /// Its facts are moved to `facts`.
+    /// Without `access.facts`, which are kept in the set `facts`. Ask [`Self::has`] for them.
     pub tombstone: Tombstone,
     facts: HashSet<Digest>,
 }
@@ -53,7 +54,7 @@ impl Deletion {
         self.facts.contains(&fact)
     }
 
-    /// Whether its item was absent at this position.
+    /// Whether this position is between the deletion and its undeletion, if there is one.
     pub(super) fn covers(&self, position: Position) -> bool {
         (self.position..self.returned.unwrap_or(Position::MAX)).contains(&position)
     }
@@ -81,8 +82,9 @@ pub(super) struct Holder {
     pub deletions: Vec<Deletion>,
     /// Also true for an erasure that has only begun.
     pub is_erased: bool,
-    /// These two come from the audit log, for a deletion without a complete tombstone.
+    /// Whether the audit log records a change of its password. Used for a deletion without a complete tombstone.
     pub has_new_password: bool,
+    /// Likewise, whether the audit log records the removal of its single sign-on binding.
     pub is_unbound: bool,
 }
 
@@ -98,7 +100,7 @@ impl Holder {
         }
     }
 
-    /// Set while it is deleted.
+    /// Its last deletion, unless that has been undone.
     pub(super) fn deletion(&self) -> Option<&Deletion> {
         self.deletions.last().filter(|last| last.returned.is_none())
     }
@@ -117,7 +119,7 @@ impl Holder {
     }
 }
 
-/// A name that no change mentions still has its holder.
+/// The holders that have changed since the backup. Any other name is taken to have the holder that it had then.
 #[derive(Debug, Default)]
 pub(super) struct Holders {
     all: Vec<Holder>,
@@ -125,8 +127,9 @@ pub(super) struct Holders {
     first: BTreeMap<Name, usize>,
     /// The holder of each name that has been mentioned. `None` while the name is free.
     current: BTreeMap<Name, Option<usize>>,
-    /// Whose deletion each audit entry records, and whose was the last under each name.
+    /// The holder whose deletion each audit entry records.
     by_entry: HashMap<u64, usize>,
+    /// The holder that was last deleted under each name, by the name's digest.
     last_deleted: HashMap<Digest, usize>,
     /// A measure of its memory, in holders.
     size: usize,
@@ -154,7 +157,7 @@ impl Holders {
         found.map_or_else(|| Cow::Owned(Holder::new(name.clone())), Cow::Borrowed)
     }
 
-    /// The holders that had the name of a group first, or got it later.
+    /// The groups that have changed since the backup, including deleted ones and those that the backup lacks.
     pub(super) fn groups(&self) -> impl Iterator<Item = &Holder> {
         self.all
             .iter()

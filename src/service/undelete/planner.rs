@@ -23,7 +23,7 @@ const NEW_HOLDER: &str = "the name has a new holder";
 
 pub(super) struct Planner<'p> {
     pub state: &'p State,
-    /// It ends where `state` does.
+    /// The changes from the backup up to `state`.
     pub history: &'p History,
     pub domain: &'p Domain,
     /// For how long messages are kept.
@@ -57,6 +57,7 @@ impl Planner<'_> {
         }
     }
 
+    /// What has become of an item of the backup, judged by its name alone.
     pub(super) fn survey(&self, name: &Name) -> Outcome {
         if let Name::Room(id) = name {
             return match id.find(&self.state.rooms) {
@@ -67,8 +68,10 @@ impl Planner<'_> {
         }
 
         let holder = self.holder(name);
-        let renamed = (holder.name != *holder.name_at(0)).then(|| holder.name.kind_and_text().1);
-        // A holder from the directory may have the same entry, which only the plan can tell.
+        let is_renamed = holder.name != *holder.name_at(0);
+        let renamed = is_renamed.then(|| holder.name.kind_and_text().1);
+
+        // A new holder from the directory may be the same entry. Only `plan` has the backup's data to tell that.
         let is_taken = self.exists(name) && self.entry_of(name).is_none();
 
         match (holder.deletion(), renamed) {
@@ -109,7 +112,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Like [`Self::survey_file`], once its account must have returned.
+    /// Like [`Self::survey_file`], but skips the file unless its account has been undeleted.
     pub(super) fn plan_file(&self, number: u64, file: &File) -> Outcome {
         let owner = file
             .owner
@@ -160,35 +163,7 @@ impl Planner<'_> {
     /// The name under which it returns. That is the name of the new account or group of its directory entry, if the
     /// entry has returned. The error says why it cannot return.
     fn target(&self, name: &Name, object: &Object, deletion: &Deletion) -> Result<Name, String> {
-        let returned = match object {
-            Object::Account(account) => deletion
-                .tombstone
-                .entry
-                .or(account.user.entry_id())
-                .and_then(|id| {
-                    let found = self
-                        .state
-                        .users
-                        .after(None)
-                        .find(|(_, user)| user.entry_id() == Some(id));
-                    found.map(|(name, _)| Name::User(name.clone()))
-                }),
-            Object::Group(group) => deletion
-                .tombstone
-                .entry
-                .or(group.entry_id())
-                .and_then(|id| {
-                    let found = self
-                        .state
-                        .groups
-                        .iter()
-                        .find(|(_, group)| group.entry_id() == Some(id));
-                    found.map(|(name, _)| Name::Group(Arc::clone(name)))
-                }),
-            Object::Room(_) | Object::File(_) => None,
-        };
-
-        match (returned, name) {
+        match (self.holder_of_entry(object, deletion), name) {
             (Some(other), _) if self.state.rules().journals_deletions() => Ok(other),
             (Some(other), _) => Err(format!(
                 "its directory entry now belongs to the {other}, which can get its data once the cluster's upgrade is finished"
@@ -199,6 +174,25 @@ impl Planner<'_> {
                 None => Ok(name.clone()),
             },
             (None, _) => Ok(name.clone()),
+        }
+    }
+
+    /// The account or group that now has the directory entry of the deleted one.
+    fn holder_of_entry(&self, object: &Object, deletion: &Deletion) -> Option<Name> {
+        match object {
+            Object::Account(account) => {
+                let id = deletion.tombstone.entry.or(account.user.entry_id())?;
+                let mut users = self.state.users.after(None);
+                let (name, _) = users.find(|(_, user)| user.entry_id() == Some(id))?;
+                Some(Name::User(name.clone()))
+            }
+            Object::Group(group) => {
+                let id = deletion.tombstone.entry.or(group.entry_id())?;
+                let mut groups = self.state.groups.iter();
+                let (name, _) = groups.find(|(_, group)| group.entry_id() == Some(id))?;
+                Some(Name::Group(Arc::clone(name)))
+            }
+            Object::Room(_) | Object::File(_) => None,
         }
     }
 
@@ -301,7 +295,10 @@ impl Planner<'_> {
             domain: self.domain,
             replace: &mut replace,
         };
+
         new.links.retain_mut(|link| renamer.link(link).is_some());
+
+        // An item goes if its publisher was erased. If the publisher was only deleted, it stays without one.
         for node in &mut new.nodes {
             node.items.retain(|item| {
                 !item
@@ -313,6 +310,7 @@ impl Planner<'_> {
                 item.publisher.take_if(|jid| renamer.jid(jid).is_none());
             }
         }
+
         missing.iter().map(Name::to_string).collect()
     }
 

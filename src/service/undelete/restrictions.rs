@@ -2,6 +2,9 @@
 //!
 //! A grant returns only if the tombstone has it. If the tombstone has a restriction that cannot be rebuilt, or is
 //! incomplete, an account returns locked out, a room closed, and a group without its grants.
+//!
+//! A *barrier* is a ban, a block or a room's password. The tombstone has only its digest, so it shows that a barrier was
+//! added after the backup, but not against whom.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -11,9 +14,10 @@ use hearth_state::affiliations::{Affiliate, Affiliation};
 use hearth_state::communication_rules::{Action, Party, Rule};
 use hearth_state::groups::{PresumedGroup, Sharing};
 use hearth_state::pubsub::{self, AccessModel};
+use hearth_state::rooms::Settings;
 use hearth_state::undeletions::{
-    Account, DeletedGroup, DeletedRoom, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, HostedNode, Link,
-    Name, Object, RESTRICTIONS, Undeletion,
+    Account, DeletedGroup, Digest, EXCLUDED_FROM_SSO, HAS_IDENTITY, HostedNode, Link, Name, Object,
+    RESTRICTIONS, Undeletion,
 };
 
 use super::grants::Comparison;
@@ -23,13 +27,16 @@ const LOCKED: &str = "returns locked out, because";
 const CLOSED: &str = "returns members-only and without its members, because";
 const UNKNOWN: &str = "it is unknown what was taken from it after the backup";
 
-/// The reason for a restriction that the client withdraws from a plan that also has the group.
+/// The reason for a restriction that is due to a deleted group. If the same command undeletes that group, the client
+/// recognises the note by this text and removes it from the plan.
 pub(super) fn lacks_group(group: &str) -> String {
     format!("the deleted {group} restricted it")
 }
 
 impl Comparison<'_> {
-    /// `new` must still have the backup's names.
+    /// Takes out of `new` the access that had ended by the time of the deletion, and explains each change in `notes`.
+    ///
+    /// Call it before the links follow renames, because it looks their names up as those of the backup.
     pub(super) fn restrict(&self, new: &mut Undeletion, notes: &mut Vec<String>) {
         let has_new_barrier = self.has_new_barrier(new);
 
@@ -40,17 +47,37 @@ impl Comparison<'_> {
 
         match &mut new.object {
             Object::Account(account) => {
-                self.restrict_credentials(account, notes);
-                self.restrict_nodes(&mut new.nodes, &new.links, notes);
-                let reasons = self.reasons_to_lock(&mut new.links, has_new_barrier);
-                self.lock(account, &reasons, notes);
+                self.restrict_password(account, notes);
+                self.restrict_single_sign_on(account, notes);
+                self.restrict_pep_nodes(&mut new.nodes, &new.links, notes);
+
+                let lost_rule = self.first_lost_rule(&new.links);
+                self.drop_rules_that_do_not_return(&mut new.links);
+
+                let reasons = self.reasons_to_lock(&new.links, has_new_barrier, lost_rule);
+                self.restore_lockout(account, notes);
+                lock_out(account, &reasons, notes);
             }
-            Object::Group(group) => self.restrict_group(group, &mut new.links, notes),
-            Object::Room(room) => self.restrict_room(room, &mut new.links, has_new_barrier, notes),
+            Object::Group(group) => {
+                self.restrict_group_rules(group, &mut new.links);
+                self.restrict_sharing(group, notes);
+                notes.extend(self.incomplete_group_note());
+            }
+            Object::Room(room) => {
+                let settings = Arc::make_mut(&mut room.settings);
+                self.keep_stricter_settings(settings, notes);
+
+                let reasons = self.reasons_to_close(&new.links, has_new_barrier);
+                if !reasons.is_empty() {
+                    close_room(settings, &mut new.links);
+                    notes.extend(reasons.iter().map(|reason| format!("{CLOSED} {reason}")));
+                }
+            }
             Object::File(_) => {}
         }
     }
 
+    /// Whether the tombstone has a barrier that the backup does not account for.
     fn has_new_barrier(&self, new: &Undeletion) -> bool {
         let mut known: HashSet<Digest> = new
             .links
@@ -59,7 +86,7 @@ impl Comparison<'_> {
             .collect();
         match &new.object {
             Object::Room(room) => known.extend(Digest::room(&room.id).password(&room.settings)),
-            Object::Account(_) => known.extend(self.known_lost_memberships()),
+            Object::Account(_) => known.extend(self.deleted_group_barriers()),
             Object::Group(_) | Object::File(_) => {}
         }
 
@@ -67,9 +94,9 @@ impl Comparison<'_> {
         barriers.iter().any(|one| !known.contains(one))
     }
 
-    /// The account's groups that were deleted between the backup and the account. [`Self::escaped_groups`] decides on
-    /// them.
-    fn known_lost_memberships(&self) -> impl Iterator<Item = Digest> {
+    /// The barriers that the account had as a last member of groups that were already deleted when it was. They do not
+    /// count as new, because [`Self::escaped_groups`] decides on those groups.
+    fn deleted_group_barriers(&self) -> impl Iterator<Item = Digest> {
         let groups = self.planner.history.holders.groups();
 
         groups.filter_map(|group| {
@@ -82,46 +109,65 @@ impl Comparison<'_> {
         })
     }
 
-    fn restrict_credentials(&self, account: &mut Account, notes: &mut Vec<String>) {
-        let (deletion, holder) = (self.deletion, self.holder);
-        let is_complete = deletion.evidence == Evidence::Complete;
-
-        let has_same_password = match is_complete {
-            true => deletion.has(Digest::credential(account.user.verifier.strongest())),
-            false => !holder.has_new_password,
+    /// Disables the backup's password if it was changed before the deletion.
+    fn restrict_password(&self, account: &mut Account, notes: &mut Vec<String>) {
+        let has_same_password = match self.deletion.evidence {
+            Evidence::Complete => {
+                let credential = Digest::credential(account.user.verifier.strongest());
+                self.deletion.has(credential)
+            }
+            Evidence::Partial | Evidence::None => !self.holder.has_new_password,
         };
-        if !has_same_password && account.user.entry.is_none() {
-            let key = self.planner.state.properties.cluster_key();
-            let user = Arc::make_mut(&mut account.user);
-            user.verifier = user.verifier.decoy_like(&account.name, key.as_bytes());
-            notes.push("returns without a password, because that was changed after the backup; set a new one".into());
+        let is_from_directory = account.user.entry.is_some();
+        if has_same_password || is_from_directory {
+            return;
         }
 
-        account.binding.take_if(|binding| match is_complete {
-            true => !deletion.has(Digest::identity(&binding.identity)),
-            false => holder.is_unbound,
+        let key = self.planner.state.properties.cluster_key();
+        let user = Arc::make_mut(&mut account.user);
+        user.verifier = user.verifier.decoy_like(&account.name, key.as_bytes());
+        notes.push(
+            "returns without a password, because that was changed after the backup; set a new one"
+                .into(),
+        );
+    }
+
+    /// Drops a binding that had ended by the deletion, and decides whether the account may use single sign-on.
+    fn restrict_single_sign_on(&self, account: &mut Account, notes: &mut Vec<String>) {
+        let deletion = self.deletion;
+        account.binding.take_if(|binding| match deletion.evidence {
+            Evidence::Complete => !deletion.has(Digest::identity(&binding.identity)),
+            Evidence::Partial | Evidence::None => self.holder.is_unbound,
         });
         account.is_excluded_from_sso |= deletion.has(Digest::setting(EXCLUDED_FROM_SSO));
 
-        // Unbound, it would go to whoever has its name at the provider.
-        let identities = &self.planner.state.identities;
-        let owner = account
-            .binding
-            .as_ref()
-            .and_then(|binding| identities.user(&binding.identity));
-        let reason = match owner {
-            Some(other) if *other != account.name => format!("its identity now belongs to {other}"),
-            None if account.binding.is_none() && deletion.has(Digest::setting(HAS_IDENTITY)) => {
-                "it was bound to an identity after the backup".into()
-            }
-            _ => return,
-        };
-        account.is_excluded_from_sso = true;
-        notes.push(format!("is excluded from single sign-on, because {reason}"));
+        // Without its binding, the account would be open to whoever has its username at the identity provider.
+        if let Some(reason) = self.why_binding_is_lost(account) {
+            account.is_excluded_from_sso = true;
+            notes.push(format!("is excluded from single sign-on, because {reason}"));
+        }
     }
 
-    /// A PEP node can be read while its account is locked out, so that does not protect it.
-    fn restrict_nodes(&self, nodes: &mut Vec<HostedNode>, links: &[Link], notes: &mut Vec<String>) {
+    /// Why the account cannot get back the identity that it was bound to at its deletion.
+    fn why_binding_is_lost(&self, account: &Account) -> Option<String> {
+        let Some(binding) = &account.binding else {
+            let was_bound = self.deletion.has(Digest::setting(HAS_IDENTITY));
+            return was_bound.then(|| "it was bound to an identity after the backup".into());
+        };
+
+        let owner = self.planner.state.identities.user(&binding.identity)?;
+        (*owner != account.name).then(|| format!("its identity now belongs to {owner}"))
+    }
+
+    /// Drops the PEP nodes that were deleted after the backup, and closes those whose access was changed.
+    ///
+    /// A lockout would not protect them, because others can still read the nodes of an account that is locked out.
+    fn restrict_pep_nodes(
+        &self,
+        nodes: &mut Vec<HostedNode>,
+        links: &[Link],
+        notes: &mut Vec<String>,
+    ) {
         if self.deletion.evidence != Evidence::Complete {
             return;
         }
@@ -135,13 +181,8 @@ impl Comparison<'_> {
         }
 
         for node in nodes {
-            let is_ban = |link: &&Link| {
-                matches!(link, Link::NodeAffiliation { node: id, affiliation: pubsub::Affiliation::Outcast, .. }
-                    if id.address.node == node.name && id.created == node.created)
-            };
-            let access = host
-                .node(&node.name)
-                .node_access(&node.config, links.iter().filter(is_ban).count());
+            let outcasts = links.iter().filter(|link| is_ban_from(node, link)).count();
+            let access = host.node(&node.name).node_access(&node.config, outcasts);
 
             if !self.deletion.has(access) {
                 node.config.access = AccessModel::Whitelist;
@@ -151,8 +192,36 @@ impl Comparison<'_> {
         }
     }
 
-    /// Also removes the links that must not return with an account.
-    fn reasons_to_lock(&self, links: &mut Vec<Link>, has_new_barrier: bool) -> Vec<String> {
+    /// The first communication rule that named the account at its deletion, and that the backup lacks or has in an older
+    /// version.
+    fn first_lost_rule(&self, links: &[Link]) -> Option<u64> {
+        let edited = &self.planner.history.edited_rules;
+        let is_in_backup = |id: u64| links.iter().filter_map(rule_of).any(|(own, _)| own == id);
+
+        let mut at_deletion = self.deletion.tombstone.rules.iter().copied();
+        at_deletion.find(|id| edited.contains(id) || !is_in_backup(*id))
+    }
+
+    /// A communication rule returns only if it was deleted together with an account. If it was edited after the backup,
+    /// its old version returns only if it denies.
+    fn drop_rules_that_do_not_return(&self, links: &mut Vec<Link>) {
+        let edited = &self.planner.history.edited_rules;
+
+        links.retain(|link| {
+            rule_of(link).is_none_or(|(id, rule)| {
+                self.has_ended_with_account(id, rule)
+                    && (rule.action == Action::Deny || !edited.contains(&id))
+            })
+        });
+    }
+
+    /// Why the account must return locked out: one reason for each restriction that it might otherwise escape.
+    fn reasons_to_lock(
+        &self,
+        links: &[Link],
+        has_new_barrier: bool,
+        lost_rule: Option<u64>,
+    ) -> Vec<String> {
         let mut reasons = Vec::new();
         if self.deletion.evidence != Evidence::Complete {
             reasons.push(UNKNOWN.to_owned());
@@ -162,68 +231,47 @@ impl Comparison<'_> {
                 "it was blocked or banned, or has blocked somebody, in a way that the backup cannot restore".to_owned(),
             );
         }
+        if let Some(id) = lost_rule {
+            reasons.push(format!(
+                "communication rule {id} cannot apply to it as it last did"
+            ));
+        }
 
-        let lost_rule = self.select_rules(links);
-        reasons.extend(
-            lost_rule
-                .map(|id| format!("communication rule {id} cannot apply to it as it last did")),
-        );
-
-        let denials = links.iter().filter_map(|link| match link {
-            Link::Rule { rule, .. } if rule.action == Action::Deny => Some(rule.parties()),
-            _ => None,
-        });
-        reasons.extend(denials.flatten().filter_map(|party| match party {
-            Party::Group(name) => self.lost_group(name),
-            Party::MissingGroup(name) => {
-                Some(lacks_group(&Name::Group(Arc::clone(name)).to_string()))
-            }
-            _ => None,
-        }));
-
+        reasons.extend(self.lost_groups_of_deny_rules(links));
         reasons.extend(self.escaped_groups(links));
         reasons.dedup();
         reasons
     }
 
-    fn lock(&self, account: &mut Account, reasons: &[String], notes: &mut Vec<String>) {
+    /// Replaces the backup's lockout with the one at the deletion. Only a complete tombstone records that.
+    fn restore_lockout(&self, account: &mut Account, notes: &mut Vec<String>) {
         if self.deletion.evidence == Evidence::Complete {
             account.locked = self.deletion.tombstone.locked;
             notes.extend(account.locked.map(|_| "returns locked out".to_owned()));
         }
-
-        for reason in reasons {
-            account.locked.get_or_insert_with(Timestamp::now);
-            notes.push(format!("{LOCKED} {reason}"));
-        }
     }
 
-    /// Keeps the rules that ended with an account. Returns one of which the backup lacks the last version.
-    fn select_rules(&self, links: &mut Vec<Link>) -> Option<u64> {
-        let edited = &self.planner.history.edited_rules;
-        let is_known = |id: &u64| {
-            let mut known = links.iter().filter_map(rule_of);
-            !edited.contains(id) && known.any(|(own, _)| own == *id)
-        };
-        let lost = self
-            .deletion
-            .tombstone
-            .rules
+    /// A reason for each lost group that a returning deny rule names.
+    fn lost_groups_of_deny_rules(&self, links: &[Link]) -> impl Iterator<Item = String> {
+        let parties = links
             .iter()
-            .copied()
-            .find(|id| !is_known(id));
+            .filter_map(rule_of)
+            .filter(|(_, rule)| rule.action == Action::Deny)
+            .flat_map(|(_, rule)| rule.parties());
 
-        links.retain(|link| {
-            rule_of(link).is_none_or(|(id, rule)| {
-                self.has_ended_with_account(id, rule)
-                    && (rule.action == Action::Deny || !edited.contains(&id))
-            })
-        });
-        lost
+        parties.filter_map(|party| match party {
+            Party::Group(name) => self.lost_group(name),
+            Party::MissingGroup(name) => {
+                Some(lacks_group(&Name::Group(Arc::clone(name)).to_string()))
+            }
+            _ => None,
+        })
     }
 
-    /// Why a ban or a deny rule of the backup's group of this name would apply to nobody. Its last members are only
-    /// known to the restrictions that existed when it was lost.
+    /// A reason if the backup's group of this name is deleted or has left the directory.
+    ///
+    /// A returning ban or deny rule of such a group would apply to nobody, because only the restrictions that existed when
+    /// the group was lost remember its last members.
     fn lost_group(&self, name: &str) -> Option<String> {
         let name = Name::Group(name.into());
         let live = match self.planner.current(&name) {
@@ -241,106 +289,111 @@ impl Comparison<'_> {
 
     /// A reason for each group with a deny rule or a ban, which the account was in and does not return to.
     fn escaped_groups(&self, links: &[Link]) -> Vec<String> {
-        let (state, holders) = (self.planner.state, &self.planner.history.holders);
-        let returning =
-            HashSet::<Arc<str>>::from_iter(links.iter().filter_map(|link| match link {
+        let state = self.planner.state;
+        let holders = &self.planner.history.holders;
+        let rejoined: HashSet<Arc<str>> = links
+            .iter()
+            .filter_map(|link| match link {
                 Link::Member { group, .. } => self.planner.group_to_join(group),
                 _ => None,
-            }));
+            })
+            .collect();
 
         let mut reasons = Vec::new();
-        for (name, _) in state
-            .groups
-            .iter()
-            .filter(|(name, _)| !returning.contains(*name))
-        {
-            let named = PresumedGroup::Named(Arc::clone(name));
-            let is_restricted =
-                state.communication_rules.restricts(&named) || state.rooms.restricts(&named);
-
-            if is_restricted && self.was_member(&holders.current(&Name::Group(Arc::clone(name)))) {
+        for (name, _) in state.groups.iter() {
+            if !rejoined.contains(name)
+                && self.is_restricted(&PresumedGroup::Named(Arc::clone(name)))
+                && self.was_member(&holders.current(&Name::Group(Arc::clone(name))))
+            {
                 reasons.push(format!(
                     "it had joined the restricted group {name}, and does not return to it"
                 ));
             }
         }
 
-        for group in holders
-            .groups()
-            .filter(|group| self.is_deleted_and_restricted(group))
-        {
-            reasons.extend(
-                self.was_member(group)
-                    .then(|| lacks_group(&group.name.to_string())),
-            );
+        for group in holders.groups() {
+            if self.is_deleted_and_restricted(group) && self.was_member(group) {
+                reasons.push(lacks_group(&group.name.to_string()));
+            }
         }
         reasons
     }
 
+    /// Whether a deny rule or a ban from a room names this group.
+    fn is_restricted(&self, group: &PresumedGroup) -> bool {
+        let state = self.planner.state;
+        state.communication_rules.restricts(group) || state.rooms.restricts(group)
+    }
+
     fn is_deleted_and_restricted(&self, group: &Holder) -> bool {
-        let (Some(deletion), Name::Group(name)) = (group.deletion(), &group.name) else {
+        let Name::Group(name) = &group.name else {
             return false;
         };
-        let deleted = PresumedGroup::Deleted(Arc::clone(name));
-        let state = self.planner.state;
+        let Some(deletion) = group.deletion() else {
+            return false;
+        };
 
-        // A group that had no members left has lost its bans.
-        state.communication_rules.restricts(&deleted)
-            || state.rooms.restricts(&deleted)
+        // If a group had no members left at its deletion, only its tombstone still has its bans.
+        self.is_restricted(&PresumedGroup::Deleted(Arc::clone(name)))
             || !deletion.tombstone.access.barriers.is_empty()
     }
 
-    fn restrict_group(
-        &self,
-        group: &mut DeletedGroup,
-        links: &mut Vec<Link>,
-        notes: &mut Vec<String>,
-    ) {
+    /// Chooses the existing communication rules that name the group again. Rules outlive a group, so none is taken from the
+    /// backup.
+    fn restrict_group_rules(&self, group: &mut DeletedGroup, links: &mut Vec<Link>) {
         let deletion = self.deletion;
 
-        // The rules that ended with an account, and have returned without the group, are only in the backup.
-        let rules = self.planner.state.communication_rules.list().iter();
-        let backup = Vec::from_iter(links.iter().filter_map(rule_of).map(|(id, _)| id));
-        let own =
-            rules.filter(|(id, _)| deletion.tombstone.rules.contains(id) || backup.contains(id));
-        let own = own
-            .filter(|(_, rule)| rule.action == Action::Deny || deletion.evidence != Evidence::None);
-        group.rules = own.map(|(id, _)| *id).collect();
-        links.retain(|link| rule_of(link).is_none());
+        // The tombstone lacks a rule that was deleted with an account, and has since returned without the group.
+        let in_backup = Vec::from_iter(links.iter().filter_map(rule_of).map(|(id, _)| id));
+        let existing = self.planner.state.communication_rules.list().iter();
+        group.rules = existing
+            .filter(|(id, _)| deletion.tombstone.rules.contains(id) || in_backup.contains(id))
+            .filter(|(_, rule)| rule.action == Action::Deny || deletion.evidence != Evidence::None)
+            .map(|(id, _)| *id)
+            .collect();
 
-        group.sharing.with_everybody &= deletion.has(Digest::sharing(true));
-        if group.shared && !deletion.has(Digest::sharing(false)) {
+        links.retain(|link| rule_of(link).is_none());
+    }
+
+    /// Shares the group no more widely than its tombstone confirms.
+    fn restrict_sharing(&self, group: &mut DeletedGroup, notes: &mut Vec<String>) {
+        let was_shared = self.deletion.has(Digest::sharing(false));
+        let was_shared_with_everybody = self.deletion.has(Digest::sharing(true));
+
+        group.sharing.with_everybody &= was_shared_with_everybody;
+        if group.shared && !was_shared {
             group.shared = false;
             group.sharing = Sharing::default();
             notes.push(
                 "returns unshared, because it may not have been shared at its deletion".into(),
             );
         }
+    }
 
-        match deletion.evidence {
-            Evidence::Complete => {}
-            Evidence::Partial => notes
-                .push("does not return: any ban from a room that it got after the backup".into()),
-            Evidence::None => notes.push(format!("returns without its grants, because {UNKNOWN}")),
+    /// Says what a group loses for lack of a complete tombstone.
+    fn incomplete_group_note(&self) -> Option<String> {
+        match self.deletion.evidence {
+            Evidence::Complete => None,
+            Evidence::Partial => {
+                Some("does not return: any ban from a room that it got after the backup".into())
+            }
+            Evidence::None => Some(format!("returns without its grants, because {UNKNOWN}")),
         }
     }
 
-    fn restrict_room(
-        &self,
-        room: &mut DeletedRoom,
-        links: &mut Vec<Link>,
-        has_new_barrier: bool,
-        notes: &mut Vec<String>,
-    ) {
-        let settings = Arc::make_mut(&mut room.settings);
-        for (name, switch, strict) in RESTRICTIONS {
-            if self.deletion.has(Digest::setting(name))
-                && std::mem::replace(switch(settings), strict) != strict
-            {
+    /// Applies the restrictive settings that the room had when it was destroyed.
+    fn keep_stricter_settings(&self, settings: &mut Settings, notes: &mut Vec<String>) {
+        for (name, field, strict) in RESTRICTIONS {
+            let value = field(settings);
+            if self.deletion.has(Digest::setting(name)) && *value != strict {
+                *value = strict;
                 notes.push(format!("returns {name}, as it was when it was destroyed"));
             }
         }
+    }
 
+    /// Why the room must return closed: one reason for each restriction that somebody might otherwise escape.
+    fn reasons_to_close(&self, links: &[Link], has_new_barrier: bool) -> Vec<String> {
         let banned_groups = links.iter().filter_map(|link| match link {
             Link::Affiliation {
                 affiliate: Affiliate::Group(name),
@@ -350,29 +403,50 @@ impl Comparison<'_> {
             _ => None,
         });
         let mut reasons = Vec::from_iter(banned_groups.filter_map(|name| self.lost_group(name)));
-        reasons.extend(
-            has_new_barrier
-                .then(|| "it got a ban or a password that the backup cannot restore".to_owned()),
-        );
-        reasons.extend((self.deletion.evidence == Evidence::None).then(|| UNKNOWN.to_owned()));
-        if reasons.is_empty() {
-            return;
-        }
 
-        // Only its owners and administrators can let anybody in.
-        settings.members_only = true;
-        settings.registration_enabled = false;
-        settings.can_occupants_invite = false;
-        links.retain(|link| {
-            !matches!(
-                link,
-                Link::Affiliation {
-                    affiliation: Affiliation::Member,
-                    ..
-                }
-            )
-        });
-        notes.extend(reasons.iter().map(|reason| format!("{CLOSED} {reason}")));
+        if has_new_barrier {
+            reasons.push("it got a ban or a password that the backup cannot restore".to_owned());
+        }
+        if self.deletion.evidence == Evidence::None {
+            reasons.push(UNKNOWN.to_owned());
+        }
+        reasons
+    }
+}
+
+/// Does nothing without a reason. An existing lockout keeps its time.
+fn lock_out(account: &mut Account, reasons: &[String], notes: &mut Vec<String>) {
+    for reason in reasons {
+        account.locked.get_or_insert_with(Timestamp::now);
+        notes.push(format!("{LOCKED} {reason}"));
+    }
+}
+
+/// Leaves the room to its owners and administrators. Only they can enter it, or let anybody else in.
+fn close_room(settings: &mut Settings, links: &mut Vec<Link>) {
+    settings.members_only = true;
+    settings.registration_enabled = false;
+    settings.can_occupants_invite = false;
+
+    links.retain(|link| {
+        !matches!(
+            link,
+            Link::Affiliation {
+                affiliation: Affiliation::Member,
+                ..
+            }
+        )
+    });
+}
+
+fn is_ban_from(node: &HostedNode, link: &Link) -> bool {
+    match link {
+        Link::NodeAffiliation {
+            node: id,
+            affiliation: pubsub::Affiliation::Outcast,
+            ..
+        } => id.address.node == node.name && id.created == node.created,
+        _ => false,
     }
 }
 
