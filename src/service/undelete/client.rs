@@ -1,10 +1,12 @@
-//! The client's side of an undeletion. It plans with the state of a backup, then reads the other records once, and blocks.
+//! The client's side of an undeletion. It plans with the state of a backup, then reads the other records once. All its I/O
+//! is blocking.
 //!
 //! It holds the backup's state and one file in memory. The PubSub payloads that it needs wait in a temporary
 //! file, and messages are skipped.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::io;
+use std::iter::zip;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
@@ -123,42 +125,56 @@ impl Selection {
             } => (users, groups, rooms),
         };
 
-        let absent = |kind, text: &String| ClientError::NotInBackup(format!("{kind} {text}"));
-        let mut names = Vec::new();
-        for text in users {
-            let by_jid = || BareJid::parse(text).ok()?.local_user(domain);
-            let name = Localpart::parse(text)
-                .ok()
-                .or_else(by_jid)
-                .filter(|name| state.users.contains(name));
-            names.push(Name::User(name.ok_or_else(|| absent("user", text))?));
-        }
-        for text in groups {
-            let (name, _) = state
-                .groups
-                .find(text)
-                .ok_or_else(|| absent("group", text))?;
-            names.push(Name::Group(Arc::clone(name)));
-        }
-        for text in rooms {
-            let (short, jid) = (Localpart::parse(text).ok(), BareJid::parse(text).ok());
-            let mut found = undeletable(state).filter(|name| match name {
-                Name::Room(id) => {
-                    short.as_ref() == Some(&id.address.room) || jid == Some(id.address.jid())
-                }
-                _ => false,
-            });
-            names.push(
-                found
-                    .next()
-                    .ok_or_else(|| absent("persistent room", text))?,
-            );
-            if found.next().is_some() {
-                return Err(ClientError::Ambiguous(text.clone()));
-            }
-        }
-        Ok(names)
+        let users = users.iter().map(|text| find_user(state, domain, text));
+        let groups = groups.iter().map(|text| find_group(state, text));
+        let rooms = rooms.iter().map(|text| find_room(state, text));
+        users.chain(groups).chain(rooms).collect()
     }
+
+    /// Whether the operator has named the items, and so is also told of those that the cluster has.
+    fn is_named(&self) -> bool {
+        match self {
+            Self::Missing => false,
+            Self::Named { .. } => true,
+            Self::Resolved { are_named, .. } => *are_named,
+        }
+    }
+}
+
+fn find_user(state: &State, domain: &Domain, text: &str) -> Result<Name, ClientError> {
+    let by_jid = || BareJid::parse(text).ok()?.local_user(domain);
+    let name = Localpart::parse(text).ok().or_else(by_jid);
+
+    name.filter(|name| state.users.contains(name))
+        .map(Name::User)
+        .ok_or_else(|| not_in_backup("user", text))
+}
+
+fn find_group(state: &State, text: &str) -> Result<Name, ClientError> {
+    let found = state.groups.find(text);
+    let (name, _) = found.ok_or_else(|| not_in_backup("group", text))?;
+    Ok(Name::Group(Arc::clone(name)))
+}
+
+fn find_room(state: &State, text: &str) -> Result<Name, ClientError> {
+    let short = Localpart::parse(text).ok();
+    let jid = BareJid::parse(text).ok();
+    let mut found = undeletable(state).filter(|name| match name {
+        Name::Room(id) => short.as_ref() == Some(&id.address.room) || jid == Some(id.address.jid()),
+        _ => false,
+    });
+
+    let room = found
+        .next()
+        .ok_or_else(|| not_in_backup("persistent room", text))?;
+    if found.next().is_some() {
+        return Err(ClientError::Ambiguous(text.to_owned()));
+    }
+    Ok(room)
+}
+
+fn not_in_backup(kind: &str, text: &str) -> ClientError {
+    ClientError::NotInBackup(format!("{kind} {text}"))
 }
 
 /// An undeletion that the cluster has checked.
@@ -200,7 +216,9 @@ impl<'t> Plan<'t> {
             files: BTreeMap::new(),
             payloads: HashSet::new(),
         };
+
         plan.survey(selection)?;
+        plan.dry_run()?;
         plan.survey_files()?;
         Ok(plan)
     }
@@ -229,6 +247,7 @@ impl<'t> Plan<'t> {
         records: impl Iterator<Item = Result<Record, BackupError>>,
         on_progress: OnProgress,
     ) -> Result<(), ClientError> {
+        // A backup has its tables before its files. Stop at the first file, which `send_files` needs.
         let mut records = records.peekable();
         let mut spool = Spool::new()?;
         while let Some(record) = records.next_if(|next| !matches!(next, Ok(Record::File { .. }))) {
@@ -242,6 +261,7 @@ impl<'t> Plan<'t> {
                 spool.write(key, &value)?;
             }
         }
+
         self.send_planned(
             Step::Undelete,
             &mut |item| spool.read(item.number),
@@ -263,20 +283,8 @@ impl<'t> Plan<'t> {
 
         let outcomes = plans.iter().flat_map(|plan| &plan.outcomes);
         let named = outcomes.map(|(name, outcome)| {
-            let ((kind, name), mut outcome) = (name.kind_and_text(), outcome.clone());
-            if outcome.status == Status::Planned {
-                // Groups return before accounts and rooms.
-                for other in outcome
-                    .missing
-                    .iter()
-                    .filter(|other| returning.contains(*other))
-                {
-                    outcome
-                        .notes
-                        .retain(|note| !note.ends_with(&lacks_group(other)));
-                }
-            }
-            outcome.missing.retain(|other| !returning.contains(other));
+            let (kind, name) = name.kind_and_text();
+            let outcome = without_notes_on_returning(outcome.clone(), &returning);
             ReportItem {
                 kind,
                 name,
@@ -291,6 +299,7 @@ impl<'t> Plan<'t> {
                 name: format!("{number} of {}", file.owner.name()),
                 outcome: outcome.clone(),
             });
+
         Report {
             items: named.chain(files).collect(),
         }
@@ -313,35 +322,32 @@ impl<'t> Plan<'t> {
         Ok((self.transport)(body).map_err(ClientError::Node)?.outcomes)
     }
 
+    /// Asks the cluster what has become of each selected item.
     fn survey(&mut self, selection: &Selection) -> Result<(), ClientError> {
-        let is_named = matches!(
-            selection,
-            Selection::Named { .. }
-                | Selection::Resolved {
-                    are_named: true,
-                    ..
-                }
-        );
-        for names in selection
-            .names(&self.backup.state, &self.backup.domain)?
-            .chunks(SURVEY_SIZE)
-        {
-            let outcomes = names
-                .iter()
-                .cloned()
-                .zip(self.send(Step::Survey(names.to_vec()), &[])?);
-            self.outcomes
-                .extend(outcomes.filter(|(_, one)| is_named || one.status != Status::Present));
+        let selected = selection.names(&self.backup.state, &self.backup.domain)?;
+
+        for names in selected.chunks(SURVEY_SIZE) {
+            let outcomes = self.send(Step::Survey(names.to_vec()), &[])?;
+            let reported = zip(names.iter().cloned(), outcomes)
+                .filter(|(_, outcome)| selection.is_named() || outcome.status != Status::Present);
+            self.outcomes.extend(reported);
         }
-        self.links = self
-            .backup
-            .links(self.with_status(&[Status::Planned]).into_iter());
+        Ok(())
+    }
+
+    /// Has the cluster plan each item that can return, and notes the PubSub payloads that those need.
+    fn dry_run(&mut self) -> Result<(), ClientError> {
+        let planned = self.with_status(&[Status::Planned]);
+        self.links = self.backup.links(planned.into_iter());
+
+        // The payloads come later in the backup than the state, so the plan is made with empty ones.
         let mut payloads = HashSet::new();
         let mut placeholder = |item: &Item| {
             payloads.insert(item.number);
             Ok(Some(Arc::default()))
         };
         self.send_planned(Step::Plan, &mut placeholder, &mut |_| {})?;
+
         self.payloads = payloads;
         Ok(())
     }
@@ -352,27 +358,23 @@ impl<'t> Plan<'t> {
         for name in self.with_status(&[Status::Planned, Status::Returned]) {
             if let Name::User(name) = name {
                 let owner = Owner::User(name);
-                all.extend(
-                    self.backup
-                        .state
-                        .files
-                        .of(&owner)
-                        .map(|(number, file)| (number, Arc::clone(file))),
-                );
+                let files = self.backup.state.files.of(&owner);
+                all.extend(files.map(|(number, file)| (number, Arc::clone(file))));
             }
         }
+
         for files in all.chunks(SURVEY_SIZE) {
-            let outcomes = files
-                .iter()
-                .cloned()
-                .zip(self.send(Step::SurveyFiles(files.to_vec()), &[])?);
-            let missing = outcomes.filter(|(_, outcome)| outcome.status != Status::Present);
-            self.files
-                .extend(missing.map(|((number, file), outcome)| (number, (file, outcome))));
+            let outcomes = self.send(Step::SurveyFiles(files.to_vec()), &[])?;
+            for ((number, file), outcome) in zip(files, outcomes) {
+                if outcome.status != Status::Present {
+                    self.files.insert(*number, (Arc::clone(file), outcome));
+                }
+            }
         }
         Ok(())
     }
 
+    /// Sends the planned items in batches, and replaces their outcomes with the node's.
     fn send_planned(
         &mut self,
         step: fn(Vec<Undeletion>) -> Step,
@@ -380,24 +382,12 @@ impl<'t> Plan<'t> {
         on_progress: OnProgress,
     ) -> Result<(), ClientError> {
         let mut pending = self.with_status(&[Status::Planned]).into_iter();
+
         while !pending.as_slice().is_empty() {
-            let (mut batch, mut sent, mut bytes) = (Vec::new(), Vec::new(), 0);
-            while batch.len() < BATCH_SIZE
-                && bytes < BATCH_BYTES
-                && let Some(name) = pending.next()
-            {
-                let (new, notes) = self.extract(&name, payload)?;
-                let size = encoding::encode(NEWEST, &new)?.len();
-                if size > MESSAGE_BYTES_MAX - 2 * BATCH_BYTES {
-                    self.outcomes
-                        .insert(name, Status::Failed.because(TOO_LARGE));
-                    continue;
-                }
-                bytes += size;
-                batch.push(new);
-                sent.push((name, notes));
-            }
-            for ((name, notes), mut outcome) in sent.into_iter().zip(self.send(step(batch), &[])?) {
+            let batch = self.next_batch(&mut pending, payload)?;
+            let outcomes = self.send(step(batch.undeletions), &[])?;
+
+            for ((name, notes), mut outcome) in zip(batch.notes, outcomes) {
                 if matches!(outcome.status, Status::Planned | Status::Undeleted) {
                     outcome.notes.extend(notes);
                 }
@@ -406,6 +396,36 @@ impl<'t> Plan<'t> {
             }
         }
         Ok(())
+    }
+
+    /// Takes the items for one request from `pending`. One that no request can hold is marked as failed.
+    fn next_batch(
+        &mut self,
+        pending: &mut impl Iterator<Item = Name>,
+        payload: ReadPayload,
+    ) -> Result<Batch, ClientError> {
+        let mut batch = Batch::default();
+        let mut bytes = 0;
+
+        while batch.undeletions.len() < BATCH_SIZE
+            && bytes < BATCH_BYTES
+            && let Some(name) = pending.next()
+        {
+            let (new, notes) = self.extract(&name, payload)?;
+
+            // The request must also have room for the items that are already in the batch.
+            let size = encoding::encode(NEWEST, &new)?.len();
+            if size > MESSAGE_BYTES_MAX - 2 * BATCH_BYTES {
+                self.outcomes
+                    .insert(name, Status::Failed.because(TOO_LARGE));
+                continue;
+            }
+
+            bytes += size;
+            batch.undeletions.push(new);
+            batch.notes.push((name, notes));
+        }
+        Ok(batch)
     }
 
     /// An undeletion, and notes on what it leaves out.
@@ -432,11 +452,13 @@ impl<'t> Plan<'t> {
         ))
     }
 
+    /// Undeletes each planned file as soon as its content has been read from the backup.
     fn send_files(
         &mut self,
         mut records: impl Iterator<Item = Result<Record, BackupError>>,
         on_progress: OnProgress,
     ) -> Result<(), ClientError> {
+        // Several files can have the same content. Each counts as failed until that is found.
         let mut wanted = HashMap::<FileHash, Vec<(u64, Arc<File>)>>::new();
         for (number, (file, outcome)) in &mut self.files {
             if outcome.status == Status::Planned {
@@ -447,6 +469,7 @@ impl<'t> Plan<'t> {
                 *outcome = Status::Failed.because("the backup lacks its content");
             }
         }
+
         let mut content = Vec::new();
         while !wanted.is_empty()
             && let Some(record) = records.next()
@@ -457,22 +480,50 @@ impl<'t> Plan<'t> {
             let Some((_, first)) = wanted.get(&hash).and_then(|files| files.first()) else {
                 continue;
             };
+
             content.extend_from_slice(&chunk);
             if (content.len() as u64) < first.size {
                 continue;
             }
+
             for (number, file) in wanted.remove(&hash).unwrap_or_default() {
-                let outcome = self
-                    .send(Step::UndeleteFile(number, Arc::clone(&file)), &content)?
-                    .pop();
-                self.files
-                    .extend(outcome.map(|outcome| (number, (file, outcome))));
+                let step = Step::UndeleteFile(number, Arc::clone(&file));
+                if let Some(outcome) = self.send(step, &content)?.pop() {
+                    self.files.insert(number, (file, outcome));
+                }
                 on_progress(1);
             }
             content.clear();
         }
         Ok(())
     }
+}
+
+/// A node plans each item as if no other returned. This removes what it has said about the absence of those that do.
+fn without_notes_on_returning(mut outcome: Outcome, returning: &HashSet<String>) -> Outcome {
+    // Groups are undeleted before accounts and rooms, so a returning group will not cause a restriction.
+    if outcome.status == Status::Planned {
+        for other in outcome
+            .missing
+            .iter()
+            .filter(|other| returning.contains(*other))
+        {
+            outcome
+                .notes
+                .retain(|note| !note.ends_with(&lacks_group(other)));
+        }
+    }
+
+    outcome.missing.retain(|other| !returning.contains(other));
+    outcome
+}
+
+/// The items of one request.
+#[derive(Default)]
+struct Batch {
+    undeletions: Vec<Undeletion>,
+    /// The name of each, with the notes on what the client has left out of it.
+    notes: Vec<(Name, Vec<String>)>,
 }
 
 type ReadPayload<'r> = &'r mut dyn FnMut(&Item) -> io::Result<Option<Arc<str>>>;
@@ -482,7 +533,7 @@ struct Spool {
     file: std::fs::File,
     end: u64,
     /// The offset and the length of each payload, by its number.
-    places: HashMap<u64, (u64, usize)>,
+    extents: HashMap<u64, (u64, usize)>,
 }
 
 impl Spool {
@@ -490,19 +541,19 @@ impl Spool {
         Ok(Self {
             file: tempfile::tempfile()?,
             end: 0,
-            places: HashMap::new(),
+            extents: HashMap::new(),
         })
     }
 
     fn write(&mut self, number: u64, record: &[u8]) -> io::Result<()> {
         self.file.write_all_at(record, self.end)?;
-        self.places.insert(number, (self.end, record.len()));
+        self.extents.insert(number, (self.end, record.len()));
         self.end += record.len() as u64;
         Ok(())
     }
 
     fn read(&self, number: u64) -> io::Result<Option<Arc<str>>> {
-        let Some(&(offset, length)) = self.places.get(&number) else {
+        let Some(&(offset, length)) = self.extents.get(&number) else {
             return Ok(None);
         };
         let mut record = vec![0; length];

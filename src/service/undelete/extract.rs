@@ -34,7 +34,7 @@ pub(super) fn undeletable(state: &State) -> impl Iterator<Item = Name> {
         .after(None)
         .map(|(name, _)| Name::User(name.clone()));
 
-    let rooms = state.rooms.iter().filter(|(_, room)| is_lasting(room));
+    let rooms = state.rooms.iter().filter(|(_, room)| is_persistent(room));
     let rooms = rooms.map(|(address, room)| {
         Name::Room(RoomId {
             address,
@@ -49,12 +49,14 @@ pub fn is_undeletable(state: &State, name: &Name) -> bool {
     match name {
         Name::Group(name) => state.groups.contains(name),
         Name::User(name) => state.users.contains(name),
-        Name::Room(id) => id.find(&state.rooms).is_some_and(|room| is_lasting(room)),
+        Name::Room(id) => id
+            .find(&state.rooms)
+            .is_some_and(|room| is_persistent(room)),
     }
 }
 
-/// A room that is not persistent ends by itself.
-fn is_lasting(room: &Room) -> bool {
+/// A temporary room ends by itself, so it is not undeleted. Nor is a locked one, which its owner has not configured yet.
+fn is_persistent(room: &Room) -> bool {
     room.settings.persistent && !room.is_locked
 }
 
@@ -112,6 +114,7 @@ impl BackupState {
     ) -> BTreeMap<Name, Vec<Arc<Link>>> {
         let mut found: BTreeMap<_, Vec<Arc<Link>>> = names.map(|name| (name, Vec::new())).collect();
         links::each(&self.state, &self.domain, &mut |mut link| {
+            // Replace each name with itself, to learn which of the wanted ones the link has.
             let mut named = BTreeSet::new();
             let replace = &mut |name: Name| {
                 named.extend(found.contains_key(&name).then(|| name.clone()));
@@ -122,6 +125,7 @@ impl BackupState {
                 replace,
             }
             .link(&mut link);
+
             let link = Arc::new(link);
             for name in named {
                 found.entry(name).or_default().push(Arc::clone(&link));
@@ -215,11 +219,16 @@ impl BackupState {
             host.iter()
                 .flat_map(|host| self.state.pubsub.after(host, "")),
         );
+        // Smallest first, so that it is the largest nodes that return empty if not all items fit.
         stored.sort_by_key(|(_, node)| node.bytes());
-        let (mut nodes, mut bytes) = (Vec::new(), 0);
+
+        let mut nodes = Vec::new();
+        let mut bytes = 0;
         for (name, node) in stored {
             bytes += node.bytes();
-            let (mut items, fits) = (Vec::new(), bytes <= PAYLOAD_BYTES_MAX);
+            let fits = bytes <= PAYLOAD_BYTES_MAX;
+
+            let mut items = Vec::new();
             for item in node.items().iter().filter(|_| fits) {
                 items.extend(payload(item)?.map(|payload| ImportedItem {
                     id: Arc::clone(&item.id),
@@ -228,6 +237,7 @@ impl BackupState {
                     publisher: item.publisher.clone(),
                 }));
             }
+
             if items.len() < node.items().len() {
                 let reason = if fits {
                     "the backup lacks"
@@ -238,6 +248,7 @@ impl BackupState {
                     "does not return: items of the node {name}, which {reason}"
                 ));
             }
+
             nodes.push(HostedNode {
                 name: Arc::clone(name),
                 config: node.config.clone(),
@@ -248,7 +259,7 @@ impl BackupState {
         Ok(nodes)
     }
 
-    /// Names what the backup has, and what does not return.
+    /// A note on the rights, credentials and nodes that an item has in the backup, and that never return.
     pub(super) fn withheld(&self, name: &Name) -> Option<String> {
         let all = match name {
             Name::User(name) => [

@@ -106,14 +106,17 @@ impl Undeleter {
                     "Undeleting requires store format 5; finish the cluster's upgrade first",
                 ));
             }
+
             let busy = |_| temporary("This node is busy with another undeletion; try again later");
             let mut history = timeout(WAIT_MAX, self.history.lock()).await.map_err(busy)?;
+
             let Some((Message { anchor, step }, content)) = read_message(body).await? else {
                 return Ok(UndeleteResult::default());
             };
             if history.anchor != anchor {
                 *history = History::since(anchor);
             }
+
             let outcomes = self.perform(caller, &mut history, step, content).await?;
             Ok(UndeleteResult { outcomes })
         })
@@ -128,6 +131,7 @@ impl Undeleter {
     ) -> Result<Vec<Outcome>, ServiceError> {
         let state = self.catch_up(history).await?;
         let planner = self.planner(&state, history);
+
         let mut outcomes = Vec::new();
         match step {
             Step::Survey(names) => outcomes.extend(names.iter().map(|name| planner.survey(name))),
@@ -138,7 +142,8 @@ impl Undeleter {
             ),
             Step::Plan(all) => {
                 for mut new in all {
-                    outcomes.push(self.plan(&planner, &mut new).await?.0);
+                    let (outcome, _) = self.plan(&planner, &mut new).await?;
+                    outcomes.push(outcome);
                 }
             }
             Step::Undelete(all) => {
@@ -168,11 +173,14 @@ impl Undeleter {
         }
     }
 
-    /// Extends the history to this node's state, and returns that. After a failure it is read anew.
+    /// Extends the history up to this node's current state, and returns that state. A failure leaves the history empty, so
+    /// that the next request reads it from the start.
     async fn catch_up(&self, history: &mut History) -> Result<Arc<State>, ServiceError> {
         let state = self.backend.local();
         let known = std::mem::take(history);
-        let (journaled, domain) = (Arc::clone(&state), self.backend.domain().clone());
+
+        let journaled = Arc::clone(&state);
+        let domain = self.backend.domain().clone();
         let record =
             move |history: &mut History, entry: &_| history.record(&journaled, &domain, entry);
 
@@ -187,11 +195,13 @@ impl Undeleter {
         })?;
         read.check(&state.audit).map_err(invalid)?;
 
+        // The journal can have changes after the newest audit entry, because not every change is audited.
         read.read_journal(&state, self.backend.domain(), None);
         *history = read;
         Ok(state)
     }
 
+    /// Prepares `new` for the log. Returns the outcome, and the text of its audit entry.
     async fn plan(
         &self,
         planner: &Planner<'_>,
@@ -199,9 +209,11 @@ impl Undeleter {
     ) -> Result<(Outcome, AuditText), ServiceError> {
         let name = Name::of(&new.object).ok_or_else(|| invalid("a file needs its content"))?;
         let mut outcome = planner.plan(&name, new);
+
         if let (Status::Planned, Object::Room(room)) = (outcome.status, &mut new.object) {
             match room_texts::rebuild(&self.archive, planner, room).await {
                 Ok(notes) => outcome.notes.extend(notes),
+                // A room whose messages cannot be read must not stop the other items.
                 Err(RebuildError::Archive(
                     error @ (ArchiveError::Damaged(_) | ArchiveError::TooMany),
                 )) => outcome = Status::Failed.because(error),
@@ -209,33 +221,28 @@ impl Undeleter {
                 Err(RebuildError::Service(error)) => return Err(error),
             }
         }
-        let mut details = vec![format!(
-            "from the backup that ends with audit entry {}",
-            planner.history.anchor.id
-        )];
-        let holder = planner.holder(&name);
-        let deletion = holder.deletion().filter(|_| !matches!(name, Name::Room(_)));
-        details.extend(deletion.map(|one| format!("{DELETION_LABEL}{}", one.entry)));
-        details.extend(outcome.notes.iter().cloned());
-        Ok((
-            outcome,
-            AuditText::with_details(format!("undeleted {name}"), details),
-        ))
+
+        let text = audit_text(planner, &name, &outcome);
+        Ok((outcome, text))
     }
 
+    /// Plans one item and proposes it. If names change in between, the state machine refuses it, and it is planned again.
+    ///
     /// `file_number` is the number of a file in the backup.
     async fn undelete(
         &self,
         caller: &Caller,
         history: &mut History,
-        old: &Undeletion,
+        from_backup: &Undeletion,
         file_number: Option<u64>,
     ) -> Result<Outcome, ServiceError> {
         for _ in 0..ATTEMPTS_MAX {
             self.backend.finish_cleanups().await?;
             let state = self.catch_up(history).await?;
-            let (planner, mut new) = (self.planner(&state, history), old.clone());
-            let (outcome, text) = match (&old.object, file_number) {
+
+            let planner = self.planner(&state, history);
+            let mut new = from_backup.clone();
+            let (outcome, text) = match (&from_backup.object, file_number) {
                 (Object::File(file), Some(number)) => {
                     let summary = format!("undeleted file {number} of user {}", file.owner.name());
                     (planner.plan_file(number, file), AuditText::new(summary))
@@ -245,10 +252,12 @@ impl Undeleter {
             if outcome.status != Status::Planned {
                 return Ok(outcome);
             }
+
             let command = undeletions::Command::Undelete((Arc::new(new), state.index));
             // A repeated request finds what has returned, so it needs no idempotency key.
             let request =
                 Request::audited(caller, text, Command::Undeletions(command)).with_key(None);
+
             match self.backend.execute(request).await {
                 Ok(()) => {
                     return Ok(Outcome {
@@ -258,7 +267,7 @@ impl Undeleter {
                 }
                 Err(ServiceError::Refused(
                     Refusal::PreconditionFailed | Refusal::CleanupPending(_),
-                )) => {}
+                )) => {} // the plan is out of date
                 Err(ServiceError::Refused(Refusal::UserExists(_))) => {
                     return Ok(Status::Failed.because("the name is reserved for guests"));
                 }
@@ -268,6 +277,7 @@ impl Undeleter {
                 Err(error) => return Err(error),
             }
         }
+
         Err(temporary(
             "Accounts or groups are still being deleted, renamed or undeleted; stop that first",
         ))
@@ -282,15 +292,35 @@ impl Undeleter {
     }
 }
 
+fn audit_text(planner: &Planner<'_>, name: &Name, outcome: &Outcome) -> AuditText {
+    let mut details = vec![format!(
+        "from the backup that ends with audit entry {}",
+        planner.history.anchor.id
+    )];
+
+    let holder = planner.holder(name);
+    if let Some(deletion) = holder.deletion()
+        && !matches!(name, Name::Room(_))
+    {
+        details.push(format!("{DELETION_LABEL}{}", deletion.entry));
+    }
+
+    details.extend(outcome.notes.iter().cloned());
+    AuditText::with_details(format!("undeleted {name}"), details)
+}
+
 /// Splits a body into its message and the rest. `None` for a [`PROBE`].
 async fn read_message(body: Body<'_>) -> Result<Option<(Message, Body<'_>)>, ServiceError> {
     let chunks = stream::try_unfold(body, |mut body| async move {
         let chunk = timeout(WAIT_MAX, body.next()).await?.transpose()?;
         io::Result::Ok(chunk.map(|chunk| (chunk, body)))
     });
-    let (mut chunks, mut buffer) = (chunks.boxed_local(), BytesMut::new());
+    let mut chunks = chunks.boxed_local();
+
+    let mut buffer = BytesMut::new();
     while let Some(chunk) = chunks.next().await {
         buffer.extend_from_slice(&chunk.map_err(invalid)?);
+
         let Some((length, rest)) = buffer.split_first_chunk() else {
             continue;
         };
@@ -301,6 +331,7 @@ async fn read_message(body: Body<'_>) -> Result<Option<(Message, Body<'_>)>, Ser
         if length > MESSAGE_BYTES_MAX {
             break;
         }
+
         if let Some((message, rest)) = rest.split_at_checked(length) {
             let message = encoding::decode(message)
                 .map_err(|error| invalid(format!("the request cannot be read: {error}")))?;
@@ -308,6 +339,7 @@ async fn read_message(body: Body<'_>) -> Result<Option<(Message, Body<'_>)>, Ser
             return Ok(Some((message, rest.boxed_local())));
         }
     }
+
     Err(invalid(
         "the body is not a request of `hearth backup undelete`",
     ))

@@ -33,17 +33,17 @@ pub(super) fn roles(state: &State, domain: &Domain, name: &Localpart) -> Vec<&'s
 
 /// Names the rights and credentials that an account has in a backup.
 pub(super) fn withheld(backup: &State, domain: &Domain, name: &Localpart) -> Vec<String> {
-    let mut all: Vec<String> = roles(backup, domain, name)
-        .into_iter()
-        .map(str::to_owned)
-        .collect();
-    if backup
-        .users
-        .get(name)
-        .is_some_and(|user| user.permissions.is_some())
-    {
+    [permissions(backup, domain, name), credentials(backup, name)].concat()
+}
+
+fn permissions(backup: &State, domain: &Domain, name: &Localpart) -> Vec<String> {
+    let mut all = Vec::from_iter(roles(backup, domain, name).into_iter().map(str::to_owned));
+
+    let user = backup.users.get(name);
+    if user.is_some_and(|user| user.permissions.is_some()) {
         all.push("delegated permissions".into());
     }
+
     let is_listed = |entry| {
         BareJid::parse(entry).is_ok_and(|jid| jid.local_name(domain) == Some(name.as_str()))
     };
@@ -52,26 +52,33 @@ pub(super) fn withheld(backup: &State, domain: &Domain, name: &Localpart) -> Vec
             all.push(format!("the permission to create {what}"));
         }
     }
+    all
+}
+
+fn credentials(backup: &State, name: &Localpart) -> Vec<String> {
     let keys = backup.keys.iter().filter(|(_, key)| {
         key.holders()
             .chain(&key.permissions.account)
             .any(|user| user == name)
     });
-    all.extend(keys.map(|(key, _)| format!("API key {key}")));
+    let mut all = Vec::from_iter(keys.map(|(key, _)| format!("API key {key}")));
+
     let is_own = |issuer: &Issuer| issuer.authority.account() == Some(name);
     let webhooks = backup
         .webhooks
         .iter()
         .filter(|(_, one)| is_own(&one.owner.issuer));
     all.extend(webhooks.map(|(id, _)| format!("webhook {id}")));
-    let counts = [
-        (
-            "login tokens and app passwords",
-            backup.login_tokens.of(name, Timestamp::now()).count(),
-        ),
-        ("devices", backup.devices.of(name).len()),
-    ];
-    let counts = counts.into_iter().filter(|(_, count)| *count > 0);
-    all.extend(counts.map(|(what, count)| format!("{what} ({count})")));
+
+    let tokens = backup.login_tokens.of(name, Timestamp::now()).count();
+    let devices = backup.devices.of(name).len();
+    for (what, count) in [
+        ("login tokens and app passwords", tokens),
+        ("devices", devices),
+    ] {
+        if count > 0 {
+            all.push(format!("{what} ({count})"));
+        }
+    }
     all
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use hearth_base::telemetry::trace;
 use hearth_state::messages::find_author_key;
-use hearth_state::rooms::GroupchatMessage;
-use hearth_state::undeletions::DeletedRoom;
+use hearth_state::rooms::{GroupchatMessage, Subject};
+use hearth_state::undeletions::{DeletedRoom, RoomId};
 use hearth_xml::ns;
 
 use super::planner::Planner;
@@ -25,21 +25,38 @@ pub(super) enum RebuildError {
     Service(#[from] ServiceError),
 }
 
-/// Returns the notes for the plan.
+/// Replaces the room's history with the newest messages of its archive, and drops a subject that the archive lacks. Returns
+/// the notes for the plan.
 pub(super) async fn rebuild(
     archive: &ArchiveManager,
     planner: &Planner<'_>,
     room: &mut DeletedRoom,
 ) -> Result<Vec<String>, RebuildError> {
-    let owner = Owner::Room(room.id.address.jid(), room.id.since);
-    let newest = Query {
-        from_end: true,
-        limit: PAGE_MAX,
-        ..Query::default()
+    room.history = read_history(archive, planner, &room.id).await?;
+
+    // Only a subject that an occupant has set has a message in the archive.
+    let Some(subject) = room.subject.as_ref().filter(|subject| subject.by.is_some()) else {
+        return Ok(Vec::new());
     };
-    let page = archive.page(owner.clone(), newest.clone()).await??;
-    let mut notes = Vec::new();
-    // A page lacks the index keys, which identify the authors.
+    if is_archived(archive, &room.id, subject).await? {
+        return Ok(Vec::new());
+    }
+
+    room.subject = None;
+    Ok(vec![
+        "does not return: the subject, whose message is not in the archive".into(),
+    ])
+}
+
+/// The room's last messages, oldest first, without those of erased accounts.
+async fn read_history(
+    archive: &ArchiveManager,
+    planner: &Planner<'_>,
+    room: &RoomId,
+) -> Result<Vec<Arc<GroupchatMessage>>, RebuildError> {
+    let page = archive.page(owner_of(room), newest_page()).await??;
+
+    // A page lacks the index keys, which identify the authors, so each message is read again.
     let view = archive.open(Arc::new(planner.state.clone())).await?;
     let read = trace::spawn_blocking(move || {
         let found = page
@@ -52,34 +69,47 @@ pub(super) async fn rebuild(
             .take(HISTORY_LENGTH as usize)
             .collect::<Result<Vec<_>, _>>()
     });
-    room.history = read
+    let mut history = read
         .await
         .map_err(ServiceError::internal)?
         .map_err(ArchiveError::from)?;
-    room.history
-        .retain(|one| !planner.is_erased(&one.from.bare));
-    room.history.reverse();
 
-    let Some(subject) = room.subject.clone().filter(|subject| subject.by.is_some()) else {
-        return Ok(notes);
-    };
+    history.retain(|one| !planner.is_erased(&one.from.bare));
+    history.reverse();
+    Ok(history)
+}
+
+/// Whether the archive still has the message that set this subject.
+async fn is_archived(
+    archive: &ArchiveManager,
+    room: &RoomId,
+    subject: &Subject,
+) -> Result<bool, RebuildError> {
     let at_that_time = Query {
         start: Some(subject.at),
         end: Some(subject.at),
-        ..newest
+        ..newest_page()
     };
-    let page = archive.page(owner, at_that_time).await??;
-    let is_archived = page.messages.iter().any(|(_, message)| {
+    let page = archive.page(owner_of(room), at_that_time).await??;
+
+    Ok(page.messages.iter().any(|(_, message)| {
         let Content(stanza) = Content::of(message);
         stanza
             .child("subject", ns::CLIENT)
             .is_some_and(|text| *text.text() == *subject.text)
-    });
-    let removed = room.subject.take_if(|_| !is_archived);
-    notes.extend(
-        removed.map(|_| "does not return: the subject, whose message is not in the archive".into()),
-    );
-    Ok(notes)
+    }))
+}
+
+fn owner_of(room: &RoomId) -> Owner {
+    Owner::Room(room.address.jid(), room.since)
+}
+
+fn newest_page() -> Query {
+    Query {
+        from_end: true,
+        limit: PAGE_MAX,
+        ..Query::default()
+    }
 }
 
 fn history_entry(found: IndexedMessage) -> Option<Arc<GroupchatMessage>> {

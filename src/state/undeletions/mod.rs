@@ -75,10 +75,14 @@ impl Undeletion {
         if matches!(self.object, Object::Room(_)) && state.rooms.len() >= ROOMS_MAX {
             return Err(Refusal::TooMany(Exceeded::Rooms));
         }
-        let rules = self.links.iter().filter(|link| matches!(link, Link::Rule { id, .. } if state.communication_rules.index_of(*id).is_err()));
-        if state.communication_rules.list().len() + rules.count() > MAX_RULES {
+
+        let rules = &state.communication_rules;
+        let is_new_rule =
+            |link: &&Link| matches!(link, Link::Rule { id, .. } if rules.index_of(*id).is_err());
+        if rules.list().len() + self.links.iter().filter(is_new_rule).count() > MAX_RULES {
             return Err(Refusal::TooMany(Exceeded::CommunicationRules));
         }
+
         let members = |name: &str| state.groups.get(name).map_or(0, |group| group.len());
         let affiliates = |id: &RoomId| {
             id.find(&state.rooms)
@@ -149,6 +153,7 @@ impl Collection for Undeletions {
         if is_taken || planned_at < self.names_changed {
             return Err(Refusal::PreconditionFailed);
         }
+
         self.names_changed = cx.index;
         if let Some(name) = Name::of(&new.object) {
             self.format_5.mark_returned(cx, name.digest(&cx.domain));
@@ -167,6 +172,8 @@ impl Collection for Undeletions {
         if releases_name && cx.rules().has_undeletion() {
             self.names_changed = cx.index;
         }
+
+        // From format 6 on, the journal keeps the tombstones.
         if let Effect::AccessEnded(item, access) = effect
             && !cx.rules().journals_deletions()
         {

@@ -85,7 +85,7 @@ impl Undelete {
         let plan = BackupPlan::new(self.source.open("reading")?, &self.selection(), transport);
         let plan = plan.map_err(|error| self.failure(error))?;
 
-        self.carry_out(plan.report(), |on_progress| plan.execute(on_progress))
+        self.plan_and_execute(plan.report(), |on_progress| plan.execute(on_progress))
     }
 
     fn undelete_from_archive(
@@ -102,14 +102,14 @@ impl Undelete {
         let mut plans = plans.map_err(|error| self.failure(error))?;
         Source::warn_if_unused(&archive.keys);
 
-        self.carry_out(plans.report(), |on_progress| {
+        self.plan_and_execute(plans.report(), |on_progress| {
             plans.execute(on_progress)?;
             Ok(plans.report())
         })
     }
 
     /// Prints the plan and, with --yes, executes it.
-    fn carry_out(
+    fn plan_and_execute(
         &self,
         mut report: Report,
         execute: impl FnOnce(&mut dyn FnMut(usize)) -> Result<Report, ClientError>,
@@ -118,23 +118,25 @@ impl Undelete {
             "{report}To undelete: {}.\n",
             report.counts(Status::Planned)
         ))?;
+
         match report.with_status(Status::Planned).count() {
             0 => {}
             _ if !self.yes => {
                 self.say("Nothing was changed. Add --yes to carry out this plan.\n")?
             }
             total => {
-                let done = self.execute(execute, total)?;
+                let done = self.execute_with_progress(execute, total)?;
                 self.say(&deviations(&report, &done))?;
                 self.say(&format!("Undeleted {}.\n", done.counts(Status::Undeleted)))?;
                 report = done;
             }
         }
+
         if !self.output.is_human_readable() && !self.output.is_quiet() {
             self.output
                 .record(serde_json::to_vec(&report)?.as_slice())?;
         }
-        self.check(&report)
+        self.exit_status(&report)
     }
 
     fn selection(&self) -> Selection {
@@ -148,17 +150,19 @@ impl Undelete {
         }
     }
 
-    fn execute(
+    fn execute_with_progress(
         &self,
         execute: impl FnOnce(&mut dyn FnMut(usize)) -> Result<Report, ClientError>,
         total: usize,
     ) -> Result<Report, Failure> {
-        let (mut ticker, mut done) = (Ticker::new(), 0);
+        let mut ticker = Ticker::new();
+        let mut done = 0;
         let result = execute(&mut |count| {
             done += count;
             let _ = ticker.show(|| format!("undeleting: {done} of {total}")); // no reason to stop
         });
         drop(ticker);
+
         result.map_err(|error| {
             eprintln!("hearth: stopped after {done} of {total}; repeating the command continues from there");
             self.failure(error)
@@ -173,21 +177,18 @@ impl Undelete {
         }
     }
 
-    fn check(&self, report: &Report) -> Result<(), Failure> {
+    /// Fails if an item has failed, or if one that the operator has named was left alone.
+    fn exit_status(&self, report: &Report) -> Result<(), Failure> {
         if report.with_status(Status::Failed).next().is_some() {
             return Err(format!("{} cannot be undeleted", report.counts(Status::Failed)).into());
         }
-        match !self.missing
-            && report
-                .with_status(Status::Skipped)
-                .any(|item| item.kind != "file")
-        {
-            true => Err(refusal(
-                Exit::Conflict,
-                format!("left alone: {}", report.counts(Status::Skipped)),
-            )),
-            false => Ok(()),
+
+        let mut skipped = report.with_status(Status::Skipped);
+        if !self.missing && skipped.any(|item| item.kind != "file") {
+            let message = format!("left alone: {}", report.counts(Status::Skipped));
+            return Err(refusal(Exit::Conflict, message));
         }
+        Ok(())
     }
 
     fn failure(&self, error: ClientError) -> Failure {
