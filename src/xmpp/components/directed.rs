@@ -8,7 +8,9 @@ use crate::delivery::stanzas::unavailable;
 impl ComponentStream<'_> {
     /// Sends unavailable presence for the next session that has ended, if there is one.
     pub(super) async fn end_directed_presence(&self) -> Result<(), ServiceError> {
-        let (link, service) = (self.link, &self.server.service);
+        let link = self.link;
+        let service = &self.server.service;
+
         while let Some(serial) = link.next_departed() {
             let state = service.local();
             if let Some(component) = state.components.get(&link.domain)

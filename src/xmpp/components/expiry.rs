@@ -36,9 +36,12 @@ struct Expiry(Arc<Server>);
 impl Task for Expiry {
     async fn run(&mut self) -> RunResult {
         let service = &self.0.service;
-        let (state, now) = (service.local(), Timestamp::now());
+        let state = service.local();
+        let now = Timestamp::now();
         let timeout = Duration::from_secs(properties::COMPONENT_QUEUE_SECONDS.get(&state).into());
-        let (mut next, mut late) = (Next::Idle, Vec::new());
+
+        let mut next = Next::Idle;
+        let mut late = Vec::new();
         for (domain, component) in state.components.iter() {
             let older_than = |age| {
                 component
@@ -46,27 +49,25 @@ impl Task for Expiry {
                     .iter()
                     .take_while(move |one| one.since < now.earlier(age))
             };
+
             if older_than(WARNING_AGE).next().is_some() {
                 let count = component.queue.len();
                 late.push(format!(
                     "the component {domain} has not taken its messages ({count} queued)"
                 ));
             }
+
             let expired: Vec<u64> = older_than(timeout)
                 .take(BATCH_SIZE)
                 .map(|one| one.message)
                 .collect();
             if !expired.is_empty() {
-                return_messages(
-                    &self.0,
-                    domain,
-                    expired,
-                    &StanzaCondition::RemoteServerTimeout.into(),
-                )
-                .await?;
+                let error = StanzaCondition::RemoteServerTimeout.into();
+                return_messages(&self.0, domain, expired, &error).await?;
                 next = Next::Continue;
             }
         }
+
         let warning = (!late.is_empty()).then(|| late.join("; "));
         service.findings().set_warning(Check::Components, warning);
         Ok(next)
@@ -85,13 +86,13 @@ pub(super) async fn return_messages(
     messages: Vec<u64>,
     error: &StanzaError,
 ) -> Result<(), ServiceError> {
-    let (service, last) = (
-        &server.service,
-        messages.last().copied().unwrap_or_default(),
-    );
+    let service = &server.service;
+    let last = messages.last().copied().unwrap_or_default();
+
     let messages = service.messages.archived(messages).await?;
     service.components.dequeue(domain.clone(), last).await?;
     tracing::warn!(component = %domain, count = messages.len(), reason = error.condition.name(), "returned messages that a component has not taken");
+
     let state = service.local();
     for (_, archived) in messages {
         let sender = &archived.message.from;

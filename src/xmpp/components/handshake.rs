@@ -39,6 +39,7 @@ pub(crate) async fn serve_component(
         done = with_deadline(Instant::now() + LOGIN_TIMEOUT, handshake) => done,
     };
     drop(pre_auth);
+
     match credentials {
         Ok(credentials) => connect(&server, channel, credentials, address).await,
         Err(end) => {
@@ -50,15 +51,17 @@ pub(crate) async fn serve_component(
     }
 }
 
+/// Exchanges stream headers, and checks that the component knows the secret of the domain that it names.
 async fn handshake(
     server: &Server,
     channel: &mut Channel,
     address: IpAddr,
 ) -> Result<Credentials, StreamEnd> {
+    let service = &server.service;
+
     let Received::Header(header) = channel.receive_part().await? else {
         return Err(StreamCondition::InvalidXml.into());
     };
-    let service = &server.service;
     let domain = header
         .to
         .and_then(|name| service.components.domain_of(&name));
@@ -66,23 +69,18 @@ async fn handshake(
         .map_err(|_| StreamCondition::InternalServerError)?
         .to_string();
     put_header(channel, domain.as_ref().unwrap_or(service.domain()), &id);
-    let state = service.read().await.map_err(|_| no_quorum_error())?;
-    let known =
-        domain.and_then(|domain| Some((state.components.get(&domain)?.secret.clone(), domain)));
-    let unknown = || {
-        StreamError::new(StreamCondition::HostUnknown)
-            .with_text("no component with this name is registered")
-    };
-    let (secret, domain) = known.ok_or_else(unknown)?;
-    drop(state);
+
+    let credentials = registered_credentials(server, domain).await?;
+
     channel.flush().await?;
     let proof = match channel.receive_part().await? {
         Received::Stanza(element) if element.is("handshake", ns::CLIENT) => element,
         _ => return Err(not_authorized("the handshake must come first")),
     };
-    if service
-        .login_throttle
-        .retry_after(address, Some(&domain))
+
+    let throttle = &service.login_throttle;
+    if throttle
+        .retry_after(address, Some(&credentials.domain))
         .is_some()
     {
         let error = StreamError::new(StreamCondition::PolicyViolation);
@@ -90,23 +88,47 @@ async fn handshake(
             .with_text("too many failed handshakes; try again in a minute")
             .into());
     }
-    let expected = Sha1::new()
-        .chain_update(&id)
-        .chain_update(&*secret.0)
-        .finalize();
-    let proof = HEXLOWER_PERMISSIVE
-        .decode(proof.text().trim().as_bytes())
-        .unwrap_or_default();
-    if !bool::from(proof.ct_eq(&expected)) {
-        service
-            .login_throttle
-            .record_failure(address, Some(&domain), VIA)
+    if !is_valid_proof(&proof, &id, &credentials) {
+        throttle
+            .record_failure(address, Some(&credentials.domain), VIA)
             .await;
         return Err(not_authorized("wrong secret"));
     }
-    Ok(Credentials { domain, secret })
+    Ok(credentials)
 }
 
+async fn registered_credentials(
+    server: &Server,
+    domain: Option<Domain>,
+) -> Result<Credentials, StreamEnd> {
+    let state = server.service.read().await.map_err(|_| no_quorum_error())?;
+
+    if let Some(domain) = domain
+        && let Some(component) = state.components.get(&domain)
+    {
+        let secret = component.secret.clone();
+        return Ok(Credentials { domain, secret });
+    }
+
+    let error = StreamError::new(StreamCondition::HostUnknown);
+    Err(error
+        .with_text("no component with this name is registered")
+        .into())
+}
+
+/// The proof is the SHA-1 hash of the stream id and the secret, in hexadecimal.
+fn is_valid_proof(proof: &Element, stream_id: &str, credentials: &Credentials) -> bool {
+    let expected = Sha1::new()
+        .chain_update(stream_id)
+        .chain_update(&*credentials.secret.0)
+        .finalize();
+    let presented = HEXLOWER_PERMISSIVE
+        .decode(proof.text().trim().as_bytes())
+        .unwrap_or_default();
+    presented.ct_eq(&expected).into()
+}
+
+/// Records an authenticated connection in the log, serves it until it ends, and removes it again.
 async fn connect(
     server: &Arc<Server>,
     mut channel: Channel,
@@ -114,51 +136,56 @@ async fn connect(
     address: IpAddr,
 ) {
     let domain = credentials.domain.clone();
-    // Registered first, so that it misses no event.
+
+    // The link is registered before the connection enters the log, so that it misses no event.
     let link = server.router.components.add(
         &server.service,
         domain.clone(),
         server.router.clients.new_stream_id(),
     );
-    match server
+    let serial = match server
         .service
         .components
         .connect(credentials, link.stream)
         .await
     {
-        Ok(serial) => {
-            tracing::info!(component = %domain, %address, "a component has connected");
-            // Sessions may have ended while it had no connection.
-            if let Some(component) = server.service.local().components.get(&domain) {
-                link.add_departed(component.directed.sessions());
-            }
-            channel.set_limits(&Limits::AFTER_LOGIN);
-            channel.charge_to(Intake::of(&domain));
-            channel.put(&Element::new("handshake", ns::CLIENT));
-
-            // Also after a panic, the connection must be deregistered below.
-            let stream = ComponentStream::new(server, &link, serial, &mut channel);
-            let served = contain(Protocol::Component, stream.run()).await;
-            let end = served.unwrap_or_else(StreamEnd::after_panic);
-
-            tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
-            let is_ended = channel.end(&end).await;
-            server.router.components.remove(link.stream);
-            link.take_before(u64::MAX)
-                .iter()
-                .for_each(|stanza| server.router.bounce(stanza));
-            server.service.components.disconnect(domain, serial).await;
-            if is_ended {
-                channel.drain().await;
-            }
-        }
+        Ok(serial) => serial,
         Err(error) => {
             server.router.components.remove(link.stream);
             let end = StreamError::new(StreamCondition::ResourceConstraint);
             channel
                 .close(&end.with_text(error.to_string()).into())
                 .await;
+            return;
         }
+    };
+    tracing::info!(component = %domain, %address, "a component has connected");
+
+    // Sessions may have ended while it had no connection.
+    if let Some(component) = server.service.local().components.get(&domain) {
+        link.add_departed(component.directed.sessions());
+    }
+
+    channel.set_limits(&Limits::AFTER_LOGIN);
+    channel.charge_to(Intake::of(&domain));
+    channel.put(&Element::new("handshake", ns::CLIENT));
+
+    // Also after a panic, the connection must be deregistered below.
+    let stream = ComponentStream::new(server, &link, serial, &mut channel);
+    let served = contain(Protocol::Component, stream.run()).await;
+    let end = served.unwrap_or_else(StreamEnd::after_panic);
+
+    tracing::info!(component = %domain, reason = ?end, "a component has disconnected");
+    let is_ended = channel.end(&end).await;
+
+    server.router.components.remove(link.stream);
+    link.take_before(u64::MAX)
+        .iter()
+        .for_each(|stanza| server.router.bounce(stanza));
+    server.service.components.disconnect(domain, serial).await;
+
+    if is_ended {
+        channel.drain().await;
     }
 }
 

@@ -17,31 +17,40 @@ impl ComponentStream<'_> {
         {
             return Err(StreamCondition::UnsupportedStanzaType.into());
         }
+
         let Some(from) = self.sender(&stanza)? else {
             stanza.set_attr("from", self.link.domain.as_str());
             let error = StanzaError::new(StanzaCondition::JidMalformed)
                 .with_text("from is not a valid JID");
-            error
-                .reply_to(&stanza)
-                .inspect(|response| self.channel.put(response));
+            self.respond(error.reply_to(&stanza));
             return Ok(());
         };
         stanza.set_attr("from", from.to_string());
-        let response = match self.recipient(&from, &stanza) {
-            Err(error) => error.reply_to(&stanza),
-            Ok((to, owner)) => {
-                stanza.set_attr("to", to.to_string());
-                if !Inbox::can_batch(owner, &stanza) {
-                    self.commit().await?;
-                    catch_up(&self.server.service, self.channel).await?;
-                }
-                let handled = self.inbox.handle(self.server, (from, to, owner), stanza);
-                let (Response::Reply(response) | Response::Bounce(response)) = handled.await;
-                response
+
+        let (to, owner) = match self.recipient(&from, &stanza) {
+            Ok(recipient) => recipient,
+            Err(error) => {
+                self.respond(error.reply_to(&stanza));
+                return Ok(());
             }
         };
-        response.inspect(|response| self.channel.put(response));
+        stanza.set_attr("to", to.to_string());
+
+        if !Inbox::can_batch(owner, &stanza) {
+            self.commit().await?;
+            catch_up(&self.server.service, self.channel).await?;
+        }
+
+        let handled = self.inbox.handle(self.server, from, to, owner, stanza);
+        let (Response::Reply(response) | Response::Bounce(response)) = handled.await;
+        self.respond(response);
         Ok(())
+    }
+
+    fn respond(&mut self, response: Option<Element>) {
+        if let Some(response) = response {
+            self.channel.put(&response);
+        }
     }
 
     fn recipient(
@@ -50,9 +59,11 @@ impl ComponentStream<'_> {
         stanza: &Element,
     ) -> Result<(Jid, DomainOwner), StanzaError> {
         self.channel.check_size(stanza)?;
+
         let service = &self.server.service;
         let to = Jid::parse(stanza.attr("to").unwrap_or(service.domain()));
         let to = to.map_err(|_| StanzaCondition::JidMalformed)?;
+
         match service.owner_of(&service.local(), to.domain()) {
             owner if service.reach(&from.bare, &to.bare) != Reach::Unsupported => Ok((to, owner)),
             DomainOwner::Remote => Err(StanzaCondition::RemoteServerNotFound.into()),
@@ -60,8 +71,10 @@ impl ComponentStream<'_> {
         }
     }
 
-    /// A component can speak only for its own domain. `None` for a malformed address there, as gateways make from
-    /// the identifiers of other networks.
+    /// The sender of a stanza, which must be at the component's own domain.
+    ///
+    /// `None` for a malformed address at that domain. That does not end the stream, because bridges derive such addresses
+    /// from the identifiers of other networks.
     fn sender(&self, stanza: &Element) -> Result<Option<Jid>, StreamError> {
         let domain = &self.link.domain;
         let Some(text) = stanza.attr("from") else {

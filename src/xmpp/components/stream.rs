@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use hearth_service::ServiceError;
 use hearth_state::State;
-use hearth_state::components::CancellationId;
+use hearth_state::components::{CancellationId, Component};
 use hearth_xml::{Element, Received, StreamCondition, StreamError, ns};
 use tokio::time::{Instant, sleep_until};
 
@@ -32,7 +32,7 @@ use crate::stanza_error::{StanzaCondition, StanzaError};
 const BATCH_SIZE: usize = 100;
 /// The time between pings on a connection without messages.
 const PING_INTERVAL: Duration = Duration::from_secs(60);
-const GOODBYE_TIMEOUT: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 const PING_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct ComponentStream<'s> {
@@ -41,8 +41,9 @@ pub(super) struct ComponentStream<'s> {
     pub channel: &'s mut Channel,
     serial: u64,
     pub inbox: Inbox,
-    /// The newest message of the queue that was written, and the newest that was confirmed.
+    /// The newest message of the queue that was written.
     written: u64,
+    /// The newest one that was confirmed.
     confirmed: u64,
     /// The messages up to this one are written one at a time.
     last_suspect: u64,
@@ -85,6 +86,7 @@ impl<'s> ComponentStream<'s> {
             let Err(end) = self.serve().await;
             // A component may send a message and disconnect at once.
             let end = self.commit().await.err().unwrap_or(end);
+
             if self.confirmed < self.written
                 && is_caused_by_component(&end)
                 && !server.node.is_stopping()
@@ -99,6 +101,8 @@ impl<'s> ComponentStream<'s> {
         }
     }
 
+    /// Makes the unconfirmed messages suspects. If the last one already was a suspect, it was written alone, and so is
+    /// returned to its sender.
     async fn blame_unconfirmed(&self) {
         if self.written > self.last_suspect {
             return self
@@ -107,6 +111,7 @@ impl<'s> ComponentStream<'s> {
                 .components
                 .suspect_up_to(&self.link.domain, self.written);
         }
+
         let text = "the component has closed its connection twice on receiving this message";
         let error = StanzaError::new(StanzaCondition::PolicyViolation).with_text(text);
         let returned = return_messages(self.server, &self.link.domain, vec![self.written], &error);
@@ -119,7 +124,7 @@ impl<'s> ComponentStream<'s> {
         loop {
             self.write().await?;
             tokio::select! {
-                () = self.server.node.stopped() => return Err(self.say_goodbye().await),
+                () = self.server.node.stopped() => return Err(self.close_and_drain().await),
                 () = self.link.changed.notified() => {}
                 () = sleep_until(self.deadline) => match self.ping {
                     Some(_) => return Err(error(StreamCondition::ConnectionTimeout, "the component did not answer a ping")),
@@ -131,7 +136,7 @@ impl<'s> ComponentStream<'s> {
     }
 
     /// Ends our side of the stream, and handles what the component had already sent (RFC 6120 §4.4).
-    async fn say_goodbye(&mut self) -> StreamEnd {
+    async fn close_and_drain(&mut self) -> StreamEnd {
         self.channel
             .end(&StreamCondition::SystemShutdown.into())
             .await;
@@ -140,7 +145,7 @@ impl<'s> ComponentStream<'s> {
                 && self.read(received).await.is_ok()
             {}
         };
-        let _ = tokio::time::timeout(GOODBYE_TIMEOUT, drain).await; // it need not close its side
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, drain).await; // it need not close its side
         StreamEnd::ConnectionLost
     }
 
@@ -156,32 +161,37 @@ impl<'s> ComponentStream<'s> {
                 Received::End => return Err(StreamEnd::ClosedByClient),
                 Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
             }
-            match self
-                .inbox
-                .has_room(count)
-                .then(|| self.channel.receive().now_or_never())
-                .flatten()
-            {
+
+            if !self.inbox.has_room(count) {
+                break;
+            }
+            match self.channel.receive().now_or_never() {
                 Some(next) => received = next?,
                 None => break,
             }
         }
+
         self.commit().await
     }
 
     /// Writes the pending messages to the log, and waits until they have been dispatched.
     pub(super) async fn commit(&mut self) -> Result<(), StreamEnd> {
         let messages = self.inbox.take(self.server).await;
-        if !messages.is_empty() {
-            let components = &self.server.service.components;
-            components
-                .receive(&self.link.domain, self.serial, &messages)
-                .await
-                .map_err(failed)?;
-            // They were refused if the connection had ended by then, and no later response may suggest otherwise.
-            self.unwritten(&self.server.service.local())?;
-            self.server.node.wait_until_dispatched().await;
+        if messages.is_empty() {
+            return Ok(());
         }
+
+        let components = &self.server.service.components;
+        components
+            .receive(&self.link.domain, self.serial, &messages)
+            .await
+            .map_err(failed)?;
+
+        // If the log had ended this connection by then, it has refused the messages. The stream must end too, because a
+        // response to a later stanza would suggest that they were accepted.
+        self.check_connection(&self.server.service.local())?;
+
+        self.server.node.wait_until_dispatched().await;
         Ok(())
     }
 
@@ -194,16 +204,15 @@ impl<'s> ComponentStream<'s> {
             ));
         }
         self.end_directed_presence().await.map_err(failed)?;
+
         let state = self.server.service.local();
         let unwritten = self.unwritten(&state)?;
-        let count = match unwritten.first() {
-            _ if self.ping.is_some() => 0,
-            Some(first) if *first <= self.last_suspect => 1,
-            _ => unwritten.len().min(BATCH_SIZE),
-        };
-        let end = state.messages.archived().end;
+        let count = self.batch_size(&unwritten);
+        let end_of_archive = state.messages.archived().end;
         let has_cancellations = self.ping.is_none() && self.put_cancellations(&state);
         drop(state);
+
+        // One read is limited in bytes, so the batch can turn out smaller.
         let mut unread = unwritten[..count].to_vec();
         for (number, archived) in archive::read_next(&self.server.service, &mut unread).await? {
             self.put_stanzas_before(number);
@@ -211,12 +220,24 @@ impl<'s> ComponentStream<'s> {
         }
         let (batch, rest) = unwritten.split_at(count - unread.len());
         self.written = batch.last().copied().unwrap_or(self.written);
-        let next = rest.first().copied().unwrap_or(end);
+
         if count > 0 || has_cancellations {
             self.put_ping();
         }
-        self.put_stanzas_before(next);
+
+        // The other stanzas must not overtake a message that is still queued.
+        let next_message = rest.first().copied().unwrap_or(end_of_archive);
+        self.put_stanzas_before(next_message);
         self.channel.flush().await
+    }
+
+    /// How many of these messages may be written now: none while a ping is unanswered, and a suspect alone.
+    fn batch_size(&self, unwritten: &[u64]) -> usize {
+        match unwritten.first() {
+            _ if self.ping.is_some() => 0,
+            Some(first) if *first <= self.last_suspect => 1,
+            _ => unwritten.len().min(BATCH_SIZE),
+        }
     }
 
     /// Writes a batch of the subscriptions that have ended with an account. Returns whether there are any.
@@ -243,29 +264,36 @@ impl<'s> ComponentStream<'s> {
     /// The next messages of the queue: a batch, and one more if there is one. Fails if this is no longer
     /// the component's connection.
     fn unwritten(&self, state: &State) -> Result<Vec<u64>, StreamEnd> {
-        let component = state.components.get(&self.link.domain);
-        let component = component
-            .ok_or_else(|| error(StreamCondition::HostGone, "the component was deleted"))?;
-        if component.connection(self.serial).is_none()
-            || state.component_connection(&self.link.domain).is_none()
-        {
-            return Err(match state.component_connection(&self.link.domain) {
-                Some(_) => error(
-                    StreamCondition::Conflict,
-                    "a newer connection has replaced this one",
-                ),
-                None if component.connection(self.serial).is_none() => {
-                    error(StreamCondition::Reset, "the secret has changed")
-                }
-                None => error(
-                    StreamCondition::Reset,
-                    "this node was declared down; please reconnect",
-                ),
-            });
-        }
+        let component = self.check_connection(state)?;
+
         let queue = component.queue.iter().map(|queued| queued.message);
         let unwritten = queue.skip_while(|message| *message <= self.written);
         Ok(unwritten.take(BATCH_SIZE + 1).collect())
+    }
+
+    /// Returns the component, or the stream error if this is no longer its connection.
+    fn check_connection<'c>(&self, state: &'c State) -> Result<&'c Component, StreamEnd> {
+        let Some(component) = state.components.get(&self.link.domain) else {
+            return Err(error(
+                StreamCondition::HostGone,
+                "the component was deleted",
+            ));
+        };
+
+        let is_recorded = component.connection(self.serial).is_some();
+        let is_any_connected = state.component_connection(&self.link.domain).is_some();
+        match (is_recorded, is_any_connected) {
+            (true, true) => Ok(component),
+            (false, true) => Err(error(
+                StreamCondition::Conflict,
+                "a newer connection has replaced this one",
+            )),
+            (false, false) => Err(error(StreamCondition::Reset, "the secret has changed")),
+            (true, false) => Err(error(
+                StreamCondition::Reset,
+                "this node was declared down; please reconnect",
+            )),
+        }
     }
 
     fn put_ping(&mut self) {
@@ -278,7 +306,9 @@ impl<'s> ComponentStream<'s> {
             .with_attr("to", self.link.domain.as_str());
         self.channel
             .put(&ping.with_child(Element::new("ping", ns::PING)));
-        (self.ping, self.deadline) = (Some(id), Instant::now() + PING_TIMEOUT);
+
+        self.ping = Some(id);
+        self.deadline = Instant::now() + PING_TIMEOUT;
     }
 
     fn is_ping_response(&self, stanza: &Element) -> bool {
@@ -290,12 +320,13 @@ impl<'s> ComponentStream<'s> {
                 .is_some_and(|id| stanza.attr("id") == Some(id))
     }
 
-    /// The component's replies to the batch are committed first. Otherwise a failure between the two
-    /// would lose them.
+    /// Removes what the answered ping has followed from the component's queues.
     async fn confirm(&mut self) -> Result<(), StreamEnd> {
+        // The component's replies to the batch are committed first. Otherwise a failure between the two would lose them.
         self.commit().await?;
+
+        let components = &self.server.service.components;
         if self.confirmed < self.written {
-            let components = &self.server.service.components;
             components
                 .dequeue(self.link.domain.clone(), self.written)
                 .await
@@ -303,13 +334,14 @@ impl<'s> ComponentStream<'s> {
             self.confirmed = self.written;
         }
         if let Some(last) = self.cancelled.take() {
-            let components = &self.server.service.components;
             components
                 .confirm_cancellations(self.link.domain.clone(), last)
                 .await
                 .map_err(failed)?;
         }
-        (self.ping, self.deadline) = (None, Instant::now() + PING_INTERVAL);
+
+        self.ping = None;
+        self.deadline = Instant::now() + PING_INTERVAL;
         Ok(())
     }
 }

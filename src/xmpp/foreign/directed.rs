@@ -36,7 +36,7 @@ pub(crate) async fn set_directed(
 }
 
 impl Sender {
-    /// The sender has refused a session's directed presence, and so is owed nothing.
+    /// The sender has answered a session's directed presence with an error, so it needs no unavailable presence later.
     pub(super) async fn forget_directed_from(&self, state: &State, client: &Jid) {
         let Some(session) = state.sessions.get(client) else {
             return;
@@ -53,14 +53,15 @@ impl Sender {
 }
 
 impl Session {
-    /// A recipient is in the state for as long as it may consider the session available.
+    /// Sends directed presence, and records in the state who has it.
     pub(crate) async fn direct_to_other_domain(
         &self,
         to: &Jid,
         stanza: &Element,
         is_available: bool,
     ) -> Result<(), StanzaError> {
-        let (server, service) = (&self.server, self.service());
+        let server = &self.server;
+        let service = self.service();
         let session = SessionRef {
             jid: self.jid.clone(),
             serial: self.serial,
@@ -69,6 +70,7 @@ impl Session {
             session,
             to: to.clone(),
         };
+
         if self.owner_of(to) == DomainOwner::Remote {
             server
                 .router
@@ -76,6 +78,9 @@ impl Session {
         } else if service.local().component_connection(to.domain()).is_none() {
             return Err(StanzaCondition::ServiceUnavailable.into());
         }
+
+        // The recipient must be in the state for as long as it may consider the session available. So it is added before
+        // available presence is sent, and removed after unavailable presence.
         if is_available {
             set_directed(service, directed, true).await?;
             return server.router.route(&service.local(), to, stanza);
@@ -84,8 +89,8 @@ impl Session {
         Ok(set_directed(service, directed, false).await?)
     }
 
-    /// Ends all of it, when the client broadcasts unavailable presence. A recipient that is unreachable
-    /// gets that when the session ends.
+    /// Ends all directed presence of the session, when its client broadcasts unavailable presence. A recipient that is
+    /// unreachable now gets that when the session ends.
     pub(crate) async fn end_directed_to_other_domains(&self) {
         let state = self.service().local();
         let all = state.components.iter().map(|(_, one)| &one.directed);
@@ -95,6 +100,7 @@ impl Session {
             .flat_map(|(_, recipients)| recipients)
             .cloned()
             .collect();
+
         for to in &recipients {
             let stanza = unavailable(&self.jid).with_attr("to", to.to_string());
             let _ = self.direct_to_other_domain(to, &stanza, false).await;

@@ -86,7 +86,9 @@ impl Inbox {
     pub(crate) async fn handle(
         &mut self,
         server: &Arc<Server>,
-        (from, to, owner): (Jid, Jid, DomainOwner),
+        from: Jid,
+        to: Jid,
+        owner: DomainOwner,
         mut stanza: Element,
     ) -> Response {
         if server.router.take_response(&stanza) {
@@ -94,35 +96,33 @@ impl Inbox {
         }
         self.count += 1;
         let sender = Sender::foreign(server, from);
-        // The state may be stale for a batched message, so its log entry decides, unless it must get no error.
-        if (!Self::can_batch(owner, &stanza) || is_automatic(&stanza))
-            && let Err(reply) = sender.check_rules(&stanza, &to, owner)
-        {
+
+        // The local state may be stale for a batched message, so the communication rules are left to its log entry. A receipt
+        // or a marker is checked here all the same, because it must be dropped without an error.
+        let is_checked_here = !Self::can_batch(owner, &stanza) || is_automatic(&stanza);
+        if is_checked_here && let Err(reply) = sender.check_rules(&stanza, &to, owner) {
             return Response::Reply(reply);
         }
-        let is_request =
-            stanza.name() == "iq" && matches!(stanza.attr("type"), Some("get" | "set"));
-        let is_for_service = to.resource.is_none() && owner != DomainOwner::Component;
-        // Only a component that may upload reaches that service.
-        let is_open = || owner == DomainOwner::Upload || access::is_open(owner, &stanza);
-        if is_request && is_for_service && !is_open() {
+
+        if is_closed_request(&stanza, &to, owner) {
             let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
             return Response::Reply(error.reply_to(&stanza));
         }
+
         let outcome = match (owner, stanza.name()) {
             (DomainOwner::Rooms, _) => muc::handle_stanza(&sender, to, stanza, self.count)
                 .await
                 .unwrap_or(MessageOutcome::Done(None)),
             (_, "message") => {
                 remove_forged(&mut stanza, &sender.jid, server.service.domain());
-                self.handle_message(&sender, (to, owner), stanza).await
+                self.handle_message(&sender, to, owner, stanza).await
             }
             (_, "iq") => {
-                self.note_route(server, &to).await;
+                self.prepare_route(server, &to).await;
                 MessageOutcome::Done(handle_iq((&sender, None), &stanza, Some(to), owner).await)
             }
             _ => {
-                self.note_route(server, &to).await;
+                self.prepare_route(server, &to).await;
                 let handled = match owner {
                     DomainOwner::Accounts => handle_presence(&sender, &to, &stanza).await,
                     DomainOwner::PubSub => Ok(()),
@@ -131,6 +131,7 @@ impl Inbox {
                 MessageOutcome::Done(handled.err().and_then(|error| error.reply_to(&stanza)))
             }
         };
+
         match outcome {
             MessageOutcome::Done(response) => Response::Reply(response),
             MessageOutcome::Logged(message) => self.add_pending(server, (sender.jid, message)),
@@ -140,18 +141,21 @@ impl Inbox {
     async fn handle_message(
         &mut self,
         sender: &Sender,
-        (to, owner): (Jid, DomainOwner),
+        to: Jid,
+        owner: DomainOwner,
         mut stanza: Element,
     ) -> MessageOutcome {
         if !is_stored(owner, &stanza) {
-            self.note_route(&sender.server, &to).await;
+            self.prepare_route(&sender.server, &to).await;
             return send_unstored(&sender.server.router, &sender.jid, to, stanza, self.count);
         }
-        // The errors of pending messages come first.
+
+        // While messages are pending, this one goes through the log too, so that its error does not overtake theirs.
         if self.pending.is_empty() && is_for_nobody(&sender.server, &to).await {
             let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
             return MessageOutcome::Done(error.reply_to(&stanza));
         }
+
         match sender.retract_in_chat(&mut stanza, Some(&to)).await {
             Ok(()) => MessageOutcome::Logged(new_message(sender.service(), stanza, to, self.count)),
             Err(error) => MessageOutcome::Done(error.reply_to(&stanza)),
@@ -159,31 +163,42 @@ impl Inbox {
     }
 
     /// Refuses a message that exceeds the budget of a log entry, or for which the disks have no room.
-    fn add_pending(&mut self, server: &Server, message: (Jid, NewMessage)) -> Response {
-        let checked = server.service.messages.check_inbound(&message);
-        let Err(error) = except_retraction(checked, &message.0, &message.1) else {
-            self.pending_bytes += message.1.stanza.len();
-            self.pending.push(message);
-            return Response::Reply(None);
-        };
-        Response::Bounce(crate::message::reject(
-            &message.0,
-            &message.1,
-            &error.into(),
-        ))
+    fn add_pending(&mut self, server: &Server, pending: (Jid, NewMessage)) -> Response {
+        let (from, message) = &pending;
+        let checked = server.service.messages.check_inbound(&pending);
+        if let Err(error) = except_retraction(checked, from, message) {
+            return Response::Bounce(crate::message::reject(from, message, &error.into()));
+        }
+
+        self.pending_bytes += message.stanza.len();
+        self.pending.push(pending);
+        Response::Reply(None)
     }
 
-    /// Waits while the way to the recipient's nodes is congested, which slows down a sender's burst.
-    async fn note_route(&mut self, server: &Server, to: &Jid) {
-        let (state, own) = (server.service.local(), server.service.own_node());
+    /// Notes the other nodes at which the recipient has sessions, for [`Self::take`]. Waits while the relay to one of them
+    /// is congested, so that a sender's burst slows down and does not overflow it.
+    async fn prepare_route(&mut self, server: &Server, to: &Jid) {
+        let state = server.service.local();
+        let own = server.service.own_node();
         let nodes = state.sessions.of_jid(&to.bare).map(|session| session.node);
         let nodes: Vec<_> = nodes.filter(|node| *node != own).collect();
         drop(state);
+
         for node in nodes {
             self.routed_to.insert(node);
             server.service.messages.wait_for_relay(node).await;
         }
     }
+}
+
+/// Whether a stanza is an IQ request that the server would answer itself, and that [`access`] does not list.
+fn is_closed_request(stanza: &Element, to: &Jid, owner: DomainOwner) -> bool {
+    let is_request = stanza.name() == "iq" && matches!(stanza.attr("type"), Some("get" | "set"));
+    let is_for_service = to.resource.is_none() && owner != DomainOwner::Component;
+
+    // Only a component that may upload reaches that service.
+    let is_open = || owner == DomainOwner::Upload || access::is_open(owner, stanza);
+    is_request && is_for_service && !is_open()
 }
 
 /// Brings the local state up to date. Stanzas that arrived together share one round trip to the
@@ -205,6 +220,8 @@ async fn is_for_nobody(server: &Server, to: &Jid) -> bool {
         !user.as_ref().is_some_and(|name| state.users.contains(name))
             && state.sessions.of_jid(&to.bare).next().is_none()
     };
+
+    // The local state may lag behind a new account, so an up-to-date one must agree.
     is_unknown(&server.service.local())
         && server
             .service
@@ -213,34 +230,25 @@ async fn is_for_nobody(server: &Server, to: &Jid) -> bool {
             .is_ok_and(|state| is_unknown(&state))
 }
 
-/// A result from the sender's own archive belongs in no other one.
+/// Whether a message to an account goes through the log. A result of a query of the sender's archive (XEP-0313) does not,
+/// because it belongs in no other archive.
 fn is_stored(owner: DomainOwner, message: &Element) -> bool {
     owner == DomainOwner::Accounts
         && must_be_stored(message)
         && message.child("result", ns::MAM).is_none()
 }
 
-/// The sender cannot tell whether the user exists or blocks it (RFC 6121 §8.5).
+/// Handles presence that is addressed to a local account.
 async fn handle_presence(sender: &Sender, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
-    let (server, service, from) = (&sender.server, sender.service(), &sender.jid);
-    let (state, kind) = (service.local(), stanza.attr("type"));
+    let server = &sender.server;
+    let from = &sender.jid;
+    let state = sender.service().local();
+    let kind = stanza.attr("type");
+
     if let Some(kind) = kind.and_then(subscriptions::stanza) {
-        let user = to.bare.local_user(service.domain());
-        if user.is_some_and(|name| state.users.contains(&name))
-            && state.privacy_allows(service.domain(), to, from, StanzaKind::Other)
-        {
-            let inbound = InboundSubscription {
-                owner: to.bare.clone(),
-                contact: from.bare.clone(),
-                stanza: kind,
-                children: presence::serialize_children(stanza.children()),
-            };
-            check_request(server, &state, &inbound)?;
-            service.rosters.receive_subscription(inbound).await?;
-            server.node.wait_until_dispatched().await;
-        }
-        return Ok(());
+        return handle_subscription(sender, &state, to, kind, stanza).await;
     }
+
     match kind {
         Some("probe") => {}
         None | Some("unavailable") => deliver_presence(server, &state, (from, to), stanza),
@@ -250,6 +258,8 @@ async fn handle_presence(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
         }
         Some(_) => return Err(StanzaCondition::BadRequest.into()),
     }
+
+    // A component's probe is answered here. Another server's is left to the owner of the links.
     match server.router.components.of_domain(from.domain()) {
         Some(link) if kind == Some("probe") => {
             super::presence::answer_probe(&*link, &state, &to.bare, from)
@@ -262,7 +272,38 @@ async fn handle_presence(sender: &Sender, to: &Jid, stanza: &Element) -> Result<
     Ok(())
 }
 
-/// Pending subscription requests are stored, and other servers have no quota for them.
+async fn handle_subscription(
+    sender: &Sender,
+    state: &State,
+    to: &Jid,
+    kind: SubscriptionStanza,
+    stanza: &Element,
+) -> Result<(), StanzaError> {
+    let service = sender.service();
+    let from = &sender.jid;
+
+    // There is no error, so that the sender cannot tell whether the user exists or blocks it (RFC 6121 §8.5).
+    let user = to.bare.local_user(service.domain());
+    let exists = user.is_some_and(|name| state.users.contains(&name));
+    if !exists || !state.privacy_allows(service.domain(), to, from, StanzaKind::Other) {
+        return Ok(());
+    }
+
+    let inbound = InboundSubscription {
+        owner: to.bare.clone(),
+        contact: from.bare.clone(),
+        stanza: kind,
+        children: presence::serialize_children(stanza.children()),
+    };
+    check_request(&sender.server, state, &inbound)?;
+
+    service.rosters.receive_subscription(inbound).await?;
+    sender.server.node.wait_until_dispatched().await;
+    Ok(())
+}
+
+/// Limits the size and the number of subscription requests from other servers. They are stored until the user answers, and
+/// count towards no quota.
 fn check_request(
     server: &Server,
     state: &State,
@@ -273,26 +314,22 @@ fn check_request(
     if new.stanza != SubscriptionStanza::Subscribe || !is_remote(&new.contact) {
         return Ok(());
     }
-    if new
-        .children
-        .as_ref()
-        .is_some_and(|text| text.len() > MAX_REQUEST_BYTES)
-    {
+
+    let content = new.children.as_ref();
+    if content.is_some_and(|text| text.len() > MAX_REQUEST_BYTES) {
         let text =
             format!("a subscription request can have at most {MAX_REQUEST_BYTES} bytes of content");
         return Err(StanzaError::new(StanzaCondition::PolicyViolation).with_text(text));
     }
+
     let user = new.owner.local_user(server.service.domain());
     let pending = user.iter().flat_map(|user| state.rosters.requests(user));
-    match pending
-        .filter(|(from, _)| **from != new.contact && is_remote(from))
-        .count()
-        < MAX_REQUESTS
-    {
-        true => Ok(()),
-        false => Err(StanzaError::new(StanzaCondition::ResourceConstraint)
-            .with_text("too many subscription requests are pending")),
+    let others = pending.filter(|(from, _)| **from != new.contact && is_remote(from));
+    if others.count() >= MAX_REQUESTS {
+        let error = StanzaError::new(StanzaCondition::ResourceConstraint);
+        return Err(error.with_text("too many subscription requests are pending"));
     }
+    Ok(())
 }
 
 fn deliver_presence(server: &Server, state: &State, (from, to): (&Jid, &Jid), stanza: &Element) {

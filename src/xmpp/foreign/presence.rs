@@ -45,14 +45,11 @@ pub(crate) fn on_event(audience: &impl Audience, before: &State, state: &State, 
             );
         }
         Event::SessionEnded { session, .. } => {
-            // The roster of a deleted or renamed account is gone by now.
+            // The roster of a deleted or renamed account is only in the earlier state.
             let account =
                 |state: &State| state.users.get(session.username()).map(|user| user.created);
-            let state = if account(before).is_some() && account(before) != account(state) {
-                before
-            } else {
-                state
-            };
+            let is_account_gone = account(before).is_some() && account(before) != account(state);
+            let state = if is_account_gone { before } else { state };
             broadcast(audience, state, session, session.presence.available, false);
         }
         Event::AvatarChanged(user) => {
@@ -154,9 +151,12 @@ pub(crate) fn answer_probe(audience: &impl Audience, state: &State, user: &BareJ
     if !is_granted(state, &domain, &from.bare, user) {
         return correct_subscriptions(audience, state, (&name, user), from);
     }
-    if state.privacy_allows(&domain, &user.clone().into(), from, StanzaKind::Other)
-        && send_all(audience, state, &name, from, true) == 0
-    {
+    if !state.privacy_allows(&domain, &user.clone().into(), from, StanzaKind::Other) {
+        return;
+    }
+
+    let sessions = send_all(audience, state, &name, from, true);
+    if sessions == 0 {
         let stanza = unavailable(&user.clone().into()).with_attr("to", from.to_string());
         audience.send(user, from, &stanza);
     }
@@ -175,11 +175,13 @@ fn correct_subscriptions(
     if is_pending || contact.is_some_and(|one| one.subscription.has_from()) {
         return;
     }
+
     let is_subscribed = contact.is_some_and(|one| one.subscription.has_to() || one.pending_out);
-    for kind in ["unsubscribed"]
-        .into_iter()
-        .chain((!is_subscribed).then_some("unsubscribe"))
-    {
+    let kinds: &[&str] = match is_subscribed {
+        true => &["unsubscribed"],
+        false => &["unsubscribed", "unsubscribe"],
+    };
+    for &kind in kinds {
         let stanza = Element::new("presence", ns::CLIENT)
             .with_attr("type", kind)
             .with_attr("from", user.as_str())

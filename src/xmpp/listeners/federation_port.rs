@@ -54,6 +54,7 @@ impl FederationPort {
                 false => ListenerStatus::Failed,
             }
         });
+
         let transport = if self.is_direct_tls {
             "tls"
         } else {
@@ -63,7 +64,9 @@ impl FederationPort {
             "serving other XMPP servers on {} ({transport})",
             self.address
         );
-        let (runtime, server) = (&server.node.runtime, Arc::clone(server));
+
+        let runtime = &server.node.runtime;
+        let server = Arc::clone(server);
         runtime.spawn(async move {
             tokio::select! {
                 () = server.node.stopped() => {}
@@ -72,34 +75,39 @@ impl FederationPort {
         });
     }
 
+    /// Opens the port whenever the node gets its lease, and closes it when that is lost.
     async fn follow_lease(mut self, server: &Arc<Server>, is_open: &AtomicBool) {
         static LIMIT: LogRateLimit = LogRateLimit::new();
         let lease = server.service.lease();
+
         loop {
             // A node that has just started can read a moment before it has its lease.
             tokio::select! {
                 () = lease.acquired() => {}
                 Ok(_) = server.service.read() => {}
             }
-            self.reservation.take();
-            match self.open() {
-                Ok(listener) => {
-                    is_open.store(true, Ordering::Release);
-                    tokio::select! {
-                        () = lease.lost() => {}
-                        () = accept(Arc::clone(server), listener, self.port()) => {}
-                    }
-                    is_open.store(false, Ordering::Release);
-                    self.reservation = reservation(self.address).ok();
-                    lease.acquired().await;
-                }
+
+            self.reservation = None;
+            let listener = match self.open() {
+                Ok(listener) => listener,
                 Err(error) => {
                     if let Some(suppressed) = LIMIT.due() {
                         tracing::error!(%error, suppressed, "cannot open a federation port");
                     }
                     tokio::time::sleep(OPEN_RETRY_DELAY).await;
+                    continue;
                 }
+            };
+
+            is_open.store(true, Ordering::Release);
+            tokio::select! {
+                () = lease.lost() => {}
+                () = accept(Arc::clone(server), listener, self.port()) => {}
             }
+            is_open.store(false, Ordering::Release);
+
+            self.reservation = reservation(self.address).ok();
+            lease.acquired().await;
         }
     }
 

@@ -38,8 +38,14 @@ impl Bounces {
         let Self { pending, .. } = std::mem::take(self);
         for batch in pending.chunk_by(|(one, _), (next, _)| one == next) {
             let errors = batch.iter().map(|(_, stanza)| stanza.as_str().into());
-            let (link, federation) = (&batch[0].0, &server.service.federation);
-            if federation.bounce(link, errors.collect()).await {
+            let (link, _) = &batch[0];
+
+            if server
+                .service
+                .federation
+                .bounce(link, errors.collect())
+                .await
+            {
                 // Otherwise the response to the next stanza could overtake them.
                 server.node.wait_until_dispatched().await;
             } else {

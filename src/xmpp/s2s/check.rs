@@ -24,6 +24,7 @@ pub(super) fn register(federation: &Arc<Federation>) {
     if !federation.router.is_gateway {
         return;
     }
+
     let weak = Arc::downgrade(federation);
     federation
         .service
@@ -31,25 +32,24 @@ pub(super) fn register(federation: &Arc<Federation>) {
         .set_prober(Box::new(move |domain| {
             // The resolver and the relay belong to the runtime of the XMPP server.
             let task = weak.upgrade().map(|federation| {
-                federation
-                    .node
-                    .runtime
-                    .clone()
-                    .spawn(check(federation, domain))
+                let runtime = federation.node.runtime.clone();
+                runtime.spawn(check(federation, domain))
             });
+
             Box::pin(async move {
-                let stopping = || {
-                    vec![CheckedStep::failed(
-                        Step::Configuration,
-                        "this node is stopping",
-                    )]
-                };
                 match task {
-                    Some(task) => task.await.unwrap_or_else(|_| stopping()),
-                    None => stopping(),
+                    Some(task) => task.await.unwrap_or_else(|_| node_is_stopping()),
+                    None => node_is_stopping(),
                 }
             })
         }));
+}
+
+fn node_is_stopping() -> Vec<CheckedStep> {
+    vec![CheckedStep::failed(
+        Step::Configuration,
+        "this node is stopping",
+    )]
 }
 
 async fn check(federation: Arc<Federation>, remote: Domain) -> Vec<CheckedStep> {
@@ -65,13 +65,16 @@ async fn check(federation: Arc<Federation>, remote: Domain) -> Vec<CheckedStep> 
     steps
 }
 
+/// Adds each step that passes to `steps`, and returns the error of the first that fails.
 async fn try_steps(
     federation: &Federation,
     link: &LinkId,
     steps: &mut Vec<CheckedStep>,
 ) -> Result<(), DialError> {
-    let (service, remote) = (&federation.service, &link.remote);
+    let service = &federation.service;
+    let remote = &link.remote;
     let allowed = check_link(&service.local(), service.domain(), link, true);
+
     let connector = federation
         .connector
         .as_ref()
@@ -82,6 +85,7 @@ async fn try_steps(
         Step::Configuration,
         describe_own_certificate(federation, connector),
     ));
+
     if service.owner_of(&service.local(), remote) != DomainOwner::Remote {
         let message = format!("{remote} is served here; name the domain of another server");
         return Err(DialError::new(Step::Policy, message));
@@ -93,20 +97,12 @@ async fn try_steps(
         Step::Policy,
         format!("the policy is {policy}"),
     ));
+
     let mut dial = Dial::new(service, connector, link);
     let dialled = timeout(DIAL_TIMEOUT, dial.authenticated()).await;
     steps.append(&mut dial.passed);
-    let (mut peer, _) = dialled.unwrap_or_else(|_| {
-        let order = [Step::Dns, Step::Tcp, Step::Tls, Step::Certificate];
-        let open = order
-            .into_iter()
-            .find(|step| steps.iter().all(|passed| passed.step < *step));
-        let message = format!("no answer within {} s", DIAL_TIMEOUT.as_secs());
-        Err(DialError::new(
-            open.unwrap_or(Step::Authentication),
-            message,
-        ))
-    })?;
+    let (mut peer, _) = dialled.unwrap_or_else(|_| Err(timed_out_after(steps)))?;
+
     let returned = round_trip(federation, link, &mut peer, RETURN_TIMEOUT).await;
     peer.channel.end(&StreamEnd::ClosedByClient).await;
     returned?;
@@ -117,18 +113,34 @@ async fn try_steps(
     Ok(())
 }
 
-/// Peers that insist on certificates refuse the services that ours is not valid for.
+/// Blames a timeout on the first step that has not passed.
+fn timed_out_after(passed: &[CheckedStep]) -> DialError {
+    let step = [Step::Dns, Step::Tcp, Step::Tls, Step::Certificate]
+        .into_iter()
+        .find(|step| passed.iter().all(|one| one.step < *step))
+        .unwrap_or(Step::Authentication);
+    DialError::new(
+        step,
+        format!("no answer within {} s", DIAL_TIMEOUT.as_secs()),
+    )
+}
+
+/// Mentions if our certificate is not valid for the domain or a chat service, because peers that insist on certificates
+/// refuse the links from those.
 fn describe_own_certificate(federation: &Federation, connector: &Connector) -> String {
-    let (service, state) = (&federation.service, federation.service.local());
+    let service = &federation.service;
+    let state = service.local();
     let chain = service
         .certificates
         .current(Purpose::Xmpp)
         .map(|own| own.chain().to_vec());
+
     let rooms = state.services.iter().map(|(domain, _)| domain);
     let defects = [service.domain()]
         .into_iter()
         .chain(rooms)
         .filter_map(|domain| connector.tls.verify(chain.as_ref()?, domain).err());
+
     match Vec::from_iter(BTreeSet::from_iter(defects)).join(", and ") {
         defects if defects.is_empty() => "this node is a gateway".into(),
         defects => format!("this node is a gateway, but its certificate {defects}"),

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use hearth_base::jid::Jid;
 use hearth_base::panics::{Protocol, contain};
-use hearth_service::domains::check_link;
 use hearth_state::State;
 use hearth_state::federation::{LinkId, Step};
 use hearth_xml::StanzaText;
@@ -33,24 +32,30 @@ const BATCH_SIZE: usize = 100;
 pub(super) fn end_link(federation: &Arc<Federation>, before: &State, link: LinkId) {
     let stanzas = unavailable_presence(before, &link);
     end_own_side(federation, before, &link);
-    let (runtime, federation) = (&federation.node.runtime, Arc::clone(federation));
+
+    let runtime = &federation.node.runtime;
+    let federation = Arc::clone(federation);
     runtime.spawn(async move {
         let told = contain(Protocol::Server, tell_peer(&federation, &link, &stanzas)).await;
         if let Ok(Err(reason)) = told {
             tracing::warn!(domain = %link.remote, %reason, "cannot tell a denied server that our users and rooms are unavailable");
         }
+
         // The link may have been allowed again meanwhile.
-        if check_link(&federation.service.local(), federation.service.domain(), &link, false).is_ok() {
+        if federation.is_allowed(&federation.service.local(), &link) {
             federation.router.links.with_link(&link, Link::request_recovery);
         }
     });
 }
 
-/// Our users lose their contacts and rooms behind the link, and our rooms its occupants.
+/// Shows the contacts behind the link as offline, removes its occupants from our rooms, and tells our users that they have
+/// left its rooms.
 pub(super) fn end_own_side(federation: &Arc<Federation>, state: &State, link: &LinkId) {
     federation.end_presence_from(link);
     federation.evict_all(link);
-    let (runtime, federation) = (&federation.node.runtime, Arc::clone(federation));
+
+    let runtime = &federation.node.runtime;
+    let federation = Arc::clone(federation);
     let occupancies = remote_occupancies(state, link);
     runtime.spawn(async move {
         for directed in occupancies {
@@ -62,17 +67,16 @@ pub(super) fn end_own_side(federation: &Arc<Federation>, state: &State, link: &L
 /// The stanzas that end our sessions' presence at the peer, and its users' stay in our rooms.
 fn unavailable_presence(state: &State, link: &LinkId) -> Vec<Arc<StanzaText>> {
     let contacts = Collector::new(&link.remote);
-    for session in state
-        .sessions
-        .iter()
-        .filter(|one| one.jid.domain() == link.local.as_str())
-    {
+    let sessions = state.sessions.iter();
+    for session in sessions.filter(|one| one.jid.domain() == link.local.as_str()) {
         presence::broadcast(&contacts, state, session, session.presence.available, false);
     }
+
     let directed = state.federation.directed.iter();
     let directed = directed
         .filter(|one| LinkId::between(&one.session.jid, &one.to) == *link)
         .map(|one| unavailable(&one.session.jid).with_attr("to", one.to.to_string()));
+
     let removed = occupants(state, link).filter_map(|(address, serial)| {
         let occupant = state
             .rooms
@@ -81,6 +85,7 @@ fn unavailable_presence(state: &State, link: &LinkId) -> Vec<Arc<StanzaText>> {
         let own = Jid::new(address.jid(), Some(occupant.nick.clone()));
         Some(not_an_occupant(&own).with_attr("to", occupant.session.to_string()))
     });
+
     let others = directed
         .chain(removed)
         .map(|stanza| Arc::new(StanzaText::addressed(&stanza)));
@@ -114,23 +119,25 @@ async fn send(
     link: &LinkId,
     stanzas: &[Arc<StanzaText>],
 ) -> Result<(), DialError> {
-    let Some(connector) = federation
-        .connector
-        .as_ref()
-        .filter(|_| !stanzas.is_empty())
-    else {
+    let Some(connector) = &federation.connector else {
         return Ok(());
     };
+    if stanzas.is_empty() {
+        return Ok(());
+    }
+
     let (mut peer, _) = Dial::new(&federation.service, connector, link)
         .authenticated()
         .await?;
+
     for batch in stanzas.chunks(BATCH_SIZE) {
-        batch
-            .iter()
-            .for_each(|stanza| peer.put_stanza(stanza, None));
+        for stanza in batch {
+            peer.put_stanza(stanza, None);
+        }
         let flushed = peer.channel.flush().await;
         flushed.map_err(|end| DialError::new(Step::Stream, describe_end(&end)))?;
     }
+
     peer.channel.close(&StreamEnd::ClosedByClient).await;
     Ok(())
 }

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::dialback::{self, Content};
 use super::dns::{self, Resolver, Target};
 use super::spelling::Spelling;
-use super::tls::Tls;
+use super::tls::{Chain, Tls};
 use crate::connection::channel::{Channel, StreamEnd};
 use crate::connection::rate_limit::ClientRateLimiter;
 use crate::connection::transport::ClientSocket;
@@ -123,38 +123,39 @@ impl<'d> Dial<'d> {
             .await
     }
 
-    /// Tries each host. The error is that of the one that got furthest.
+    /// Tries each host with each spelling of the peer's domain. The error is that of the attempt that got furthest.
     async fn first_working<T>(
         &mut self,
         attempt: for<'a> fn(&'a mut Self, &'a (Target, Spelling)) -> Attempt<'a, T>,
     ) -> Result<T, DialError> {
-        let mut furthest: Option<(DialError, Vec<CheckedStep>)> = None;
-        let mut is_permanent = true;
-        let (hosts, spellings) = (
-            self.connector.resolver.targets(&self.link.remote).await?,
-            Spelling::all(&self.link.remote),
-        );
+        let hosts = self.connector.resolver.targets(&self.link.remote).await?;
+        let spellings = Spelling::all(&self.link.remote);
         let targets = hosts
             .iter()
             .flat_map(|host| spellings.iter().map(|one| (host.clone(), one.clone())));
+
+        let mut furthest: Option<(DialError, Vec<CheckedStep>)> = None;
+        let mut are_all_permanent = true;
         for target in Vec::from_iter(targets) {
             let error = match attempt(self, &target).await {
                 Ok(done) => return Ok(done),
                 Err(error) => error,
             };
-            is_permanent &= error.is_permanent;
-            if furthest
+
+            are_all_permanent &= error.is_permanent;
+            let got_further = furthest
                 .as_ref()
-                .is_none_or(|(old, _)| old.failure.step < error.failure.step)
-            {
+                .is_none_or(|(old, _)| old.failure.step < error.failure.step);
+            if got_further {
                 furthest = Some((error, std::mem::take(&mut self.passed)));
             }
         }
+
         let (error, passed) =
             furthest.ok_or_else(|| DialError::new(Step::Dns, "DNS names no host"))?;
         self.passed = passed;
         Err(DialError {
-            is_permanent,
+            is_permanent: are_all_permanent,
             ..error
         })
     }
@@ -163,16 +164,20 @@ impl<'d> Dial<'d> {
         self.passed.push(CheckedStep::passed(step, message));
     }
 
+    /// Connects to one host, sets up TLS, checks the certificate, and opens a stream.
     async fn encrypt(
         &mut self,
         (target, spelling): &(Target, Spelling),
     ) -> Result<Peer, DialError> {
         self.passed.clear();
+
         let addresses = self.connector.resolver.addresses(target).await?;
         self.pass(Step::Dns, format!("found {target}"));
+
         let (socket, address) = dns::connect(&addresses).await?;
         let _ = socket.set_nodelay(true); // only affects latency
         self.pass(Step::Tcp, format!("connected to {address}"));
+
         let mut peer = Peer {
             channel: channel(ClientSocket::Tcp(socket)),
             address,
@@ -183,43 +188,36 @@ impl<'d> Dial<'d> {
         let handshake = self.handshake(&mut peer, target.is_direct_tls);
         let chain = within(TLS_TIMEOUT, Step::Tls, handshake).await?;
         self.pass(Step::Tls, "the connection is encrypted".into());
-        let remote = &self.link.remote;
-        let trusts_dns = self
-            .service
-            .local()
-            .federation
-            .rule_for(remote)
-            .is_some_and(|rule| rule.dialback);
-        let verdict = match self.connector.tls.verify(&chain, remote) {
-            Ok(()) => format!("the certificate is valid for {remote}"),
-            Err(defect) if trusts_dns => {
-                format!("the certificate {defect}, but the rule allows dialback")
-            }
-            Err(defect) => {
-                let message = format!("the certificate of {remote} {defect}");
-                return Err(DialError::new(Step::Certificate, message));
-            }
-        };
+
+        let verdict = self.check_certificate(&chain)?;
         self.pass(Step::Certificate, verdict);
+
         within(TLS_TIMEOUT, Step::Authentication, peer.open(self.link)).await?;
         Ok(peer)
     }
 
-    async fn handshake(
-        &self,
-        peer: &mut Peer,
-        is_direct: bool,
-    ) -> Result<super::tls::Chain, String> {
-        if !is_direct {
-            peer.open(self.link).await?;
-            peer.features
-                .child("starttls", ns::TLS)
-                .ok_or("the peer does not offer STARTTLS")?;
-            peer.channel.put(&Element::new("starttls", ns::TLS));
-            if !peer.receive().await?.is("proceed", ns::TLS) {
-                return Err("the peer refuses STARTTLS".into());
+    /// Says why the peer's certificate is accepted. An invalid one is, if the domain's rule allows dialback and so trusts DNS.
+    fn check_certificate(&self, chain: &Chain) -> Result<String, DialError> {
+        let remote = &self.link.remote;
+        let trusts_dns = dialback::is_allowed(&self.service.local(), remote);
+
+        match self.connector.tls.verify(chain, remote) {
+            Ok(()) => Ok(format!("the certificate is valid for {remote}")),
+            Err(defect) if trusts_dns => Ok(format!(
+                "the certificate {defect}, but the rule allows dialback"
+            )),
+            Err(defect) => {
+                let message = format!("the certificate of {remote} {defect}");
+                Err(DialError::new(Step::Certificate, message))
             }
         }
+    }
+
+    async fn handshake(&self, peer: &mut Peer, is_direct: bool) -> Result<Chain, String> {
+        if !is_direct {
+            peer.request_starttls(self.link).await?;
+        }
+
         let socket = peer
             .channel
             .take_tcp()
@@ -229,6 +227,7 @@ impl<'d> Dial<'d> {
             .certificates
             .current(Purpose::Xmpp)
             .ok_or("this node has no certificate")?;
+
         let connected = self
             .connector
             .tls
@@ -240,37 +239,33 @@ impl<'d> Dial<'d> {
         Ok(chain)
     }
 
+    /// Tries our certificate if the peer offers that, and then dialback. Some peers reject a certificate without the
+    /// `clientAuth` usage, which public CAs no longer issue.
     async fn authenticate_at(
         &mut self,
         target: &(Target, Spelling),
     ) -> Result<(Peer, Authentication), DialError> {
-        let (mut peer, link) = (self.encrypt(target).await?, self.link);
+        let link = self.link;
+        let mut peer = self.encrypt(target).await?;
         let mut refusal = format!(
             "{} does not accept our certificate for {}",
             link.remote, link.local
         );
+
         if peer.offers_external() {
-            match within(
-                AUTHENTICATION_TIMEOUT,
-                Step::Authentication,
-                peer.external(link),
-            )
-            .await
-            {
+            let external = peer.external(link);
+            match within(AUTHENTICATION_TIMEOUT, Step::Authentication, external).await {
                 Ok(()) => return Ok(self.accepted(peer, Authentication::Certificate)),
                 Err(error) => refusal = format!("{refusal} ({})", error.failure.message),
             }
-            // Some servers close the stream after a failure.
+
+            // Some servers close the stream after a failure, so dialback gets a new connection.
             peer = self.encrypt(target).await?;
         }
+
         let key = dialback::key(&self.service.local(), link, &peer.id);
-        match within(
-            AUTHENTICATION_TIMEOUT,
-            Step::Authentication,
-            peer.dial_back(link, None, &key),
-        )
-        .await
-        {
+        let dialback = peer.dial_back(link, None, &key);
+        match within(AUTHENTICATION_TIMEOUT, Step::Authentication, dialback).await {
             Ok(()) => Ok(self.accepted(peer, Authentication::Dialback)),
             Err(error) => {
                 let message = format!("{refusal}, and dialback failed: {}", error.failure.message);
@@ -350,6 +345,20 @@ impl Peer {
         Ok(())
     }
 
+    /// Opens a plaintext stream, and negotiates STARTTLS up to the peer's `<proceed/>`.
+    async fn request_starttls(&mut self, link: &LinkId) -> Result<(), String> {
+        self.open(link).await?;
+        if self.features.child("starttls", ns::TLS).is_none() {
+            return Err("the peer does not offer STARTTLS".into());
+        }
+
+        self.channel.put(&Element::new("starttls", ns::TLS));
+        if !self.receive().await?.is("proceed", ns::TLS) {
+            return Err("the peer refuses STARTTLS".into());
+        }
+        Ok(())
+    }
+
     async fn receive_part(&mut self) -> Result<Received, String> {
         self.channel
             .flush()
@@ -388,11 +397,15 @@ impl Peer {
         if !outcome.is("success", ns::SASL) {
             return Err(describe(&outcome));
         }
+
         self.channel.restart_for_server(&Limits::BEFORE_LOGIN);
         self.open(link).await
     }
 
-    /// Has a key checked: our own, or the peer's for the stream with this id.
+    /// Sends a dialback key, and waits for the verdict.
+    ///
+    /// Without `stream_id`, it is our own key, and authenticates this stream. With one, it is the key that the peer has
+    /// presented on that incoming stream, and we ask whether it really is the peer's.
     pub(super) async fn dial_back(
         &mut self,
         link: &LinkId,
@@ -405,6 +418,7 @@ impl Peer {
             stream_id,
             &Content::Key(key),
         );
+
         let name = stream_id.map_or("result", |_| "verify");
         loop {
             let answer = self.receive().await?;

@@ -12,6 +12,12 @@ use subtle::ConstantTimeEq;
 
 use crate::connection::channel::Channel;
 
+/// Whether the rule for a domain accepts a peer without a valid certificate.
+pub(super) fn is_allowed(state: &State, remote: &Domain) -> bool {
+    let rule = state.federation.rule_for(remote);
+    rule.is_some_and(|rule| rule.dialback)
+}
+
 /// The key with which we authenticate the stream with this id.
 pub(super) fn key(state: &State, link: &LinkId, stream_id: &str) -> String {
     let secret = ScramHash::Sha256.hmac(state.properties.cluster_key().as_bytes(), b"dialback");
@@ -63,7 +69,9 @@ pub(super) fn put(
         |name, value: &str| format!(" {name}='{}'", escaped(value, EscapeContext::Attribute));
     let name = stream_id.map_or("db:result", |_| "db:verify");
     let id = stream_id.map(|id| attribute("id", id)).unwrap_or_default();
-    let (from, to) = (attribute("from", from), attribute("to", to));
+    let from = attribute("from", from);
+    let to = attribute("to", to);
+
     let rest = match content {
         Content::Key(key) => format!(">{}</{name}>", escaped(key, EscapeContext::Text)),
         Content::Verdict(true) => " type='valid'/>".into(),

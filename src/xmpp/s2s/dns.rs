@@ -74,6 +74,7 @@ impl Resolver {
         let invalid = |_| DialError::permanent(Step::Dns, format!("{domain} is not a DNS name"));
         // With the final dot, so that the resolver's search list does not apply.
         let host = Name::from_utf8(format!("{domain}.")).map_err(invalid)?;
+
         let found = tokio::join!(self.services(&host, false), self.services(&host, true));
         let fallback = Target {
             host: host.clone(),
@@ -85,12 +86,15 @@ impl Resolver {
         let mut targets = match found {
             (Ok(starttls), Ok(direct)) => [starttls, direct].concat(),
             (Ok(some), Err(_)) | (Err(_), Ok(some)) if !some.is_empty() => some,
-            // RFC 6120 §3.2.1, step 9. A domain without an address may still have SRV records.
+            // After a failed query, try the domain itself (RFC 6120 §3.2.1, step 9). If that has no address, report the
+            // query's error, which is temporary: the domain may still have SRV records.
             (Err(error), _) | (_, Err(error)) => match self.addresses(&fallback).await {
                 Ok(_) => Vec::new(),
                 Err(_) => return Err(lookup_failed(&host, &error)),
             },
         };
+
+        // The target "." means that the service is not offered (RFC 2782).
         let declines = |one: &Target| one.host.is_root() && !one.is_direct_tls;
         let is_declined = targets.iter().any(declines);
         targets.retain(|one| !one.host.is_root());
@@ -98,6 +102,7 @@ impl Resolver {
             let message = format!("the SRV record of {domain} says that it does not federate");
             return Err(DialError::permanent(Step::Dns, message));
         }
+
         if targets.is_empty() {
             targets.push(fallback);
         }
@@ -158,6 +163,7 @@ impl Resolver {
             self.lookup(&target.host, RecordType::AAAA)
         );
         let found = either_family(v4, v6).map_err(|error| lookup_failed(&target.host, &error))?;
+
         let is_allowed = |ip: &IpAddr| is_public(*ip) || self.allowed.contains(*ip);
         let (allowed, refused): (Vec<_>, Vec<_>) = found.into_iter().partition(is_allowed);
         if let (None, Some(ip)) = (allowed.first(), refused.first()) {
@@ -167,6 +173,8 @@ impl Resolver {
             );
             return Err(DialError::permanent(Step::Dns, message));
         }
+
+        // The families alternate, beginning with IPv6 (RFC 8305 §4).
         let (v6, v4): (Vec<_>, Vec<_>) = allowed.into_iter().partition(IpAddr::is_ipv6);
         let alternating = (0..MAX_ADDRESSES / 2).flat_map(|at| [v6.get(at), v4.get(at)]);
         Ok(alternating

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hearth_base::jid::{BareJid, Domain, Jid};
+use hearth_base::telemetry::LogRateLimit;
 use hearth_state::federation::{self, LinkId, Outbound};
 use hearth_state::rooms::{Address, remote_serial};
 use hearth_state::{Event, State};
@@ -34,6 +35,7 @@ impl Audience for RemoteContacts<'_> {
 }
 
 impl Federation {
+    /// Sends the presence that an event causes to other servers, and wakes the links that it concerns.
     pub(crate) fn notify_servers(
         &self,
         before: &State,
@@ -43,12 +45,14 @@ impl Federation {
         if !self.router.is_gateway {
             return;
         }
+
         let contacts = RemoteContacts {
             federation: self,
             state,
             index,
         };
         presence::on_event(&contacts, before, state, event);
+
         match event {
             Event::LinkQueued(link) => drop(
                 self.router
@@ -58,6 +62,7 @@ impl Federation {
             Event::LinkOverflowed(outbound) if self.router.links.is_owner() => {
                 self.report_overflow(outbound)
             }
+            // A connected link applies the new rules, and one that has failed ends its backoff.
             Event::FederationChanged => {
                 for link in self.router.links.all() {
                     link.changed.notify_one();
@@ -93,13 +98,13 @@ impl Federation {
 
     /// Occupants who have missed a message are removed, so that they join again and fetch it.
     fn report_overflow(&self, outbound: &Outbound) {
-        static LIMIT: hearth_base::telemetry::LogRateLimit =
-            hearth_base::telemetry::LogRateLimit::new();
+        static LIMIT: LogRateLimit = LogRateLimit::new();
         if let Some(suppressed) = LIMIT.due() {
             tracing::warn!(domain = %outbound.link.remote, suppressed, "dropped a stanza, because the queue for its domain is full");
         }
-        if let (federation::Item::Groupchat { to, .. }, Some(room)) =
-            (&outbound.item, Address::of(&outbound.sender))
+
+        if let federation::Item::Groupchat { to, .. } = &outbound.item
+            && let Some(room) = Address::of(&outbound.sender)
         {
             let occupants = to.iter().map(|jid| (room.clone(), remote_serial(jid)));
             self.evictions.add(occupants);

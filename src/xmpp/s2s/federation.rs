@@ -9,6 +9,7 @@ use hearth_base::jid::Domain;
 use hearth_base::sync::{Mutex, MutexGuard};
 use hearth_base::worker::{Next, RunResult, Task, Worker};
 use hearth_service::Service;
+use hearth_service::domains::check_link;
 use hearth_state::State;
 use hearth_state::federation::LinkId;
 use tokio::time::sleep;
@@ -48,14 +49,17 @@ pub(crate) struct Federation {
 }
 
 /// Counts an incoming connection until it is dropped.
-pub(super) struct IncomingGuard<'f>(&'f Federation, Domain);
+pub(super) struct IncomingGuard<'f> {
+    federation: &'f Federation,
+    peer: Domain,
+}
 
 impl Drop for IncomingGuard<'_> {
     fn drop(&mut self) {
-        let mut incoming = lock(&self.0.incoming);
-        match incoming.get_mut(&self.1) {
+        let mut incoming = lock(&self.federation.incoming);
+        match incoming.get_mut(&self.peer) {
             Some(count @ 2..) => *count -= 1,
-            _ => drop(incoming.remove(&self.1)),
+            _ => drop(incoming.remove(&self.peer)),
         }
     }
 }
@@ -80,12 +84,21 @@ impl Federation {
         }
     }
 
+    /// Whether the rules allow all stanzas on a link, and not only the IQs of push notifications.
+    pub(super) fn is_allowed(&self, state: &State, link: &LinkId) -> bool {
+        check_link(state, self.service.domain(), link, false).is_ok()
+    }
+
+    /// `None` if the peer already has the maximum number of connections to this node.
     pub(super) fn count_incoming(&self, peer: &Domain) -> Option<IncomingGuard<'_>> {
         let mut incoming = lock(&self.incoming);
         let count = incoming.entry(peer.clone()).or_default();
         (*count < MAX_INCOMING).then(|| {
             *count += 1;
-            IncomingGuard(self, peer.clone())
+            IncomingGuard {
+                federation: self,
+                peer: peer.clone(),
+            }
         })
     }
 
@@ -106,7 +119,8 @@ impl Federation {
         }
     }
 
-    /// A link that is open notices the crash of its peer by itself.
+    /// Schedules the recovery of a link whose peer has dropped its connection to us. Only an idle link needs that, because an
+    /// open one notices the crash of its peer by itself.
     pub(super) fn note_lost(&self, link: LinkId) {
         let is_idle = self.router.links.is_idle(&link);
         let mut lost = lock(&self.lost);
@@ -131,9 +145,11 @@ impl Federation {
         if !self.router.links.set_owner(is_owner) {
             return;
         }
+
         if !is_owner {
             return self.pubsub.remote.clear();
         }
+
         tracing::info!("this node now owns the links to other servers");
         self.start_queued_links(state);
         let federation = Arc::clone(self);
@@ -182,7 +198,8 @@ struct Upkeep(Arc<Federation>);
 
 impl Task for Upkeep {
     async fn run(&mut self) -> RunResult {
-        let (federation, service) = (&self.0, &self.0.service);
+        let federation = &self.0;
+        let service = &federation.service;
         if !service.lease().is_valid() || federation.node.is_stopping() {
             return Ok(Next::Skipped);
         }
@@ -190,10 +207,13 @@ impl Task for Upkeep {
             service.federation.announce(None).await?;
             return Ok(Next::Idle);
         }
+
         federation.expire_backlogs();
         let lost = std::mem::take(&mut *lock(&federation.lost));
         recovery::request_for(federation, &lost);
         federation.start_queued_links(&service.local());
+
+        // Stored before the announcement, because `follow_link_owner` compares it with the owner that results from that.
         let own = service.federation.own_gateway().await?;
         federation
             .incarnation

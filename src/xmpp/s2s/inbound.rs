@@ -13,6 +13,7 @@ use hearth_service::ServiceError;
 use hearth_service::domains::{DomainOwner, Unroutable};
 use hearth_service::reach::Reach;
 use hearth_state::federation::LinkId;
+use hearth_state::messages::NewMessage;
 use hearth_xml::{Element, Received, StreamCondition, ns};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -40,7 +41,9 @@ impl Incoming<'_> {
                 format!("too many connections from {peer}"),
             );
         };
-        let socket = self.unacknowledged.as_ref().map(Arc::downgrade);
+
+        // Weak, so that it is gone once the peer enables acknowledgements.
+        let socket = self.shutdown_handle.as_ref().map(Arc::downgrade);
         let serve = async {
             let Err(end) = self.serve().await;
             // The peer may send a message and disconnect at once.
@@ -48,36 +51,43 @@ impl Incoming<'_> {
         };
         tokio::select! {
             end = serve => end,
-            () = give_up(server, socket) => no_quorum_error().into(),
+            () = wait_for_quorum_loss(server, socket) => no_quorum_error().into(),
         }
     }
 
     async fn serve(&mut self) -> Result<Infallible, StreamEnd> {
         loop {
             self.channel.flush().await?;
-            let mut received = tokio::select! {
-                () = self.server.node.stopped() => return Err(self.say_goodbye().await),
+            let first = tokio::select! {
+                () = self.server.node.stopped() => return Err(self.close_and_drain().await),
                 received = timeout(IDLE_TIMEOUT, self.channel.receive()) => {
                     received.map_err(|_| StreamEnd::ClosedByClient)??
                 }
             };
-            for count in 1.. {
-                self.read(received).await?;
-                match self
-                    .inbox
-                    .has_room(count)
-                    .then(|| self.channel.receive().now_or_never())
-                    .flatten()
-                {
-                    Some(next) => received = next?,
-                    None => break,
-                }
-            }
+
+            self.read_batch(first).await?;
             self.commit().await?;
+
             if self.is_stale() {
-                return Err(self.say_goodbye().await);
+                return Err(self.close_and_drain().await);
             }
         }
+    }
+
+    /// Handles `received` and whatever has already arrived behind it, so that their messages share a log entry.
+    async fn read_batch(&mut self, mut received: Received) -> Result<(), StreamEnd> {
+        for count in 1.. {
+            self.read(received).await?;
+
+            if !self.inbox.has_room(count) {
+                break;
+            }
+            match self.channel.receive().now_or_never() {
+                Some(next) => received = next?,
+                None => break,
+            }
+        }
+        Ok(())
     }
 
     /// Whether this node has been declared down since the peer connected. The peer may have sent newer
@@ -92,12 +102,14 @@ impl Incoming<'_> {
 
     /// Closes our side, and handles what the peer had already sent (RFC 6120 §4.4). Most
     /// servers would not send it again.
-    async fn say_goodbye(&mut self) -> StreamEnd {
+    async fn close_and_drain(&mut self) -> StreamEnd {
         self.put_ack();
         self.channel
             .put_with(|transport, text| text.push_str(transport.end()));
         let _ = timeout(DRAIN_TIMEOUT, self.channel.flush()).await; // our side may be closed already
-        let (mut left, mut since) = (DRAIN_TIMEOUT, Instant::now());
+
+        let mut left = DRAIN_TIMEOUT;
+        let mut since = Instant::now();
         while !left.is_zero()
             && let Ok(Ok(received)) = timeout(left, self.channel.receive_part()).await
         {
@@ -120,16 +132,19 @@ impl Incoming<'_> {
             Received::End => return Err(StreamEnd::ClosedByClient),
             Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
         };
+
         match (element.name(), element.namespace()) {
             ("message" | "presence" | "iq", ns::CLIENT) => {
                 self.handle(element).await?;
                 self.handled = self.handled.map(|count| count.wrapping_add(1));
             }
             ("enable", ns::SM) if self.handled.is_none() => {
-                (self.handled, self.unacknowledged) = (Some(0), None);
+                self.handled = Some(0);
+                self.shutdown_handle = None;
                 self.channel.put(&Element::new("enabled", ns::SM));
             }
             ("r", ns::SM) => {
+                // The peer forgets what is acknowledged, so that must be in the log first.
                 self.commit().await?;
                 self.put_ack();
             }
@@ -151,11 +166,13 @@ impl Incoming<'_> {
 
     async fn handle(&mut self, mut stanza: Element) -> Result<(), StreamEnd> {
         metrics::FEDERATION_RECEIVED.add(1);
+
         let Some((from, to)) = self.addresses(&stanza)? else {
             return Ok(());
         };
         stanza.set_attr("from", from.to_string());
         stanza.set_attr("to", to.to_string());
+
         let response = match self.admit(&from, &to, &stanza)? {
             Err(error) => Response::Reply(error.reply_to(&stanza)),
             Ok(owner) => {
@@ -168,10 +185,11 @@ impl Incoming<'_> {
                     }
                 }
                 self.inbox
-                    .handle(self.server, (from, to, owner), stanza)
+                    .handle(self.server, from, to, owner, stanza)
                     .await
             }
         };
+
         match response {
             Response::Reply(reply) => self.server.router.respond(reply),
             Response::Bounce(error) => self.bounces.add(self.server, error).await,
@@ -205,22 +223,8 @@ impl Incoming<'_> {
                 local: domain_of(to).ok_or(StreamCondition::ImproperAddressing)?,
             },
         };
-        if !self.authenticated.contains(&link) {
-            let is_peer = self
-                .authenticated
-                .iter()
-                .any(|one| one.remote == link.remote);
-            let condition = if is_peer {
-                StreamCondition::HostUnknown
-            } else {
-                StreamCondition::InvalidFrom
-            };
-            let LinkId { remote, local } = link;
-            return Err(error(
-                condition,
-                format!("this stream is not authenticated from {remote} to {local}"),
-            ));
-        }
+        self.check_authenticated(&link)?;
+
         if parsed.is_none()
             && let Some(reply) = StanzaError::new(StanzaCondition::JidMalformed).reply_to(stanza)
         {
@@ -233,6 +237,21 @@ impl Incoming<'_> {
         Ok(parsed)
     }
 
+    fn check_authenticated(&self, link: &LinkId) -> Result<(), StreamEnd> {
+        if self.authenticated.contains(link) {
+            return Ok(());
+        }
+
+        let LinkId { remote, local } = link;
+        let is_sender_authenticated = self.authenticated.iter().any(|one| one.remote == *remote);
+        let condition = match is_sender_authenticated {
+            true => StreamCondition::HostUnknown,
+            false => StreamCondition::InvalidFrom,
+        };
+        let text = format!("this stream is not authenticated from {remote} to {local}");
+        Err(error(condition, text))
+    }
+
     /// Applies the rules and the limits. The outer error ends the stream, the inner one refuses the stanza.
     fn admit(
         &mut self,
@@ -241,52 +260,64 @@ impl Incoming<'_> {
         stanza: &Element,
     ) -> Result<Result<DomainOwner, StanzaError>, StreamEnd> {
         let state = self.server.service.local();
+
+        // A domain that is allowed for push notifications only may answer our requests, and ping the server.
         let is_response = matches!(stanza.attr("type"), Some("result" | "error"));
         let is_ping = !to.bare.has_node() && stanza.child("ping", ns::PING).is_some();
         let is_for_push = stanza.name() == "iq" && (is_response || is_ping);
-        Ok(
-            match self.server.router.check_link(&state, to, from, is_for_push) {
-                Err(why @ Unroutable::PushOnly(_)) => {
-                    Err(StanzaError::new(StanzaCondition::NotAllowed).with_text(why.to_string()))
-                }
-                Err(why) => return Err(error(StreamCondition::PolicyViolation, why.to_string())),
-                Ok(()) if self.server.service.reach(&from.bare, &to.bare) == Reach::Unsupported => {
-                    Err(StanzaCondition::ServiceUnavailable.into())
-                }
-                Ok(()) => {
-                    let owner = self.server.service.owner_of(&state, to.domain());
-                    self.channel.check_size(stanza).map(|()| owner)
-                }
-            },
-        )
+        match self.server.router.check_link(&state, to, from, is_for_push) {
+            Ok(()) => {}
+            Err(why @ Unroutable::PushOnly(_)) => {
+                let refusal = StanzaError::new(StanzaCondition::NotAllowed);
+                return Ok(Err(refusal.with_text(why.to_string())));
+            }
+            Err(why) => return Err(error(StreamCondition::PolicyViolation, why.to_string())),
+        }
+
+        if self.server.service.reach(&from.bare, &to.bare) == Reach::Unsupported {
+            return Ok(Err(StanzaCondition::ServiceUnavailable.into()));
+        }
+
+        let owner = self.server.service.owner_of(&state, to.domain());
+        Ok(self.channel.check_size(stanza).map(|()| owner))
     }
 
-    /// Writes the pending messages to the log, and returns those that it refuses.
+    /// Writes the pending messages to the log, and then the errors for those that it refuses.
     async fn commit(&mut self) -> Result<(), StreamEnd> {
-        let (server, messages) = (self.server, self.inbox.take(self.server).await);
+        let messages = self.inbox.take(self.server).await;
+
+        // A stream can carry several of the peer's domains, but a log entry has the messages of only one.
         for batch in messages.chunk_by(|(one, _), (next, _)| one.domain() == next.domain()) {
-            let peer = batch[0].0.bare.to_domain();
-            let refused = server
-                .service
-                .federation
-                .receive(&peer, batch)
-                .await
-                .map_err(|error| {
-                    tracing::error!(%error, "cannot commit the messages of another server");
-                    StreamCondition::InternalServerError
-                })?;
-            for (at, why) in refused {
-                let error = match why {
-                    ServiceError::Refused(refusal) => refusal_error(&refusal),
-                    other => other.into(),
-                };
-                let message = batch.get(at);
-                let error = message.and_then(|(from, message)| reject(from, message, &error));
-                self.bounces.add(server, error).await;
-            }
-            server.node.wait_until_dispatched().await;
+            self.commit_batch(batch).await?;
         }
-        self.bounces.commit(server).await;
+
+        self.bounces.commit(self.server).await;
+        Ok(())
+    }
+
+    /// `batch` is not empty, and its senders are of one domain.
+    async fn commit_batch(&mut self, batch: &[(Jid, NewMessage)]) -> Result<(), StreamEnd> {
+        let server = self.server;
+        let (first_sender, _) = &batch[0];
+        let peer = first_sender.bare.to_domain();
+
+        let received = server.service.federation.receive(&peer, batch).await;
+        let refused = received.map_err(|error| {
+            tracing::error!(%error, "cannot commit the messages of another server");
+            StreamCondition::InternalServerError
+        })?;
+
+        for (at, why) in refused {
+            let error = match why {
+                ServiceError::Refused(refusal) => refusal_error(&refusal),
+                other => other.into(),
+            };
+            let message = batch.get(at);
+            let error = message.and_then(|(from, message)| reject(from, message, &error));
+            self.bounces.add(server, error).await;
+        }
+
+        server.node.wait_until_dispatched().await;
         Ok(())
     }
 }
@@ -295,9 +326,9 @@ impl Incoming<'_> {
 ///
 /// A peer without acknowledgements cannot tell what is lost with a stream. For it, only our side is
 /// closed, so that it connects to another node. What it has sent is handled when the quorum is back.
-async fn give_up(server: &Server, unacknowledged: Option<Weak<TcpStream>>) {
+async fn wait_for_quorum_loss(server: &Server, shutdown_handle: Option<Weak<TcpStream>>) {
     server.node.quorum_lost().await;
-    if let Some(socket) = unacknowledged.and_then(|socket| socket.upgrade()) {
+    if let Some(socket) = shutdown_handle.and_then(|socket| socket.upgrade()) {
         let _ = socket.shutdown(Shutdown::Write); // the peer may have disconnected
         server.node.stopped().await;
         server.node.quorum_lost().await;

@@ -54,8 +54,9 @@ pub(super) struct Incoming<'s> {
     pub bounces: Bounces,
     /// How many stanzas it has carried since the peer enabled acknowledgements (XEP-0198).
     pub handled: Option<u32>,
-    /// A second handle of the connection, as long as the peer uses no acknowledgements.
-    pub unacknowledged: Option<Arc<std::net::TcpStream>>,
+    /// A second handle of the socket, to close our side when the quorum is lost. `None` once the peer has enabled
+    /// acknowledgements.
+    pub shutdown_handle: Option<Arc<std::net::TcpStream>>,
 }
 
 pub(super) fn error(condition: StreamCondition, text: impl Into<String>) -> StreamEnd {
@@ -69,25 +70,11 @@ pub(crate) async fn serve_server(
     (address, is_direct_tls): (IpAddr, bool),
     pre_auth: PreAuthPermit,
 ) {
-    static LIMIT: LogRateLimit = LogRateLimit::new();
     let Some(connector) = &server.federation.connector else {
         return;
     };
-    let handle = socket.as_fd().try_clone_to_owned().ok();
-    let mut stream = Incoming {
-        server: &server,
-        connector,
-        channel: server_channel(&server, ClientSocket::Tcp(socket)),
-        chain: Chain::new(),
-        incarnation: 0,
-        id: String::new(),
-        authenticated: BTreeSet::new(),
-        dialbacks: 0,
-        inbox: Inbox::default(),
-        bounces: Bounces::default(),
-        handled: None,
-        unacknowledged: handle.map(|handle| Arc::new(handle.into())),
-    };
+    let mut stream = Incoming::new(&server, connector, socket);
+
     let negotiation = with_deadline(
         Instant::now() + LOGIN_TIMEOUT,
         stream.negotiate(is_direct_tls),
@@ -101,32 +88,54 @@ pub(crate) async fn serve_server(
         done = negotiation => done,
     };
     drop(pre_auth);
+
     let end = match negotiated {
         Ok(peer) => contain(Protocol::Server, stream.run(&peer))
             .await
             .unwrap_or_else(StreamEnd::after_panic),
         Err(end) => end,
     };
+
+    // The peer may have crashed, and then its users' presence and its rooms need recovery.
     if matches!(end, StreamEnd::ConnectionLost) {
-        stream
-            .authenticated
-            .iter()
-            .for_each(|link| server.federation.report_peer_lost(link.clone()));
+        for link in &stream.authenticated {
+            server.federation.report_peer_lost(link.clone());
+        }
     }
-    if let StreamEnd::Error(StreamError {
-        text: Some(reason),
-        condition,
-        ..
-    }) = &end
-        && *condition != StreamCondition::ConnectionTimeout
-        && let Some(suppressed) = LIMIT.due()
-    {
-        tracing::warn!(%address, %reason, suppressed, "closed a connection from another server");
-    }
+    log_stream_error(address, &end);
+
+    // A stream error must follow a header, even during setup (RFC 6120 §4.9.1.2).
     if !stream.channel.is_header_sent {
         let _ = stream.put_header(server.service.domain(), None); // the stream ends anyway
     }
     stream.channel.close(&end).await;
+}
+
+fn log_stream_error(address: IpAddr, end: &StreamEnd) {
+    static LIMIT: LogRateLimit = LogRateLimit::new();
+
+    if let StreamEnd::Error(error) = end
+        && let Some(reason) = &error.text
+        && error.condition != StreamCondition::ConnectionTimeout
+        && let Some(suppressed) = LIMIT.due()
+    {
+        tracing::warn!(%address, %reason, suppressed, "closed a connection from another server");
+    }
+}
+
+/// Whether the authorisation identity in a SASL EXTERNAL `<auth/>` is this domain. An empty one stands for the domain of the
+/// stream header.
+fn authorises_as(auth: &Element, domain: &Domain) -> bool {
+    match auth.text().trim() {
+        "" | "=" => true,
+        encoded => {
+            let name = STANDARD
+                .decode(encoded)
+                .ok()
+                .and_then(|name| String::from_utf8(name).ok());
+            name.is_some_and(|name| Domain::parse(&name).as_ref() == Ok(domain))
+        }
+    }
 }
 
 fn server_channel(server: &Server, wire: ClientSocket) -> Channel {
@@ -136,23 +145,48 @@ fn server_channel(server: &Server, wire: ClientSocket) -> Channel {
     )
 }
 
-impl Incoming<'_> {
+impl<'s> Incoming<'s> {
+    fn new(server: &'s Arc<Server>, connector: &'s Connector, socket: TcpStream) -> Self {
+        let handle = socket.as_fd().try_clone_to_owned().ok();
+
+        Self {
+            server,
+            connector,
+            channel: server_channel(server, ClientSocket::Tcp(socket)),
+            chain: Chain::new(),
+            incarnation: 0,
+            id: String::new(),
+            authenticated: BTreeSet::new(),
+            dialbacks: 0,
+            inbox: Inbox::default(),
+            bounces: Bounces::default(),
+            handled: None,
+            shutdown_handle: handle.map(|handle| Arc::new(handle.into())),
+        }
+    }
+
     /// Returns the first domain that the peer has authenticated.
     async fn negotiate(&mut self, is_direct_tls: bool) -> Result<Domain, StreamEnd> {
         self.encrypt(is_direct_tls).await?;
+
+        // A failed read is ignored, because a stream error would make the peer return its messages to their senders. Without
+        // a quorum, the stream is set up from the local state, and then ends like one that was open when the quorum was lost.
         let service = &self.server.service;
-        // An error would make the peer return its messages. Without a quorum, the stream is
-        // therefore set up from the local state, and then ends like an older one.
         let _ = service.read().await;
         let incarnation = service.federation.incarnation().await;
         self.incarnation = incarnation.map_err(|_| no_quorum_error())?;
+
+        // SASL EXTERNAL is offered only if the certificate is valid for the domain that the header claims.
         let claimed = self.open().await?;
-        let certified = claimed.as_ref().filter(|link| self.verify(link).is_ok());
+        let certified = claimed
+            .as_ref()
+            .filter(|link| self.verify_certificate(link).is_ok());
         let external = certified.map(|_| {
             let mechanism = Element::new("mechanism", ns::SASL).with_text("EXTERNAL");
             Element::new("mechanisms", ns::SASL).with_child(mechanism)
         });
         self.put_features(external);
+
         loop {
             if let Some(link) = self.authenticated.first() {
                 return Ok(link.remote.clone());
@@ -168,26 +202,36 @@ impl Incoming<'_> {
 
     async fn encrypt(&mut self, is_direct: bool) -> Result<(), StreamEnd> {
         if !is_direct {
-            self.open().await?;
-            let starttls =
-                Element::new("starttls", ns::TLS).with_child(Element::new("required", ns::TLS));
-            self.channel
-                .put(&Element::new("features", ns::STREAMS).with_child(starttls));
-            if !self.receive().await?.is("starttls", ns::TLS) {
-                return Err(error(StreamCondition::PolicyViolation, "TLS is required"));
-            }
-            self.channel.send(&Element::new("proceed", ns::TLS)).await?;
-            self.channel.skip_to_handshake().await?;
+            self.require_starttls().await?;
         }
+
         let own = self.server.service.certificates.current(Purpose::Xmpp);
         let (socket, own) = self
             .channel
             .take_tcp()
             .zip(own)
             .ok_or(StreamEnd::ConnectionLost)?;
+
         let accepted = self.connector.tls.accept(socket, &own, is_direct).await;
         let (wire, chain) = accepted.map_err(|_| StreamEnd::ConnectionLost)?;
-        (self.channel, self.chain) = (server_channel(self.server, wire), chain);
+        self.channel = server_channel(self.server, wire);
+        self.chain = chain;
+        Ok(())
+    }
+
+    /// Opens a plaintext stream that offers nothing but STARTTLS, and negotiates that up to the handshake.
+    async fn require_starttls(&mut self) -> Result<(), StreamEnd> {
+        self.open().await?;
+        let starttls =
+            Element::new("starttls", ns::TLS).with_child(Element::new("required", ns::TLS));
+        self.channel
+            .put(&Element::new("features", ns::STREAMS).with_child(starttls));
+
+        if !self.receive().await?.is("starttls", ns::TLS) {
+            return Err(error(StreamCondition::PolicyViolation, "TLS is required"));
+        }
+        self.channel.send(&Element::new("proceed", ns::TLS)).await?;
+        self.channel.skip_to_handshake().await?;
         Ok(())
     }
 
@@ -197,6 +241,7 @@ impl Incoming<'_> {
         let Received::Header(header) = self.channel.receive_part().await? else {
             return Err(StreamCondition::InvalidXml.into());
         };
+
         let service = &self.server.service;
         let local = header.to.unwrap_or_else(|| service.domain().clone());
         if !service.owner_of(&service.local(), &local).federates() {
@@ -205,6 +250,7 @@ impl Incoming<'_> {
                 format!("{local} is not served here"),
             ));
         }
+
         self.put_header(&local, header.from.as_ref())?;
         let remote = header.from.map(|from| from.to_domain());
         Ok(remote.map(|remote| LinkId { remote, local }))
@@ -252,10 +298,11 @@ impl Incoming<'_> {
         }
     }
 
-    fn verify(&self, link: &LinkId) -> Result<(), String> {
+    fn verify_certificate(&self, link: &LinkId) -> Result<(), String> {
         self.connector.tls.verify(&self.chain, &link.remote)
     }
 
+    /// A domain that is allowed for push notifications only may connect too, to send its responses.
     fn check_policy(&self, link: &LinkId) -> Result<(), StreamEnd> {
         let service = &self.server.service;
         let checked = check_link(&service.local(), service.domain(), link, true);
@@ -275,19 +322,8 @@ impl Incoming<'_> {
         auth: &Element,
         certified: Option<&LinkId>,
     ) -> Result<(), StreamEnd> {
-        let text = auth.text();
-        let names = |link: &&LinkId| match text.trim() {
-            "" | "=" => true,
-            encoded => {
-                let name = STANDARD
-                    .decode(encoded)
-                    .ok()
-                    .and_then(|name| String::from_utf8(name).ok());
-                name.is_some_and(|name| Domain::parse(&name).as_ref() == Ok(&link.remote))
-            }
-        };
         let Some(link) = certified
-            .filter(names)
+            .filter(|link| authorises_as(auth, &link.remote))
             .filter(|_| auth.attr("mechanism") == Some("EXTERNAL"))
         else {
             let failure = Element::new("failure", ns::SASL);
@@ -296,9 +332,12 @@ impl Incoming<'_> {
             return Ok(());
         };
         self.check_policy(link)?;
+
+        // The stream restarts after SASL (RFC 6120 §6.4.6).
         self.channel.put(&Element::new("success", ns::SASL));
         self.channel.restart_for_server(&Limits::BEFORE_LOGIN);
         self.open().await?;
+
         self.accept(link.clone());
         self.put_features(None);
         Ok(())
@@ -307,11 +346,7 @@ impl Incoming<'_> {
     /// Answers a question about one of our keys, or the peer's request to be authenticated by its own.
     pub(super) async fn dialback(&mut self, request: &Element) -> Result<(), StreamEnd> {
         let link = dialback::link_of(request).ok_or(StreamCondition::ImproperAddressing)?;
-        // The answer has the peer's own spelling of its domain.
-        let ends = (
-            link.local.as_str(),
-            request.attr("from").unwrap_or_default(),
-        );
+
         self.dialbacks += usize::from(request.name() == "result");
         if self.dialbacks > MAX_DIALBACKS {
             return Err(error(
@@ -319,53 +354,73 @@ impl Incoming<'_> {
                 "too many dialback requests",
             ));
         }
+
         match (request.name(), request.attr("type"), request.attr("id")) {
             ("verify", None, Some(id)) => {
                 let is_valid =
                     dialback::is_own_key(&self.server.service.local(), &link, id, &request.text());
-                dialback::put(
-                    &mut self.channel,
-                    ends,
-                    Some(id),
-                    &Content::Verdict(is_valid),
-                );
+                self.put_verdict(request, &link, Some(id), is_valid);
+                Ok(())
             }
-            ("result", None, _) => {
-                let verified = match self.check_policy(&link) {
-                    Err(denied) if self.authenticated.is_empty() => return Err(denied),
-                    Err(denied) => Err(denied),
-                    Ok(()) => {
-                        let verified = self.verify_peer(&link, request.text().trim()).await;
-                        verified.map_err(|why| error(StreamCondition::NotAuthorized, why))
-                    }
-                };
-                let verdict = Content::Verdict(verified.is_ok());
-                dialback::put(&mut self.channel, ends, None, &verdict);
-                match verified {
-                    Ok(()) => self.accept(link),
-                    Err(end) if self.authenticated.is_empty() => return Err(end),
-                    Err(_) => {} // the stream goes on for its other domains
-                }
+            ("result", None, _) => self.authenticate_by_dialback(request, link).await,
+            _ => Err(StreamCondition::UnsupportedStanzaType.into()),
+        }
+    }
+
+    /// Answers a `<db:result/>`. A failure ends the stream only if no other domain is authenticated on it.
+    async fn authenticate_by_dialback(
+        &mut self,
+        request: &Element,
+        link: LinkId,
+    ) -> Result<(), StreamEnd> {
+        let verified = match self.check_policy(&link) {
+            Err(denied) if self.authenticated.is_empty() => return Err(denied),
+            Err(denied) => Err(denied),
+            Ok(()) => {
+                let verified = self.verify_peer(&link, request.text().trim()).await;
+                verified.map_err(|why| error(StreamCondition::NotAuthorized, why))
             }
-            _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        };
+        self.put_verdict(request, &link, None, verified.is_ok());
+
+        match verified {
+            Ok(()) => self.accept(link),
+            Err(end) if self.authenticated.is_empty() => return Err(end),
+            Err(_) => {}
         }
         Ok(())
     }
 
-    /// A valid certificate makes the call back unnecessary (XEP-0344 §2.4).
+    fn put_verdict(
+        &mut self,
+        request: &Element,
+        link: &LinkId,
+        stream_id: Option<&str>,
+        is_valid: bool,
+    ) {
+        // The answer has the peer's own spelling of its domain.
+        let to = request.attr("from").unwrap_or_default();
+        let verdict = Content::Verdict(is_valid);
+        dialback::put(
+            &mut self.channel,
+            (link.local.as_str(), to),
+            stream_id,
+            &verdict,
+        );
+    }
+
+    /// Checks the peer's dialback key by connecting to its domain. A valid certificate makes that unnecessary (XEP-0344 §2.4).
     async fn verify_peer(&self, link: &LinkId, key: &str) -> Result<(), String> {
-        let (service, remote) = (&self.server.service, &link.remote);
-        let Err(defect) = self.verify(link) else {
+        let service = &self.server.service;
+        let remote = &link.remote;
+
+        let Err(defect) = self.verify_certificate(link) else {
             return Ok(());
         };
-        if !service
-            .local()
-            .federation
-            .rule_for(remote)
-            .is_some_and(|rule| rule.dialback)
-        {
+        if !dialback::is_allowed(&service.local(), remote) {
             return Err(format!("the certificate of {remote} {defect}"));
         }
+
         let call_back = async {
             let mut peer = Dial::new(service, self.connector, link).encrypted().await?;
             let answer = peer.dial_back(link, Some(&self.id), key);
@@ -373,7 +428,8 @@ impl Incoming<'_> {
             peer.channel.end(&StreamEnd::ClosedByClient).await;
             answer
         };
-        // The reason stays here, because it may describe our network.
+
+        // The peer is not told the reason, because it may describe our network.
         call_back.await.map_err(|error| {
             tracing::debug!(%remote, reason = %error.failure.message, "dialback failed");
             format!("dialback to {remote} failed")

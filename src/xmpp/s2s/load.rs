@@ -25,41 +25,56 @@ use crate::routing::backlog::Content;
 const BATCH_SIZE: usize = 100;
 
 impl LinkTask<'_> {
+    /// Adds the next batch of the queue to the window, interleaved with the backlog by log index.
+    ///
     /// # Errors
     /// The archive cannot be read.
     pub(super) async fn load(&mut self) -> Result<(), StreamError> {
         if !self.window.wants_more() {
             return Ok(());
         }
+
+        // Once its events are dispatched, the backlog has everything that belongs between the items of this state.
         let state = self.federation.service.local();
-        // The backlog then has everything that belongs between the items of this state.
         self.federation.node.wait_until_dispatched().await;
+
+        // The item after the batch shows how far the backlog can be sent without overtaking the queue.
         let queue = state.federation.queues.get(&self.link.id).into_iter();
         let queued = queue.flat_map(|queue| queue.after(self.window.cursor));
-        let mut queued: Vec<_> = queued.take(BATCH_SIZE + 1).cloned().collect();
-        let next = queued
+        let mut batch: Vec<_> = queued.take(BATCH_SIZE + 1).cloned().collect();
+        let index_after_batch = batch
             .get(BATCH_SIZE)
             .map_or(state.index + 1, |next| next.index);
-        queued.truncate(BATCH_SIZE);
-        let mut unread: Vec<u64> = queued.iter().filter_map(|one| one.item.message()).collect();
+        batch.truncate(BATCH_SIZE);
+
+        // One read is limited in bytes, so it may cover only the first messages of the batch.
+        let mut unread: Vec<u64> = batch.iter().filter_map(|one| one.item.message()).collect();
         let count = unread.len();
         let archived = HashMap::<u64, Archived>::from_iter(
             archive::read_next(&self.federation.service, &mut unread).await?,
         );
-        let mut read = 0..count - unread.len();
-        for one in queued {
-            let number = one.item.message();
-            if !self.load_backlog(one.index).await? || number.is_some() && read.next().is_none() {
+        let mut messages_left = count - unread.len();
+
+        for queued in batch {
+            let has_room = self.load_backlog(queued.index).await?;
+            if !has_room {
                 return Ok(());
             }
-            self.add_queued(
-                &state,
-                &one,
-                number.and_then(|number| archived.get(&number)),
-            );
-            self.window.cursor = one.id;
+
+            let number = queued.item.message();
+            if number.is_some() {
+                if messages_left == 0 {
+                    return Ok(());
+                }
+                messages_left -= 1;
+            }
+
+            let message = number.and_then(|number| archived.get(&number));
+            self.add_queued(&state, &queued, message);
+            self.window.cursor = queued.id;
         }
-        self.load_backlog(next).await.map(drop)
+
+        self.load_backlog(index_after_batch).await.map(drop)
     }
 
     /// A message that has been erased meanwhile adds nothing.
@@ -75,16 +90,6 @@ impl LinkTask<'_> {
                     .map(|to| unit(Arc::clone(&stanza), Some(to.to_string())));
                 return self.window.ready.extend(copies);
             }
-            // A renamed account asks all its contacts again, also those whom it has blocked.
-            (
-                QueuedItem::Subscription {
-                    from,
-                    to,
-                    stanza: SubscriptionStanza::Subscribe,
-                    ..
-                },
-                _,
-            ) if is_blocked(state, self.federation.service.domain(), from, to) => return,
             (
                 QueuedItem::Subscription {
                     from,
@@ -93,7 +98,14 @@ impl LinkTask<'_> {
                     children,
                 },
                 _,
-            ) => subscriptions::write(from, to, *stanza, children.as_deref()).stanza,
+            ) => {
+                // A rename queues a request to each contact of the account, even to those whom it has blocked.
+                let domain = self.federation.service.domain();
+                if *stanza == SubscriptionStanza::Subscribe && is_blocked(state, domain, from, to) {
+                    return;
+                }
+                subscriptions::write(from, to, *stanza, children.as_deref()).stanza
+            }
             (QueuedItem::Unavailable { from, to }, _) => {
                 StanzaText::addressed(&unavailable(from).with_attr("to", to.to_string())).into()
             }

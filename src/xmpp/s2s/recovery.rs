@@ -10,7 +10,6 @@ use futures_util::StreamExt;
 use futures_util::stream::iter;
 use hearth_base::jid::{BareJid, Domain, Jid};
 use hearth_base::sync::Mutex;
-use hearth_service::domains::check_link;
 use hearth_service::properties::FEDERATION_IS_OPEN;
 use hearth_state::State;
 use hearth_state::blocks::StanzaKind;
@@ -83,7 +82,8 @@ impl Federation {
         }
     }
 
-    /// Tells users that the unconfirmed clients of their contacts at a domain are offline.
+    /// Tells users that those clients of their contacts at a domain are offline which have sent no presence since they were
+    /// marked as unconfirmed.
     fn end_unconfirmed_presence(&self, domain: &str) {
         let state = self.service.local();
         for (user, client) in self.pubsub.remote.take_unconfirmed(domain) {
@@ -105,9 +105,10 @@ impl Federation {
 
 /// Requests the recovery of every link that is in use. One may have been denied while it had no owner.
 pub(super) fn request_for_all(federation: &Arc<Federation>) {
-    let (state, own) = (federation.service.local(), federation.service.domain());
-    for link in links_in_use(&state, own) {
-        if check_link(&state, own, &link, false).is_ok() {
+    let state = federation.service.local();
+
+    for link in links_in_use(&state, federation.service.domain()) {
+        if federation.is_allowed(&state, &link) {
             federation
                 .router
                 .links
@@ -123,9 +124,10 @@ pub(super) fn request_for(federation: &Federation, links: &BTreeSet<LinkId>) {
     if links.is_empty() {
         return;
     }
-    let (state, own) = (federation.service.local(), federation.service.domain());
-    for link in links_in_use(&state, own).intersection(links) {
-        if check_link(&state, own, link, false).is_ok() {
+
+    let state = federation.service.local();
+    for link in links_in_use(&state, federation.service.domain()).intersection(links) {
+        if federation.is_allowed(&state, link) {
             federation
                 .router
                 .links
@@ -141,17 +143,19 @@ pub(super) fn follow_rules(federation: &Arc<Federation>, before: &State, state: 
     if is_same || !federation.router.links.is_owner() {
         return;
     }
+
     let own = federation.service.domain();
     for link in links_in_use(before, own).union(&links_in_use(state, own)) {
-        match [before, state].map(|state| check_link(state, own, link, false).is_ok()) {
-            [false, true] => drop(
-                federation
-                    .router
-                    .links
-                    .with_link(link, Link::request_recovery),
-            ),
-            [true, false] => denial::end_link(federation, before, link.clone()),
-            _ => {}
+        let was_allowed = federation.is_allowed(before, link);
+        let is_allowed = federation.is_allowed(state, link);
+
+        if is_allowed && !was_allowed {
+            federation
+                .router
+                .links
+                .with_link(link, Link::request_recovery);
+        } else if was_allowed && !is_allowed {
+            denial::end_link(federation, before, link.clone());
         }
     }
 }
@@ -170,17 +174,19 @@ fn links_in_use(state: &State, own: &Domain) -> BTreeSet<LinkId> {
         .iter()
         .map(|one| one.to.bare.to_domain());
     let remotes = contacts.map(|(jid, _)| jid.to_domain()).chain(directed);
-    let of_accounts = remotes.map(|remote| (remote, own.clone()));
-    let of_rooms = state.rooms.remote.domains().flat_map(|remote| {
-        state
-            .rooms
-            .remote
-            .at(remote)
-            .map(|(room, _)| (remote.clone(), room.service.clone()))
+    let of_accounts = remotes.map(|remote| LinkId {
+        remote,
+        local: own.clone(),
     });
-    let all = of_accounts.chain(of_rooms);
-    all.map(|(remote, local)| LinkId { remote, local })
-        .collect()
+
+    let of_rooms = state.rooms.remote.domains().flat_map(|remote| {
+        state.rooms.remote.at(remote).map(|(room, _)| LinkId {
+            remote: remote.clone(),
+            local: room.service.clone(),
+        })
+    });
+
+    of_accounts.chain(of_rooms).collect()
 }
 
 /// The directed presence of our sessions that may have joined a room behind a link.
@@ -200,65 +206,78 @@ pub(super) async fn leave_remote_room(federation: &Federation, directed: Directe
     let _ = set_directed(&federation.service, directed, false).await; // it also ends with the session
 }
 
-/// Starts the recovery of a connected link, once what it had to send is out of the way.
+/// Starts the recovery of a connected link, if one was requested and the link's backlog has been sent.
 pub(super) fn start_if_needed(federation: &Arc<Federation>, link: &Link) {
     if !link.needs_recovery.load(Ordering::Relaxed) || !link.backlog().is_empty() {
         return;
     }
     link.needs_recovery.store(false, Ordering::Relaxed);
+
     // Occupants who have missed presence must join again.
-    let (state, overflowed) = (
-        federation.service.local(),
-        std::mem::take(&mut link.backlog().overflowed),
-    );
+    let state = federation.service.local();
+    let overflowed = std::mem::take(&mut link.backlog().overflowed);
     let missed = occupants(&state, &link.id).filter(|(room, _)| overflowed.contains(&room.jid()));
     federation.evictions.add(missed.cloned());
-    let (federation, link) = (Arc::clone(federation), link.id.clone());
-    tokio::spawn(async move {
-        if link.local == *federation.service.domain() {
-            federation.pubsub.remote.mark_unconfirmed(&link.remote);
-            resend_presence(&federation, &link);
-            tokio::join!(
-                ping_remote_rooms(&federation, &link),
-                end_lost_presence(&federation, &link)
-            );
-        } else {
-            ping_occupants(&federation, &link).await;
-        }
-    });
+
+    tokio::spawn(recover(Arc::clone(federation), link.id.clone()));
+}
+
+/// A link from the main domain carries our users' presence and their stays in remote rooms. One from a chat service carries
+/// the peer's occupants.
+async fn recover(federation: Arc<Federation>, link: LinkId) {
+    if link.local != *federation.service.domain() {
+        return ping_occupants(&federation, &link).await;
+    }
+
+    federation.pubsub.remote.mark_unconfirmed(&link.remote);
+    resend_presence(&federation, &link);
+    tokio::join!(
+        ping_remote_rooms(&federation, &link),
+        end_lost_presence(&federation, &link)
+    );
 }
 
 /// Collects the stanzas for the contacts at one domain.
-pub(super) struct Collector<'c>(&'c str, RefCell<Vec<Outgoing>>);
+pub(super) struct Collector<'c> {
+    domain: &'c str,
+    stanzas: RefCell<Vec<Outgoing>>,
+}
 
 impl<'c> Collector<'c> {
     pub(super) fn new(domain: &'c str) -> Self {
-        Self(domain, RefCell::default())
+        Self {
+            domain,
+            stanzas: RefCell::default(),
+        }
     }
 
     pub(super) fn finish(self) -> Vec<Outgoing> {
-        self.1.into_inner()
+        self.stanzas.into_inner()
     }
 }
 
 impl Audience for Collector<'_> {
     fn includes(&self, domain: &str) -> bool {
-        domain == self.0
+        domain == self.domain
     }
 
     fn send(&self, _: &BareJid, _: &Jid, stanza: &Element) {
-        self.1
+        self.stanzas
             .borrow_mut()
             .push(Outgoing::new(StanzaText::addressed(stanza).into()));
     }
 }
 
-/// Sends the presence of all sessions again, and probes their contacts. The stanzas are made when it is
-/// their turn, so they are never older than those before them.
+/// Sends the presence of all sessions again, and probes their contacts.
 fn resend_presence(federation: &Federation, link: &LinkId) {
-    let (service, remote) = (Arc::clone(&federation.service), link.remote.clone());
+    let service = Arc::clone(&federation.service);
+    let remote = link.remote.clone();
+
+    // The iterator is lazy: it reads the state when its turn on the link comes. So its presence is never older than what
+    // was sent before it.
     let all = std::iter::once(()).flat_map(move |()| {
-        let (state, collector) = (service.local(), Collector::new(&remote));
+        let state = service.local();
+        let collector = Collector::new(&remote);
         for session in state.sessions.iter() {
             presence::broadcast(
                 &collector,
@@ -270,6 +289,7 @@ fn resend_presence(federation: &Federation, link: &LinkId) {
         }
         collector.finish()
     });
+
     let [from, to] = [&link.local, &link.remote].map(|domain| BareJid::new(None, domain));
     federation.router.send_from_event(
         &federation.service.local(),
@@ -284,12 +304,14 @@ fn resend_presence(federation: &Federation, link: &LinkId) {
 /// not mention in its answers to our probes.
 async fn end_lost_presence(federation: &Federation, link: &LinkId) {
     let [from, to] = [&link.local, &link.remote].map(|domain| BareJid::new(None, domain).into());
-    if federation
+
+    // The ping follows the probes, so its response shows that the peer has read them.
+    let has_responded = federation
         .router
         .request(&from, &to, "get", ping())
         .await
-        .is_ok()
-    {
+        .is_ok();
+    if has_responded {
         tokio::time::sleep(PROBE_GRACE).await;
         federation.end_unconfirmed_presence(&link.remote);
     }
@@ -303,34 +325,34 @@ fn ping() -> Element {
 async fn ping_remote_rooms(federation: &Federation, link: &LinkId) {
     let directed = remote_occupancies(&federation.service.local(), link);
     let check = |directed: Directed| async move {
-        let (client, occupant) = (&directed.session.jid, &directed.to);
-        let Ok(response) = federation
-            .router
-            .request(client, occupant, "get", ping())
-            .await
-        else {
-            return;
-        };
-        let is_out = match condition_of(&response) {
-            Some("not-acceptable") => true,
-            // Either the user has another nickname by now, or the room is gone.
-            Some("item-not-found") => {
-                let (room, query) = (
-                    occupant.bare.clone().into(),
-                    Element::new("query", ns::DISCO_INFO),
-                );
-                let info = federation.router.request(client, &room, "get", query).await;
-                info.is_ok_and(|info| condition_of(&info) == Some("item-not-found"))
-            }
-            _ => false,
-        };
-        if is_out {
+        if has_left_room(federation, &directed.session.jid, &directed.to).await {
             leave_remote_room(federation, directed).await;
         }
     };
+
     iter(directed)
         .for_each_concurrent(CONCURRENT_PINGS, check)
         .await;
+}
+
+/// Pings a client's own occupant JID. Without a clear answer, the client counts as still in the room.
+async fn has_left_room(federation: &Federation, client: &Jid, occupant: &Jid) -> bool {
+    let router = &federation.router;
+    let Ok(response) = router.request(client, occupant, "get", ping()).await else {
+        return false;
+    };
+
+    match condition_of(&response) {
+        Some("not-acceptable") => true,
+        // Either the user has another nickname by now, or the room is gone.
+        Some("item-not-found") => {
+            let room = occupant.bare.clone().into();
+            let query = Element::new("query", ns::DISCO_INFO);
+            let info = router.request(client, &room, "get", query).await;
+            info.is_ok_and(|info| condition_of(&info) == Some("item-not-found"))
+        }
+        _ => false,
+    }
 }
 
 /// Removes the peer's occupants whose clients are gone.
@@ -346,6 +368,7 @@ async fn ping_occupants(federation: &Federation, link: &LinkId) {
         };
         occupants(&state, link).filter_map(with_jid).collect()
     };
+
     let checks = iter(all).for_each_concurrent(CONCURRENT_PINGS, |(room, occupant)| async move {
         let response = federation
             .router

@@ -30,8 +30,8 @@ const WARNING_LINKS: usize = 3;
 /// For how long the cancellations of an ended account wait for a server that is down or denied.
 const CANCELLATION_TIMEOUT: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// Whether a stanza outlasts the queue timeout and a denial. Without it, the next holder of a name would inherit
-/// subscriptions.
+/// Whether a stanza stays queued beyond the queue timeout, and while its domain is denied. Only the cancellations of a deleted
+/// or renamed account do, because the next holder of its name would otherwise inherit its subscriptions.
 pub(super) fn is_retained(state: &State, link: &LinkId, queued: &Queued) -> bool {
     let is_cancellation = matches!(
         queued.item,
@@ -71,6 +71,7 @@ impl Federation {
         let queue = self.service.local().federation.queues.get(link).cloned();
         let all = queue.iter().flat_map(|queue| queue.iter());
         let selected: Vec<_> = all.filter(|one| is_selected(one)).cloned().collect();
+
         for batch in selected.chunks(MAX_RETURNED) {
             if let Err(error) = self.return_batch(link, batch, error).await {
                 tracing::error!(%error, "cannot return the stanzas for another server");
@@ -85,50 +86,71 @@ impl Federation {
         batch: &[Arc<Queued>],
         error: &StanzaError,
     ) -> Result<(), ServiceError> {
-        let number = |one: &Arc<Queued>| {
-            one.item
-                .message()
-                .filter(|_| matches!(one.item, Item::Message(_)))
-        };
-        let archived = self
-            .service
-            .messages
-            .archived(batch.iter().filter_map(number).collect());
-        let archived: HashMap<_, _> = archived.await?.into_iter().collect();
-        let with_error = |one: &Arc<Queued>| {
-            let message = number(one).and_then(|number| archived.get(&number));
-            (
-                one.id,
-                message.and_then(|archived| error_message(&archived.message, error)),
-            )
-        };
-        let returned: Vec<_> = batch.iter().map(with_error).collect();
-        // Only a state that still has the stanzas knows their senders.
+        let returned = self.error_messages(batch, error).await?;
+
+        // Taken before the stanzas are removed, because only a state that still has them knows their senders.
         let state = self.service.local();
         self.service
             .federation
             .return_stanzas(link, &returned)
             .await?;
         metrics::FEDERATION_RETURNED.add(batch.len() as u64);
-        for one in batch {
-            if let Item::Subscription {
-                to,
-                stanza: kind @ SubscriptionStanza::Subscribe,
-                ..
-            } = &one.item
-                && let Some(from) = state.federation.queues.sender(link, one.id)
-                && let Some(request) = parse(&subscriptions::write(from, to, *kind, None).stanza)
-                && let Some(reply) = error.reply_to(&request)
-            {
-                let sessions: Vec<_> = state.sessions.of_jid(from).cloned().collect();
-                self.router.deliver(&sessions, &Outgoing::from(reply));
-            }
+
+        for queued in batch {
+            self.return_subscription_request(&state, link, queued, error);
         }
         Ok(())
     }
+
+    /// The id of each stanza, with the error for its sender if it is a message that is still in the archive. The messages of
+    /// a room get none.
+    async fn error_messages(
+        &self,
+        batch: &[Arc<Queued>],
+        error: &StanzaError,
+    ) -> Result<Vec<(u64, Option<Message>)>, ServiceError> {
+        let number = |one: &Arc<Queued>| match one.item {
+            Item::Message(number) => Some(number),
+            _ => None,
+        };
+        let archived = self
+            .service
+            .messages
+            .archived(batch.iter().filter_map(number).collect());
+        let archived: HashMap<_, _> = archived.await?.into_iter().collect();
+
+        let with_error = |one: &Arc<Queued>| {
+            let original = number(one).and_then(|number| archived.get(&number));
+            let reply = original.and_then(|original| error_message(&original.message, error));
+            (one.id, reply)
+        };
+        Ok(batch.iter().map(with_error).collect())
+    }
+
+    /// If the stanza is a subscription request, sends the error to the current sessions of its sender.
+    fn return_subscription_request(
+        &self,
+        state: &State,
+        link: &LinkId,
+        queued: &Queued,
+        error: &StanzaError,
+    ) {
+        if let Item::Subscription {
+            to,
+            stanza: kind @ SubscriptionStanza::Subscribe,
+            ..
+        } = &queued.item
+            && let Some(from) = state.federation.queues.sender(link, queued.id)
+            && let Some(request) = parse(&subscriptions::write(from, to, *kind, None).stanza)
+            && let Some(reply) = error.reply_to(&request)
+        {
+            let sessions: Vec<_> = state.sessions.of_jid(from).cloned().collect();
+            self.router.deliver(&sessions, &Outgoing::from(reply));
+        }
+    }
 }
 
-/// It goes to the session that sent the message, or else to the user's others. It is in no archive.
+/// The error for a message. It goes to the session that sent that, or else to the user's other sessions, and is in no archive.
 fn error_message(original: &Message, error: &StanzaError) -> Option<Message> {
     let mut reply = error_reply(original, error)?;
     reply.remove_attr("from");
@@ -161,52 +183,71 @@ struct Expiry(Arc<Federation>);
 
 impl Task for Expiry {
     async fn run(&mut self) -> RunResult {
-        let (federation, service) = (&self.0, &self.0.service);
-        let (state, now) = (service.local(), Timestamp::now());
+        let federation = &self.0;
+        let service = &federation.service;
+        let state = service.local();
+        let now = Timestamp::now();
         let timeout = Duration::from_secs(properties::FEDERATION_QUEUE_SECONDS.get(&state).into());
-        let mut late = Vec::new();
+
+        let mut delays = Vec::new();
         for (link, queue) in state.federation.queues.iter() {
             let is_older = |one: &Queued, age| one.since < now.earlier(age);
             let expires = |one: &Queued| !is_retained(&state, link, one);
-            let first = queue.iter().find(|one| expires(one));
-            let has_older = |age| first.is_some_and(|first| is_older(first, age));
-            if has_older(WARNING_AGE) {
-                late.push(describe_delay(&state, link, queue.len()));
+            let Some(oldest) = queue.iter().find(|one| expires(one)) else {
+                continue;
+            };
+
+            if is_older(oldest, WARNING_AGE) {
+                delays.push(describe_delay(&state, link, queue.len()));
             }
-            if has_older(timeout) {
-                let text = format!(
-                    "{} has not confirmed the message in {} s",
-                    link.remote,
-                    timeout.as_secs()
-                );
-                let error = StanzaError::new(StanzaCondition::RemoteServerTimeout).with_text(text);
+
+            if is_older(oldest, timeout) {
+                let error = timeout_error(link, timeout);
                 federation.evict_all(link);
                 federation
                     .return_queued(link, |one| is_older(one, timeout) && expires(one), &error)
                     .await;
             }
         }
-        for domain in state
-            .rooms
-            .remote
-            .domains()
-            .filter(|one| policy(&state, one) != Policy::Allow)
-        {
-            federation
-                .evictions
-                .add(state.rooms.remote.at(domain).cloned());
-        }
-        let more = late.len().saturating_sub(WARNING_LINKS);
-        late.truncate(WARNING_LINKS);
-        late.extend((more > 0).then(|| format!("and {more} more; see `hearth federation links`")));
-        let warning = (!late.is_empty()).then(|| late.join("; "));
-        service.findings().set_warning(Check::Federation, warning);
+
+        evict_denied_occupants(federation, &state);
+        service
+            .findings()
+            .set_warning(Check::Federation, summarise(delays));
         Ok(Next::Idle)
     }
 
     fn step_down(&mut self) {
         self.0.service.findings().clear(Check::Federation);
     }
+}
+
+fn timeout_error(link: &LinkId, timeout: Duration) -> StanzaError {
+    let text = format!(
+        "{} has not confirmed the message in {} s",
+        link.remote,
+        timeout.as_secs()
+    );
+    StanzaError::new(StanzaCondition::RemoteServerTimeout).with_text(text)
+}
+
+fn evict_denied_occupants(federation: &Federation, state: &State) {
+    let occupants = &state.rooms.remote;
+    for domain in occupants.domains() {
+        if policy(state, domain) != Policy::Allow {
+            federation.evictions.add(occupants.at(domain).cloned());
+        }
+    }
+}
+
+/// The warning of the health check, which names only the first few links.
+fn summarise(mut delays: Vec<String>) -> Option<String> {
+    let more = delays.len().saturating_sub(WARNING_LINKS);
+    delays.truncate(WARNING_LINKS);
+    if more > 0 {
+        delays.push(format!("and {more} more; see `hearth federation links`"));
+    }
+    (!delays.is_empty()).then(|| delays.join("; "))
 }
 
 fn describe_delay(state: &State, link: &LinkId, count: usize) -> String {

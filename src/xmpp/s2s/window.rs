@@ -15,7 +15,9 @@ const LARGE_BYTES: usize = 32 << 10;
 pub(super) enum Origin {
     /// The replicated queue, with the id there. A room message has a unit for each occupant.
     Queued(u64),
+    /// A stanza that bypasses the log, such as an IQ. If it cannot be sent, it is returned to its sender.
     Routed,
+    /// Presence or a notification that an event of the log has caused. If it cannot be sent, it is dropped.
     Event,
 }
 
@@ -50,8 +52,9 @@ impl Unit {
 
 #[derive(Debug, Default)]
 pub(super) struct Window {
-    /// Not written on the current connection.
+    /// Loaded, and not yet written on the current connection.
     pub ready: VecDeque<Unit>,
+    /// Written, and not yet confirmed.
     sent: VecDeque<Unit>,
     sent_bytes: usize,
     /// The id of the last item that was taken from the replicated queue.
@@ -77,13 +80,11 @@ impl Window {
     pub(super) fn send_next(&mut self) -> Option<&Unit> {
         let next = self.ready.front()?;
         let has_room = self.sent.len() < MAX_SENT && self.sent_bytes < MAX_SENT_BYTES;
-        if self
-            .sent
-            .back()
-            .is_some_and(|last| !has_room || last.goes_alone() || next.goes_alone())
-        {
+        let must_wait = |last: &Unit| !has_room || last.goes_alone() || next.goes_alone();
+        if self.sent.back().is_some_and(must_wait) {
             return None;
         }
+
         self.sent_bytes += next.size();
         self.sent.extend(self.ready.pop_front());
         self.sent.back()
@@ -94,7 +95,7 @@ impl Window {
         self.sent_bytes -= confirmed.map(|unit| unit.size()).sum::<usize>();
     }
 
-    /// The id up to which the replicated queue is done.
+    /// The id up to which all items of the replicated queue are confirmed or given up.
     pub(super) fn done(&self) -> u64 {
         let mut all = self.sent.iter().chain(&self.ready);
         let first = all.find_map(|unit| match unit.origin {
@@ -104,13 +105,14 @@ impl Window {
         first.unwrap_or(self.cursor)
     }
 
-    /// Prepares the unconfirmed stanzas for another connection. If the peer has ended the stream, they go
-    /// one by one, and one that does it again is returned.
+    /// Prepares the unconfirmed stanzas for another connection. If the peer has ended the stream, any of them may be the
+    /// cause, so they are sent again one at a time. One that ends the stream again is removed and returned.
     pub(super) fn rewind(&mut self, is_rejected: bool) -> Option<Unit> {
         self.sent_bytes = 0;
         if is_rejected && self.sent.len() == 1 && self.sent[0].is_suspect {
             return self.sent.pop_front();
         }
+
         while let Some(mut unit) = self.sent.pop_back() {
             unit.is_suspect |= is_rejected;
             self.ready.push_front(unit);
