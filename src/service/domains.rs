@@ -29,6 +29,7 @@ pub fn owner(state: &State, own: &Domain, domain: &str) -> DomainOwner {
     let is = |service: Option<BareJid>| service.is_some_and(|jid| jid.as_str() == domain);
     // COMPAT(openfire): the subdomain of its upload plugin, which Spark uses without discovery.
     let is_upload_alias = || domain.strip_prefix("httpfileupload.") == Some(own.as_str());
+
     if domain == own.as_str() {
         DomainOwner::Accounts
     } else if state.services.get(domain).is_some() {
@@ -106,10 +107,10 @@ pub fn policy(state: &State, domain: &str) -> Policy {
     }
 }
 
-/// Checks that a link may carry IQs, or else that it may carry any stanza.
+/// Checks that the rules allow a link: for an IQ if `is_iq`, which the policy `push` permits, and otherwise for any stanza.
 ///
 /// # Errors
-/// It may not.
+/// They do not, or this cluster does not federate.
 pub fn check_link(
     state: &State,
     own: &Domain,
@@ -119,12 +120,13 @@ pub fn check_link(
     if !state.is_federating() {
         return Err(Unroutable::FederationOff);
     }
-    let is_link = owner(state, own, &link.remote) == DomainOwner::Remote
+
+    let can_federate = owner(state, own, &link.remote) == DomainOwner::Remote
         && owner(state, own, &link.local).federates();
     match policy(state, &link.remote) {
-        Policy::Allow if is_link => Ok(()),
-        Policy::Push if is_link && is_iq => Ok(()),
-        Policy::Push if is_link => Err(Unroutable::PushOnly(link.remote.clone())),
+        Policy::Allow if can_federate => Ok(()),
+        Policy::Push if can_federate && is_iq => Ok(()),
+        Policy::Push if can_federate => Err(Unroutable::PushOnly(link.remote.clone())),
         _ => Err(Unroutable::Denied(link.remote.clone())),
     }
 }

@@ -7,7 +7,7 @@ use hearth_state::budget::affordable_inbound;
 use hearth_state::directed_presence::Directed;
 use hearth_state::federation::{Command as Change, Gateway, LinkId, LinkState};
 use hearth_state::messages::{self, Message, NewMessage, RemoteMessages};
-use hearth_state::{Command, Reply};
+use hearth_state::{Command, Refusal, Reply};
 
 use super::FederationManager;
 use crate::ServiceError;
@@ -32,10 +32,12 @@ impl FederationManager {
     /// # Errors
     /// The cluster is unavailable.
     pub async fn announce(&self, gateway: Option<Gateway>) -> Result<(), ServiceError> {
-        let (state, node) = (self.backend.local(), self.backend.node);
+        let state = self.backend.local();
+        let node = self.backend.node;
         if !state.rules().has_federation() || state.federation.gateway(node) == gateway.as_ref() {
             return Ok(());
         }
+
         let change = gateway.map_or(Change::RemoveGateway(node), Change::AddGateway);
         self.backend
             .execute(Request::untracked(Command::Federation(change)))
@@ -145,34 +147,22 @@ impl FederationManager {
         peer: &Domain,
         messages: &[(Jid, NewMessage)],
     ) -> Result<Vec<(usize, ServiceError)>, ServiceError> {
-        let (mut done, mut refused) = (0, Vec::new());
+        let mut done = 0;
+        let mut refused = Vec::new();
+
         while let Some(rest) = messages.get(done..).filter(|rest| !rest.is_empty()) {
             let count = match affordable_inbound(rest, &self.backend.local()) {
                 Ok(count) => count,
+                // The first message alone exceeds the budget.
                 Err(over) => {
                     refused.push((done, over.into()));
                     done += 1;
                     continue;
                 }
             };
-            let inbound = RemoteMessages {
-                peer: BareJid::new(None, peer),
-                messages: rest[..count].to_vec(),
-                history: HISTORY_LENGTH,
-            };
-            let command = Command::Messages(messages::Command::ReceiveRemote(Box::new(inbound)));
-            let refusals = match self
-                .backend
-                .execute_with_reply(Request::as_node(command).until_applied())
-                .await
-            {
-                Ok(Reply::Each(refusals)) => refusals,
-                Ok(other) => {
-                    return Err(ServiceError::Internal(format!(
-                        "expected a list, got {other:?}"
-                    )));
-                }
-                Err(ServiceError::Refused(refusal)) => vec![Some(refusal); count],
+
+            let refusals = match self.propose_received(peer, &rest[..count]).await {
+                Ok(refusals) => refusals,
                 // A recipient has logged in since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => {
                     tokio::task::yield_now().await;
@@ -180,10 +170,35 @@ impl FederationManager {
                 }
                 Err(error) => return Err(error),
             };
+
             let refusals = (done..).zip(refusals);
             refused.extend(refusals.filter_map(|(at, refusal)| Some((at, refusal?.into()))));
             done += count;
         }
         Ok(refused)
+    }
+
+    /// Writes one log entry, and returns for each message whether it was refused. A refusal of the entry counts for all.
+    async fn propose_received(
+        &self,
+        peer: &Domain,
+        messages: &[(Jid, NewMessage)],
+    ) -> Result<Vec<Option<Refusal>>, ServiceError> {
+        let inbound = RemoteMessages {
+            peer: BareJid::new(None, peer),
+            messages: messages.to_vec(),
+            history: HISTORY_LENGTH,
+        };
+        let command = Command::Messages(messages::Command::ReceiveRemote(Box::new(inbound)));
+        let request = Request::as_node(command).until_applied();
+
+        match self.backend.execute_with_reply(request).await {
+            Ok(Reply::Each(refusals)) => Ok(refusals),
+            Ok(other) => Err(ServiceError::Internal(format!(
+                "expected a list, got {other:?}"
+            ))),
+            Err(ServiceError::Refused(refusal)) => Ok(vec![Some(refusal); messages.len()]),
+            Err(error) => Err(error),
+        }
     }
 }

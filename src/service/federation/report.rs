@@ -63,11 +63,13 @@ impl LinkReport {
 
 /// The links that have a status or a queue, sorted by remote domain.
 pub fn link_reports(state: &State) -> Vec<LinkReport> {
-    let (federation, owner) = (&state.federation, state.link_owner());
+    let federation = &state.federation;
+    let owner = state.link_owner();
     let ids = federation.statuses().map(|(id, _)| id);
     let ids = ids.chain(federation.queues.iter().map(|(id, _)| id));
+
     let report = |id: &LinkId| {
-        // A connection has ended with the node that held it.
+        // The status `Connected` of an earlier owner is stale, because its connection has ended with it.
         let status = federation.status(id).filter(|status| match status.state {
             LinkState::Connected { incarnation, .. } => {
                 owner.is_some_and(|owner| owner.incarnation == incarnation)

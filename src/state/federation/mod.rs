@@ -170,10 +170,12 @@ impl Federation {
         if returned.len() > MAX_RETURNED {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
-        let removed = returned.into_iter();
-        let errors = removed.filter_map(|(id, error)| {
+
+        let errors = returned.into_iter().filter_map(|(id, error)| {
             let sender = self.queues.sender(link, id).cloned();
             self.queues.remove(link, id)?;
+
+            // The error follows a rename of its sender, and is dropped if that account has been deleted.
             let mut error = error?;
             error.to.bare = sender?;
             Some(error)
@@ -199,10 +201,15 @@ impl Federation {
         if !self.queues.has_room_for_bounces(link, &items) {
             return Err(Refusal::TooMany(Exceeded::LinkQueue));
         }
+
         let mut output = Output::default();
         for item in items {
-            let (link, sender) = (link.clone(), BareJid::new(None, &link.local));
-            output.append(self.enqueue(cx, Outbound { link, sender, item }));
+            let outbound = Outbound {
+                link: link.clone(),
+                sender: BareJid::new(None, &link.local),
+                item,
+            };
+            output.append(self.enqueue(cx, outbound));
         }
         Ok(output)
     }

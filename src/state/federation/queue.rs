@@ -24,10 +24,11 @@ pub(crate) const MAX_PER_LINK: Limit = Limit {
     reduced: 5,
 };
 pub(crate) const MAX_TOTAL: usize = 500_000;
-/// Effects cannot be refused, and one command has many messages. So a queue takes this many times its
-/// limit before it drops anything.
+/// A queue can exceed its limit, because effects cannot be refused and one command can have many messages. It drops stanzas
+/// only at this many times the limit.
 const HEADROOM: usize = 2;
-/// The errors for a peer's own messages fill no more than this part of a limit, so they never keep local users from sending.
+/// The errors for a peer's own messages are queued only up to a limit divided by this, so they never keep local users from
+/// sending.
 const ERRORS_DIVISOR: usize = 4;
 /// Text in a queue counts as one more stanza for each of this many bytes.
 const BYTES_PER_STANZA: usize = 256;

@@ -55,12 +55,15 @@ impl Messages {
         if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
-        let (mut output, mut last) = (Output::default(), connection.last_message);
+
+        let mut output = Output::default();
+        let mut last = connection.last_message;
         for (from, new) in inbound.messages {
             if new.number <= last {
                 continue;
             }
             last = new.number;
+
             let message = Message {
                 from,
                 to: new.to,
@@ -72,6 +75,7 @@ impl Messages {
                     .and_then(|()| self.deliver(cx, &message, None, reads)),
                 false => Err(Refusal::NotPrivileged),
             };
+
             match delivered {
                 Ok((delivered, _)) => output.append(delivered),
                 Err(refusal) => output.events.push(Event::ComponentMessageRefused {
@@ -80,6 +84,7 @@ impl Messages {
                 }),
             }
         }
+
         output
             .effects
             .push(Effect::ComponentMessagesAccepted { domain, last });

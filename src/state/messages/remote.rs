@@ -69,35 +69,40 @@ impl Messages {
         if inbound.messages.len() > MAX_MESSAGES_PER_COMMAND {
             return Err(Refusal::TooMany(Exceeded::MessagesPerCommand));
         }
-        let (peer, mut output) = (&inbound.peer, Output::default());
+        let peer = &inbound.peer;
         self.make_room_for(cx, peer)?;
+
+        let mut output = Output::default();
         let mut usage = self.received.get(peer).copied().unwrap_or_default();
         let mut receive = |(from, new): (Jid, NewMessage)| {
             if from.domain() != peer.as_str() || from.domain() == cx.domain.as_str() {
                 return Err(Refusal::NotPrivileged);
             }
+
             let message = Message {
                 from,
                 to: new.to.clone(),
                 stanza: Arc::clone(&new.stanza),
                 handling: new.handling,
             };
-            let (used, cost) = (usage.bytes_at(cx.at), message_cost(&message));
-            let share = used.saturating_add(cost).div_ceil(ACCOUNTS_PER_DOMAIN);
-            let allowed = reads.quotas.check(Quota::MessageBytes, 0, share);
-            allowed.map_err(|_| Refusal::TooMany(Exceeded::RemoteMessageBytes))?;
-            let serial = remote_serial(&message.from);
-            output.append(match new.room {
-                Some(_) => self.send_to_room(cx, reads, serial, &new, inbound.history)?,
-                None => {
-                    check_communication(cx, &message, reads)?;
-                    self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS)?
-                        .0
-                }
-            });
+            let cost = message_cost(&message);
+            check_domain_quota(reads, usage.bytes_at(cx.at).saturating_add(cost))?;
+
+            let delivered = if new.room.is_some() {
+                let serial = remote_serial(&message.from);
+                self.send_to_room(cx, reads, serial, &new, inbound.history)?
+            } else {
+                check_communication(cx, &message, reads)?;
+                let (delivered, _) =
+                    self.deliver_within(cx, &message, None, reads, MAX_OFFLINE_FOR_OUTSIDERS)?;
+                delivered
+            };
+            output.append(delivered);
             usage.add(cx.at, cost);
             Ok(())
         };
+
+        // A refused message does not affect the others. The reply tells the gateway which ones to bounce.
         let messages = inbound.messages.into_iter();
         let refusals = messages.map(|message| receive(message).err()).collect();
         self.received.insert(peer.clone(), usage);
@@ -110,6 +115,7 @@ impl Messages {
         if self.received.len() < MAX_DOMAINS || self.received.contains_key(peer) {
             return Ok(());
         }
+
         let all = self.received.clone().into_iter();
         let today: imbl::OrdMap<_, _> = all.filter(|(_, one)| one.bytes_at(cx.at) > 0).collect();
         if today.len() >= MAX_DOMAINS {
@@ -118,4 +124,11 @@ impl Messages {
         self.received = today;
         Ok(())
     }
+}
+
+/// Checks that a remote domain may send this many bytes in a day.
+fn check_domain_quota(reads: &ReadSet, bytes: u64) -> Result<(), Refusal> {
+    let per_account = bytes.div_ceil(ACCOUNTS_PER_DOMAIN);
+    let allowed = reads.quotas.check(Quota::MessageBytes, 0, per_account);
+    allowed.map_err(|_| Refusal::TooMany(Exceeded::RemoteMessageBytes))
 }
