@@ -53,7 +53,7 @@ impl Replay {
         {
             let batch = batch?;
             let start = replay.point.index;
-            let mut is_whole = true;
+            let mut has_passed_goal = false;
 
             for (index, payload) in batch.entries.iter().filter(|(index, _)| *index > start) {
                 let entry = LogEntry::decode(payload).map_err(|error| {
@@ -64,7 +64,7 @@ impl Replay {
                 })?;
                 if is_beyond(goal, *index, entry.proposal.at) {
                     check_order(chain, goal, *index, entry.proposal.at)?;
-                    is_whole = false;
+                    has_passed_goal = true;
                     break;
                 }
 
@@ -79,7 +79,7 @@ impl Replay {
                 .filter(|(index, _)| (start + 1..=end).contains(index));
             replay.uploads.extend(uploads);
 
-            if !is_whole || matches!(goal, Goal::Index(index) if index < batch.last) {
+            if has_passed_goal || matches!(goal, Goal::Index(index) if index < batch.last) {
                 break;
             }
             replay.advance(batch.last, batch.time);
@@ -340,6 +340,7 @@ impl<'a> Restoration<'a> {
         let state = &self.replay.state;
         let required = Required::of(state);
 
+        // The files that were uploaded after the base are stored beside the log. The others have to be in the base.
         let mut lacking = state.files.hashes();
         let mut uploaded = Spool::new(self.temp_dir).map_err(ArchiveError::Temporary)?;
         for file in self.replay.stored_files(archive, lacking.clone())? {
@@ -352,6 +353,8 @@ impl<'a> Restoration<'a> {
         let base_key = self.chain.base.key(cluster);
         let named =
             |error| BackupError::from(io::Error::other(archive.target.error(&base_key, error)));
+
+        // The base is read once, in two parts, because the replay's table records go between its tables and its files.
         let base_records =
             RefCell::new(base.by_ref().map(|record| record.map_err(named)).peekable());
         let base_tables = std::iter::from_fn(|| {
@@ -366,6 +369,7 @@ impl<'a> Restoration<'a> {
             Ok(records.map(|record| record.map_err(BackupError::from)))
         };
 
+        // This also drops the state records of the base, which the replayed state replaces.
         let tables = base_tables
             .chain(unspool(&mut self.written)?)
             .filter(|record| match record {

@@ -114,6 +114,8 @@ impl<R: Replica> RaftNode<R> {
             // The peer first applies as much of the log as this node, so a retracted text cannot return.
             let mut page = fetch(rest.clone(), self.progress().applied()).await?;
             page.retain(|(key, _)| rest.contains(key));
+
+            // A page accounts for the keys up to its last record. An empty one means that the peer has none of the rest.
             let keys = rest.start..page.last().map_or(rest.end, |(last, _)| last + 1);
             rest.start = keys.end;
 
@@ -126,6 +128,7 @@ impl<R: Replica> RaftNode<R> {
                 .extend(gaps.into_iter().map(|keys| Damage { space, keys }));
             repaired.records += page.len();
 
+            // An older release may have built the index without these messages.
             if space == Keyspace::Archive {
                 let index = inner.index.clone();
                 let messages = page.clone();

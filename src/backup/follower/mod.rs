@@ -88,7 +88,15 @@ struct Position {
     upkeep_due: Instant,
     flush_due: Instant,
     report_due: Instant,
+    /// When to check again that the target still has the archive.
     probe_due: Instant,
+}
+
+/// Whether a position is still valid after an attempt to advance it.
+enum Advance {
+    Continued,
+    /// The log or the archive does not continue there, so the next step has to [resume](Follower::resume).
+    PositionLost,
 }
 
 impl Follower {
@@ -155,18 +163,20 @@ impl Follower {
         self.run_upkeep(&mut position);
 
         let advanced = self.advance(&mut position);
-        let has_more = position.pending.has_more;
-        if !matches!(advanced, Ok(false)) {
-            self.position = Some(position);
+        if matches!(advanced, Ok(Advance::PositionLost)) {
+            return Ok(false);
         }
-        Ok(advanced? && has_more)
+
+        // The position is kept after an error too, with the entries that are not stored yet.
+        let has_more = position.pending.has_more;
+        self.position = Some(position);
+        advanced.map(|_| has_more)
     }
 
-    /// Returns false if the log or the archive does not continue at this position.
-    fn advance(&self, position: &mut Position) -> Result<bool, BoxError> {
+    fn advance(&self, position: &mut Position) -> Result<Advance, BoxError> {
         if position.probe_due <= Instant::now() {
             if !self.is_intact(position)? {
-                return Ok(false);
+                return Ok(Advance::PositionLost);
             }
             position.probe_due = Instant::now() + REPORT_INTERVAL;
         }
@@ -177,7 +187,7 @@ impl Follower {
         let after = (position.pending.cluster, position.pending.last);
         let Some(batch) = self.cluster.read_log(Some(after))? else {
             self.flush(position)?;
-            return Ok(false);
+            return Ok(Advance::PositionLost);
         };
         if (batch.cluster, batch.after) != after {
             return Err(
@@ -188,20 +198,19 @@ impl Follower {
         position.pending.append(batch);
         self.flush_if_due(position)?;
         self.report_if_due(position)?;
-        Ok(true)
+        Ok(Advance::Continued)
     }
 
     fn flush_if_due(&self, position: &mut Position) -> Result<(), BoxError> {
         let pending = &position.pending;
-        match pending.first_write.is_some()
-            || pending.has_more
-            || position.flush_due <= Instant::now()
-        {
-            true => self.flush(position),
-            false => Ok(()),
+        let has_writes = pending.first_write.is_some();
+        if has_writes || pending.has_more || position.flush_due <= Instant::now() {
+            self.flush(position)?;
         }
+        Ok(())
     }
 
+    /// Stores the pending entries as a segment. Bookkeeping entries after the last write stay pending.
     fn flush(&self, position: &mut Position) -> Result<(), BoxError> {
         if position.pending.last == position.pending.after {
             return Ok(());
@@ -212,18 +221,7 @@ impl Follower {
         let bookkeeping = batch.split_off_bookkeeping();
 
         // Before the segment, so that no stored entry names a file that is not stored.
-        for &(index, hash) in &batch.uploads {
-            let content = self.cluster.read_file(hash)?;
-            let file = UploadedFile {
-                index,
-                hash,
-                is_gone: content.is_none(),
-            };
-            match content {
-                Some(content) => self.writer.write_file(batch.cluster, &file, content)?,
-                None => self.writer.write_empty(&file.key(batch.cluster))?,
-            }
-        }
+        self.store_uploads(&batch)?;
 
         let segment = Segment {
             first: batch.after + 1,
@@ -239,6 +237,23 @@ impl Follower {
         position.pending = bookkeeping;
         position.flush_due = Instant::now() + IDLE_FLUSH_INTERVAL;
         position.report_due = Instant::now();
+        Ok(())
+    }
+
+    /// A file that the cluster cannot supply is marked as gone, so that a restore does not take it for damage to the archive.
+    fn store_uploads(&self, batch: &LogBatch) -> Result<(), BoxError> {
+        for &(index, hash) in &batch.uploads {
+            let content = self.cluster.read_file(hash)?;
+            let file = UploadedFile {
+                index,
+                hash,
+                is_gone: content.is_none(),
+            };
+            match content {
+                Some(content) => self.writer.write_file(batch.cluster, &file, content)?,
+                None => self.writer.write_empty(&file.key(batch.cluster))?,
+            }
+        }
         Ok(())
     }
 

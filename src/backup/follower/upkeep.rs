@@ -61,6 +61,7 @@ impl Upkeep {
             self.cluster.say("the base backup lacks records or uploaded files, of which the node had no intact copy");
         }
 
+        // The newest complete chain never expires, so a new base may allow older ones to.
         self.expire(&Catalog::list(&self.writer.target)?);
         Ok(base)
     }

@@ -1,4 +1,7 @@
 //! Repairs what reads and the scrub have found damaged, and reports what is left.
+//!
+//! A read or a scrub only marks keys as suspected, and this task confirms the damage. The log, the snapshot and the
+//! manifests are written again from memory. Only the records of the tables need a peer.
 
 use std::io;
 use std::ops::Range;
@@ -19,7 +22,8 @@ use crate::history::Event;
 use crate::raft_group::{GroupMember, RaftClient, RaftMember};
 use crate::{Cluster, OpenraftGroup, Reads};
 
-const INTERVAL: Duration = Duration::from_millis(500);
+/// How often a node without damage looks for suspected keys.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How often damage that no peer could repair is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -29,10 +33,11 @@ const WORKER: &str = "repair";
 
 struct Repair {
     cluster: Cluster,
-    /// What has been logged as damaged.
+    /// The damage that the last round has left, which is not logged again.
     known: Vec<Damage>,
-    /// What the next start will check, once this process has said so.
+    /// The damage that this process has last saved for the next start to check. `None` before the first round.
     remembered: Option<Vec<Damage>>,
+    /// How many rebuilds of the archive index have been seen.
     index_repairs: u64,
     /// The accepted losses of each table that have been deleted.
     deleted: [KeyRanges; Keyspace::TABLES.len()],
@@ -155,9 +160,9 @@ impl Repair {
             .partition(|one| is_lost && self.is_start_of_feed(one));
         let unrepaired = [&damage[..], &restored_feed].concat();
         let next = if unrepaired.is_empty() {
-            Next::After(INTERVAL)
+            Next::After(POLL_INTERVAL)
         } else {
-            Next::Idle
+            Next::Idle // until `RETRY_INTERVAL` has passed
         };
 
         storage
@@ -185,7 +190,8 @@ impl Repair {
             return Ok(Unrepaired::default());
         }
 
-        // A node that is behind still requires records that the others have rightly deleted.
+        // A node that is behind still requires records that the others have rightly deleted, so it
+        // catches up and then looks again.
         let is_current = Reads::new(group.clone(), self.cluster.views.clone())
             .linearizable()
             .await
@@ -208,7 +214,8 @@ impl Repair {
         // Records count as lost only if this node is up to date and every peer has answered.
         let mut is_lost = is_current;
         for peer in &peers {
-            is_lost &= self.repair_from(peer, &mut damage).await;
+            let has_answered = self.repair_from(peer, &mut damage).await;
+            is_lost &= has_answered;
         }
 
         // Damage that was found in the meantime has not been requested from any peer yet.

@@ -1,4 +1,7 @@
 //! Verifies the disks of all nodes, on an operator's request.
+//!
+//! A scrub outlasts a request, so the client polls. It repeats the log index of the first response, which tells a poll
+//! from a request for another scrub.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -31,7 +34,9 @@ pub struct Scrub {
 /// The scrubs of this node, each named by a log index.
 #[derive(Default)]
 pub(super) struct ScrubStatus {
+    /// The highest index that a request has named. A scrub is due while it is above `begun`.
     requested: u64,
+    /// The index of the running or last scrub, to which `progress` belongs. 0 before the first.
     begun: u64,
     progress: ScrubResponse,
 }
@@ -88,6 +93,7 @@ impl Cluster {
 
     /// Has every member scrub its disk, unless it has begun to since the log entry `index`. The default is the last entry.
     pub async fn scrub_all(&self, index: Option<u64>) -> Scrub {
+        // A member would take the index 0 for a scrub that it has already begun.
         let index = index
             .unwrap_or(u64::MAX)
             .min(self.views.load().index)

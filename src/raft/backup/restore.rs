@@ -203,6 +203,7 @@ fn write(
         last_membership: StoredMembership::new(Some(last), members),
     };
 
+    // A new store has its tables in sled. The format of the first record says whether they belong in segments.
     let mut records = records.peekable();
     let tables = Tables::new(Arc::clone(&data.reader));
     if matches!(records.peek(), Some(Ok(Record::State { bytes, .. })) if needs_segments(bytes)) {

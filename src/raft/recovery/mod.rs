@@ -40,7 +40,7 @@ pub struct StoppedNode {
     members: Membership,
     /// An earlier recovery changed the log but not yet the identity file.
     is_half_recovered: bool,
-    /// That recovery was skipping this entry.
+    /// The entry that the interrupted recovery was skipping, if it was a skip.
     unfinished_skip: Option<u64>,
 }
 
@@ -95,7 +95,7 @@ impl StoppedNode {
     }
 
     /// The error for starting one repair while another is half done.
-    fn unfinished(&self) -> OpenError {
+    fn unfinished_error(&self) -> OpenError {
         match self.unfinished_skip {
             Some(index) => OpenError::NothingToRecover(format!(
                 "skipping entry {index} was interrupted: run `hearth recover --skip-entry {index} --yes` again"
@@ -157,7 +157,7 @@ impl StoppedNode {
     async fn change_log(&self) -> Result<Identity, OpenError> {
         let identity = self.identity();
         if self.unfinished_skip.is_some() {
-            return Err(self.unfinished());
+            return Err(self.unfinished_error());
         }
         if self.is_half_recovered {
             return Ok(identity.clone());

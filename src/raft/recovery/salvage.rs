@@ -56,14 +56,6 @@ struct NewLog {
     is_segmented: Option<bool>,
 }
 
-async fn write_tables(dir: &Path, segments: &Arc<Segments>) -> io::Result<()> {
-    delete_index(dir)?;
-    let mut exclusive = segments.lock().await;
-    exclusive.write_manifests()?;
-    exclusive.freeze(FlushScope::All);
-    exclusive.flush()
-}
-
 /// Makes the node the only member of a new cluster, with what is readable of its data. Blocks.
 ///
 /// # Errors
@@ -135,10 +127,28 @@ async fn salvage_into(
     let identity = finish_log(&mut log().engine, old_identity, last)?;
     let identity = identity.rewound(RewindCause::Recovery, data_until);
 
-    write_tables(dir, &segments).await?;
+    persist_tables(dir, &segments).await?;
     known_gaps::accept(dir, &salvage.damage)?;
 
     *is_replaced = true;
+    swap_logs(dir, aside, snapshot)?;
+
+    crash_loop::Crash::clear(dir)?;
+    divergence_guard::clear(dir)?;
+    identity.write(dir).map(|()| salvage)
+}
+
+/// Writes the deletions, which are only in memory so far, to the disk. The node rebuilds the index from the archive.
+async fn persist_tables(dir: &Path, segments: &Arc<Segments>) -> io::Result<()> {
+    delete_index(dir)?;
+    let mut exclusive = segments.lock().await;
+    exclusive.write_manifests()?;
+    exclusive.freeze(FlushScope::All);
+    exclusive.flush()
+}
+
+/// Replaces the damaged log with the new one. The old log goes to `aside`, and so do the snapshots if none is readable.
+fn swap_logs(dir: &Path, aside: &Path, snapshot: Option<LogId>) -> io::Result<()> {
     if snapshot.is_none() {
         set_aside::move_path(&dir.join(SNAPSHOTS_DIR), &aside.join(SNAPSHOTS_DIR))?;
     }
@@ -147,11 +157,7 @@ async fn salvage_into(
     let salvaged = aside.join(NEW_LOG_DIR);
     SledEngine::replace(&dir.join(LOG_DIR), &salvaged, &aside.join(LOG_DIR))?;
     File::open(dir)?.sync_all()?;
-    fs::remove_dir_all(salvaged)?;
-
-    crash_loop::Crash::clear(dir)?;
-    divergence_guard::clear(dir)?;
-    identity.write(dir).map(|()| salvage)
+    fs::remove_dir_all(salvaged)
 }
 
 /// Replaying the saved log writes the records after the snapshot again. Those of lost entries must not stay behind.

@@ -70,7 +70,7 @@ impl StoppedNode {
             return Ok(plan);
         }
         if self.is_half_recovered {
-            return Err(self.unfinished());
+            return Err(self.unfinished_error());
         }
 
         let is_only_voter = self.voters() == [self.identity().node_id];

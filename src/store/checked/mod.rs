@@ -68,14 +68,15 @@ impl CheckedTables {
             known: Arc::default(),
             confirmation: Arc::default(),
         };
+
         for space in Keyspace::TABLES {
-            let uncovered = checked
-                .segments()
-                .map(|segments| segments.covered(space).gaps(0..u64::MAX));
-            uncovered
-                .into_iter()
-                .flatten()
-                .for_each(|keys| checked.suspect(space, keys));
+            let Some(segments) = checked.segments() else {
+                continue;
+            };
+            let uncovered = segments.covered(space).gaps(0..u64::MAX);
+            for keys in uncovered {
+                checked.suspect(space, keys);
+            }
         }
         checked
     }
@@ -117,14 +118,17 @@ impl CheckedTables {
     /// # Errors
     /// A file cannot be opened.
     pub fn confirm_damage(&self) -> io::Result<Vec<Damage>> {
-        let _only = self.confirmation.lock();
+        let _confirming = self.confirmation.lock();
         let suspected = std::mem::take(&mut self.known().suspected);
+
+        // The scan suspects again what it finds missing. After an error, all keys remain suspected.
         let mut damage = self.find_missing(&suspected).inspect_err(|_| {
             for (space, ranges) in &suspected {
                 ranges.iter().for_each(|keys| self.suspect(*space, keys));
             }
         })?;
         self.known().missing.clone_from(&damage);
+
         if let Some(segments) = self.segments() {
             damage.extend(segments.confirm_damage()?);
         }

@@ -44,6 +44,7 @@ struct Page {
 }
 
 impl CheckedTables {
+    /// Prepares a scan of `keys`. They can be empty for [`Scan::find_missing`], which takes its own.
     pub fn scan(&self, space: Keyspace, keys: Range<u64>, on_gap: OnGap) -> Scan {
         Scan {
             checked: self.clone(),
@@ -56,7 +57,8 @@ impl CheckedTables {
 }
 
 impl Scan {
-    /// Moves the scan to `keys`, and returns which of them are missing or outdated.
+    /// Moves the scan to `keys`, and returns which of them are missing or outdated. Unreadable records are left
+    /// out: the segments confirm those.
     ///
     /// # Errors
     /// A file cannot be opened.

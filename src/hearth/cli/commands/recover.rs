@@ -43,13 +43,14 @@ impl Recover {
         describe(&node)?;
         match self.skip_entry {
             Some(index) => self.skip(node, index),
-            None => self.force_new_cluster(node),
+            None => self.recover(node),
         }
     }
 
     fn salvage(&self, reason: &str) -> Result<(), Failure> {
         print_stdout(&format!("damage    {reason}\n"))?;
-        let salvage = block_on(hearth_raft::salvage(&self.data_dir, !self.yes))?;
+        let is_dry_run = !self.yes;
+        let salvage = block_on(hearth_raft::salvage(&self.data_dir, is_dry_run))?;
 
         let last = salvage.last_entry.map_or_else(
             || format!("entry {}, the end of the snapshot", salvage.last_index),
@@ -83,7 +84,8 @@ impl Recover {
         print_stdout("the loss is accepted. Start the node as usual\n")
     }
 
-    fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
+    /// The only voter needs no new cluster, and has no peer to repair it, so it can only give up its damaged records.
+    fn recover(&self, node: StoppedNode) -> Result<(), Failure> {
         let damage = node.find_damage()?;
         if !damage.is_empty() {
             if node.voters() == [node.identity().node_id] {
@@ -95,6 +97,10 @@ impl Recover {
             ))?;
         }
 
+        self.force_new_cluster(node)
+    }
+
+    fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
         if !self.yes {
             close(node)?;
             return print_stdout(

@@ -53,13 +53,13 @@ struct Restored {
 
 impl Restore {
     pub(crate) fn run(self) -> Result<(), Failure> {
-        let options = [
+        let archive_options = [
             ("--to", self.to.is_some()),
             ("--to-index", self.to_index.is_some()),
             ("--cluster", self.cluster.is_some()),
         ];
 
-        match self.source.archive(&options)? {
+        match self.source.archive(&archive_options)? {
             Some(archive) => self.restore_archive(&archive),
             None => self.restore_file(),
         }
@@ -147,6 +147,7 @@ impl Restore {
         missing_records: &[Damage],
         missing_files: usize,
     ) -> Result<(), Failure> {
+        // A start does not read the tables, so the node might not notice these gaps at once.
         hearth_raft::suspect_at_start(&self.data_dir, missing_records)?;
 
         let Restored { cluster, unsent } = restored;

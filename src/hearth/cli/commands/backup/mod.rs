@@ -23,7 +23,7 @@ use serde_json::Value;
 pub(crate) use source::Source;
 use target::OutputFile;
 
-use crate::cli::client::Client;
+use crate::cli::client::{ApiResponse, Client};
 use crate::cli::connect_options::ConnectOptions;
 use crate::cli::failure::Refusal;
 use crate::cli::output::Output;
@@ -79,11 +79,11 @@ impl Backup {
             Some(Command::Retire(retire)) => retire.run(),
             Some(Command::Verify(verify)) => verify.run(),
             Some(Command::Undelete(undelete)) => undelete.run(),
-            None => self.make(),
+            None => self.take_backup(),
         }
     }
 
-    fn make(&self) -> Result<(), Failure> {
+    fn take_backup(&self) -> Result<(), Failure> {
         let file = self.file.as_deref().unwrap_or(Path::new("-"));
         if self.keep.is_some() && !file.is_dir() {
             let text = format!("--keep needs a directory, which {} is not", file.display());
@@ -91,16 +91,13 @@ impl Backup {
         }
         let recipients = recipients(&self.recipient)?;
         let client = self.connection.client()?;
+
         // Lower the priority, since the node may be serving clients on the same machine.
         let _ = setpriority_process(None, NICENESS);
         let stored = self.store(&client, file, &recipients);
         let (written, mut summary) = stored.inspect_err(|error| report_failure(&client, error))?;
-        let recorded = client.send(&request::to(&api::backup::RECORD));
-        if let Err(error) = recorded.and_then(crate::cli::client::ApiResponse::success) {
-            eprintln!(
-                "hearth: the backup is complete, but the cluster could not record it: {error}"
-            );
-        }
+        report_success(&client);
+
         let Some(written) = written else {
             return Ok(());
         };
@@ -121,13 +118,16 @@ impl Backup {
         let out = encryption::Output::new(OutputFile::open(file)?, recipients)?;
         let response = client.send(&request::to(&api::backup::READ))?;
         let input = Progress::new(response.success()?.reader(), "backing up", None);
+
+        // Everything read here is also written out. Only a valid backup gets its final name.
         let out = RefCell::new(out);
         let mut inspection = Inspection::new(BackupReader::open(TeeReader { input, out: &out })?);
-        // Everything read here is also written out. Only a valid backup gets its final name.
         inspection.try_for_each(|record| record.map(drop))?;
+
         let failure = incomplete(&inspection);
         let mut summary = contents(inspection);
         let written = out.into_inner().finish()?.finish()?;
+
         if let Some(failure) = failure {
             // It does not count as the last backup, and older ones may have what it lacks.
             if let Some(written) = written {
@@ -137,6 +137,14 @@ impl Backup {
             return Err(failure);
         }
         Ok((written, summary))
+    }
+}
+
+/// Has the cluster record the time of the backup. The node that sent it cannot know that it was stored.
+fn report_success(client: &Client) {
+    let recorded = client.send(&request::to(&api::backup::RECORD));
+    if let Err(error) = recorded.and_then(ApiResponse::success) {
+        eprintln!("hearth: the backup is complete, but the cluster could not record it: {error}");
     }
 }
 
@@ -159,7 +167,8 @@ fn incomplete(inspection: &Inspection<impl Read>) -> Option<Failure> {
 }
 
 pub(crate) fn lacking(records: &[Damage], files: usize) -> Option<Failure> {
-    let (mut lacks, mut advice) = (Vec::new(), String::new());
+    let mut lacks = Vec::new();
+    let mut advice = String::new();
     if !records.is_empty() {
         lacks.push(Damage::summary(records));
         advice += ". `hearth cluster losses` lists the records that no node has";
@@ -168,6 +177,7 @@ pub(crate) fn lacking(records: &[Damage], files: usize) -> Option<Failure> {
         lacks.push(format!("{files} of the uploaded files"));
         advice += ". `hearth file list --unavailable` lists the files that no node has";
     }
+
     let lacks = lacks.join(" and ");
     let text = format!(
         "the backup is incomplete: it lacks {lacks}, because the node had no intact copy. Everything else can be restored{advice}"
