@@ -83,7 +83,8 @@ pub struct Dump {
     pub report: Report,
     /// A digest of its messages.
     id: ImportId,
-    /// The id of its messages in [`MessageOrder::Former`]. It is `id` unless that order is different.
+    /// The id of its messages in [`MessageOrder::Former`], which continues an import by Hearth 0.4 or
+    /// earlier. It is `id` unless that order is different.
     former_id: ImportId,
     /// An upper bound on the number of its messages.
     pub messages: u64,

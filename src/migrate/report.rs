@@ -17,6 +17,7 @@ const REASONS_MAX: usize = 50;
 #[derive(Clone, Debug, Default)]
 struct Notes {
     all: Vec<(String, BTreeSet<String>)>,
+    /// The index of each reason in `all`.
     positions: HashMap<String, usize>,
 }
 
@@ -148,11 +149,13 @@ pub struct Report {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Passwords {
+    /// Accounts whose password is in the dump in clear text, or can be decrypted.
     pub readable: u64,
     /// Accounts that have only SCRAM credentials.
     pub hashed_only: u64,
     /// The subset that can use only SCRAM-SHA-1 until they get a new password.
     pub weak: u64,
+    /// The names of the accounts without a password.
     pub none: Vec<String>,
 }
 
@@ -198,6 +201,7 @@ impl Report {
         self.tables.entry(table.to_owned()).or_default().read += 1;
     }
 
+    /// Adds rows to one outcome of their table. Rows of a skipped part count as excluded instead.
     fn count_rows(&mut self, table: &str, rows: usize, outcome: fn(&mut Balance) -> &mut usize) {
         match self.tables.get_mut(table) {
             Some(balance) if self.is_silent => balance.excluded += rows,
@@ -334,7 +338,8 @@ impl Report {
         })
     }
 
-    /// The warnings, which are marked as such, and then all that is skipped or changed.
+    /// The warnings, which are marked as such, and then all that is skipped or changed. A loss that is
+    /// also a warning is listed only once.
     pub fn not_taken_over(&self) -> Value {
         let warnings = self.warnings.all.iter();
         let warnings = warnings
@@ -365,6 +370,7 @@ impl Report {
         let counts = counts.map(|(kind, count)| (*count, label(kind).to_owned()));
         let tables = self.tables.iter();
         let tables = tables.map(|(name, rows)| (rows.read as u64, format!("{name}: {rows}")));
+
         let all = [
             ("To be imported", Lines::Counts(counts.collect())),
             ("Passwords", Lines::Counts(self.passwords.counts())),
@@ -375,8 +381,9 @@ impl Report {
         all.map(|(title, lines)| Section { title, lines })
     }
 
-    /// For the audit log.
-    pub fn lines(&self) -> Vec<String> {
+    /// The counts, for the audit entry that begins the import. Later imports read the keys back from
+    /// it, to learn what this dump had.
+    pub fn audit_lines(&self) -> Vec<String> {
         let counts = self.counts.iter().filter(|(_, count)| **count > 0);
         let counts = counts.map(|(kind, count)| format!("{kind} = {count}"));
         counts.collect()

@@ -9,8 +9,8 @@ use std::marker::PhantomData;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use super::scratch;
 
@@ -18,10 +18,19 @@ use super::scratch;
 const RUN_BYTES: usize = if cfg!(test) { 64 } else { 64 << 20 };
 const BUFFER_BYTES: usize = 64 << 10;
 
+/// A serialized value with its place in the order.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Record<K> {
+    key: K,
+    /// How many values were pushed before it. This breaks ties, so even an unstable sort keeps their order.
+    number: u64,
+    bytes: Vec<u8>,
+}
+
 /// Values sorted by key. The sort is stable.
 pub(crate) struct Spool<K, T> {
-    buffered: Vec<(K, u64, Vec<u8>)>,
-    size: usize,
+    buffered: Vec<Record<K>>,
+    buffered_bytes: usize,
     count: u64,
     file: Option<File>,
     /// The start and end offsets of the runs in the file.
@@ -33,7 +42,7 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     pub(crate) fn new() -> Self {
         Self {
             buffered: Vec::new(),
-            size: 0,
+            buffered_bytes: 0,
             count: 0,
             file: None,
             runs: Vec::new(),
@@ -45,22 +54,27 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     /// The disk is full.
     pub(crate) fn push(&mut self, key: K, value: &T) -> io::Result<()> {
         let bytes = postcard::to_allocvec(value).map_err(io::Error::other)?;
-        self.size += bytes.len() + size_of::<(K, u64, Vec<u8>)>();
-        self.buffered.push((key, self.count, bytes));
+        self.buffered_bytes += bytes.len() + size_of::<Record<K>>();
+        let number = self.count;
+        self.buffered.push(Record { key, number, bytes });
         self.count += 1;
-        if self.size >= RUN_BYTES {
-            self.write()?;
+
+        if self.buffered_bytes >= RUN_BYTES {
+            self.write_run()?;
         }
         Ok(())
     }
 
-    fn write(&mut self) -> io::Result<()> {
+    /// Moves the buffered records to the end of the file, sorted, and each preceded by its length.
+    fn write_run(&mut self) -> io::Result<()> {
         self.buffered.sort_unstable();
+
         let mut file = match self.file.take() {
             Some(file) => file,
             None => scratch::create()?,
         };
         let begin = file.seek(SeekFrom::End(0))?;
+
         let mut out = BufWriter::with_capacity(BUFFER_BYTES, &file);
         for record in self.buffered.drain(..) {
             let bytes = postcard::to_allocvec(&record).map_err(io::Error::other)?;
@@ -69,9 +83,10 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
         }
         out.flush()?;
         drop(out);
+
         self.runs.push((begin, file.stream_position()?));
         self.file = Some(file);
-        self.size = 0;
+        self.buffered_bytes = 0;
         Ok(())
     }
 
@@ -80,19 +95,19 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     /// # Errors
     /// The disk failed.
     pub(crate) fn sorted(mut self) -> io::Result<Sorted<K, T>> {
+        let mut runs = Vec::with_capacity(self.runs.len() + 1);
+        if let Some(file) = self.file.map(Arc::new) {
+            for (at, end) in self.runs {
+                let file = Arc::clone(&file);
+                let slice = Slice { file, at, end };
+                runs.push(Run::File(BufReader::with_capacity(BUFFER_BYTES, slice)));
+            }
+        }
         self.buffered.sort_unstable();
-        let file = self.file.map(Arc::new);
-        let runs = self.runs.iter().zip(file.iter().cycle());
-        let runs = runs.map(|(&(at, end), file)| {
-            let file = Arc::clone(file);
-            Run::File(BufReader::with_capacity(
-                BUFFER_BYTES,
-                Slice { file, at, end },
-            ))
-        });
-        let memory = Run::Memory(self.buffered.into_iter());
+        runs.push(Run::Memory(self.buffered.into_iter()));
+
         let mut sorted = Sorted {
-            runs: runs.chain([memory]).collect(),
+            runs,
             next: BinaryHeap::new(),
             kind: PhantomData,
         };
@@ -103,7 +118,7 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     }
 }
 
-/// A byte range of the file. Several are read concurrently.
+/// A byte range of the file. Each has its own position, because the merge reads them in turns.
 struct Slice {
     file: Arc<File>,
     at: u64,
@@ -120,8 +135,7 @@ impl Read for Slice {
     }
 }
 
-type Record<K> = (K, u64, Vec<u8>);
-
+/// Records in sorted order.
 enum Run<K> {
     File(BufReader<Slice>),
     Memory(std::vec::IntoIter<Record<K>>),
@@ -133,12 +147,14 @@ impl<K: DeserializeOwned> Run<K> {
             Self::Memory(records) => return Ok(records.next()),
             Self::File(input) => input,
         };
+
         let mut size = [0; 8];
         match input.read_exact(&mut size) {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
             read => read?,
         }
         let size = usize::try_from(u64::from_be_bytes(size)).map_err(io::Error::other)?;
+
         let mut bytes = vec![0; size];
         input.read_exact(&mut bytes)?;
         let record = postcard::from_bytes(&bytes);
@@ -146,8 +162,8 @@ impl<K: DeserializeOwned> Run<K> {
     }
 }
 
-/// A record with the index of its run before the bytes, ordered for a min-heap.
-type HeapEntry<K> = Reverse<(K, u64, usize, Vec<u8>)>;
+/// A record with the index of its run, ordered for a min-heap.
+type HeapEntry<K> = Reverse<(Record<K>, usize)>;
 
 /// An iterator over the values of a [`Spool`] in sorted order.
 pub(crate) struct Sorted<K, T> {
@@ -159,18 +175,18 @@ pub(crate) struct Sorted<K, T> {
 
 impl<K: Ord + DeserializeOwned, T: DeserializeOwned> Sorted<K, T> {
     fn advance(&mut self, run: usize) -> io::Result<()> {
-        if let Some((key, number, bytes)) = self.runs[run].next()? {
-            self.next.push(Reverse((key, number, run, bytes)));
+        if let Some(record) = self.runs[run].next()? {
+            self.next.push(Reverse((record, run)));
         }
         Ok(())
     }
 
     fn take(&mut self) -> io::Result<Option<T>> {
-        let Some(Reverse((_, _, run, bytes))) = self.next.pop() else {
+        let Some(Reverse((record, run))) = self.next.pop() else {
             return Ok(None);
         };
         self.advance(run)?;
-        let value = postcard::from_bytes(&bytes);
+        let value = postcard::from_bytes(&record.bytes);
         value.map(Some).map_err(io::Error::other)
     }
 }

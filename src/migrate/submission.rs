@@ -63,7 +63,7 @@ impl Dump {
         let done = send(self.first_batch(source))?;
 
         // The cluster knows messages only by their position, so an import that began in the former
-        // order has to continue in it.
+        // order has to continue in it. If the ids are equal, so are the two orders.
         let (import, order) = match done.continues_former || self.id == self.former_id {
             true => (self.former_id, MessageOrder::Former),
             false => (self.id, MessageOrder::Chronological),
@@ -82,6 +82,7 @@ impl Dump {
         };
         self.emit_in(order, wrap, &mut |line| batcher.push(line))?;
 
+        // The end goes in the final batch, after which the client's credentials may no longer work.
         let about = batcher.done.lines();
         batcher.batch.lines.push(Line::End(Ending { about }));
         batcher.flush()?;
@@ -94,7 +95,7 @@ impl Dump {
             source,
             domain: self.report.domain.clone(),
             messages: self.messages,
-            about: self.report.lines(),
+            about: self.report.audit_lines(),
             former_id: (self.former_id != self.id).then(|| HEXLOWER.encode(&self.former_id)),
         };
         Batch {

@@ -78,7 +78,7 @@ pub(crate) fn read<S: Sink>(
 ) -> Result<()> {
     let (rows, changes) = files(script);
 
-    // The first pass collects the table definitions and the locations of LOBs.
+    // The script is read twice. The first read collects the table definitions and the locations of LOBs.
     let mut tables = Tables::new();
     let mut lobs = Lobs::new(script.with_extension("lobs"));
     let is_empty = each_line(open(&rows)?, |line| {
@@ -93,7 +93,7 @@ pub(crate) fn read<S: Sink>(
         log.read(open(&changes)?, &mut tables, &mut lobs)?;
     }
 
-    // The second pass emits the rows that the log has not deleted, and then those that it has added.
+    // The second read emits the rows that the log has not deleted, and then those that it has added.
     let file = File::open(&rows)?;
     let input = BufReader::new(Input::new(wrap(file))?);
     each_line(input, |line| {

@@ -59,7 +59,7 @@ impl ServerExtensions {
             return;
         }
 
-        // The vCards of rooms, nodes and messages are only counted here. The second pass reads them again.
+        // Nodes, messages and room vCards are only counted here. The second pass reads them again.
         match &mut line {
             Line::Service(_) => self.services.push(line),
             Line::Group(_) => {
