@@ -84,11 +84,13 @@ pub(crate) struct ImportHistory {
     new_groups: HashMap<Key, Timestamp>,
 }
 
+/// One run of an import, as its two audit entries describe it.
 #[derive(Clone, Debug)]
 struct Run {
     /// The id of its first audit entry.
     entry: u64,
     began: Timestamp,
+    /// `None` if it was interrupted or is still running.
     ended: Option<Timestamp>,
     /// The labels of what its dump has.
     announced: BTreeSet<String>,
@@ -99,7 +101,7 @@ struct Run {
 /// The earlier imports that may have stored items of one kind without a receipt. Each time is that of an import.
 #[derive(Debug, Default)]
 pub(super) struct Precedents {
-    /// Whether there may be others.
+    /// Whether there may be others, of which neither the audit log nor the receipt tells.
     pub are_unknown: bool,
     /// The start of the first one.
     pub first: Option<Timestamp>,
@@ -120,17 +122,22 @@ struct NameChanges {
 }
 
 impl NameChanges {
-    /// Returns the original name of the holder.
+    /// Notes that the holder has given up a name. Returns what they were called at the first import, or
+    /// `None` if they were created under a name that an earlier holder had released.
     fn release(&mut self, name: &str, at: Timestamp) -> Option<String> {
         let is_original = !self.released.contains_key(name);
         self.released.entry(name.to_owned()).or_insert(at);
-        let earlier = self.renamed.remove(name);
-        earlier.unwrap_or_else(|| is_original.then(|| name.to_owned()))
+
+        match self.renamed.remove(name) {
+            Some(original) => original,
+            None => is_original.then(|| name.to_owned()),
+        }
     }
 
     fn rename(&mut self, from: &str, to: &str, at: Timestamp) {
         let original = self.release(from, at);
         if original.as_deref() == Some(to) {
+            // The holder has their original name back, so the dump's data is theirs again.
             self.released.remove(to);
         } else {
             self.renamed.insert(to.to_owned(), original);
@@ -193,7 +200,7 @@ fn removed_parts(entry: &Entry) -> Option<Vec<Key>> {
     Some(vec![logged_affiliation(room, affiliate).key()])
 }
 
-/// Those that somebody has added again.
+/// The memberships and permissions whose addition an entry records.
 fn added_parts(entry: &Entry) -> Option<Vec<Key>> {
     let summary = &entry.text.summary;
 
@@ -287,7 +294,7 @@ impl ImportHistory {
     }
 
     fn record_name_change(&mut self, entry: &Entry) {
-        let (name, to, is_erasure) = match recorded_by(entry) {
+        let (name, renamed_to, is_erasure) = match recorded_by(entry) {
             Some(Recorded::Deleted(deleted)) => (deleted.name, None, deleted.is_erasure),
             Some(Recorded::Renamed { from, to }) => (from, Some(to.kind_and_text().1), false),
             _ => return,
@@ -298,7 +305,7 @@ impl ImportHistory {
         };
         let (_, name) = name.kind_and_text();
 
-        if let Some(to) = to {
+        if let Some(to) = renamed_to {
             names.rename(&name, &to, entry.at);
             self.removals.remove(&kind.named(&to).key());
         } else {
@@ -318,6 +325,7 @@ impl ImportHistory {
         last.is_some_and(|run| run.ended.is_none() && !run.has_receipt(state))
     }
 
+    /// The earlier imports that may have stored this kind of line without a receipt.
     pub(super) fn precedents(
         &self,
         kind: &str,
@@ -326,35 +334,39 @@ impl ImportHistory {
         is_dry_run: bool,
     ) -> Precedents {
         let receipt = state.audit.receipt();
-        let has_older_entries =
+        let log_predates_receipt =
             receipt.starts_after() > 0 || !state.rules().stores_import_receipts();
+        let has_expired_entries = state.audit.first() > 1;
         let mut found = Precedents {
-            are_unknown: receipt.is_incomplete() || (has_older_entries && state.audit.first() > 1),
+            are_unknown: receipt.is_incomplete() || (log_predates_receipt && has_expired_entries),
             ..Precedents::default()
         };
 
+        // The last run is the current import, unless that is a dry run, which leaves no audit entry.
         let earlier = match self.runs.split_last() {
             Some((current, earlier)) if current.ended.is_none() && !is_dry_run => earlier,
             _ => self.runs.as_slice(),
         };
-        let has_messages = state.messages.resume_position(&import.id, state.rules()) > 0;
-        let has_passed = has_messages && all_precede_messages(earlier, kind);
 
-        // An interrupted import can lack the receipt for its last batch.
-        for run in earlier
-            .iter()
-            .filter(|run| run.ended.is_none() || !run.has_receipt(state))
-        {
-            if run.ended.is_some() && !run.stored.contains(kind) {
+        // Stored messages of this dump prove that a run has got past the lines that are sent before them.
+        let has_messages = state.messages.resume_position(&import.id, state.rules()) > 0;
+        let is_kind_complete = has_messages && all_precede_messages(earlier, kind);
+
+        for run in earlier {
+            let has_receipt = run.has_receipt(state);
+            if run.ended.is_some() && (has_receipt || !run.stored.contains(kind)) {
                 continue;
             }
+
+            // An interrupted import can lack the receipt for its last batch. So even if it has a receipt,
+            // the removals that the audit log shows since its start count.
             found.first.get_or_insert(run.began);
-            if run.has_receipt(state) {
+            if has_receipt {
                 continue;
             }
 
             found.last_begun = Some(run.began);
-            match run.ended.or(has_passed.then_some(run.began)) {
+            match run.ended.or(is_kind_complete.then_some(run.began)) {
                 Some(at) => found.last_complete = Some(at),
                 None => found.last_interrupted = Some(run.began),
             }
@@ -405,6 +417,8 @@ impl ImportHistory {
         let Some(released) = self.users.released.get(name) else {
             return false;
         };
+
+        // An imported account has the creation time from the dump, or else the time of the import.
         let is_during = |run: &Run| run.began <= user.created && Some(user.created) <= run.ended;
         let is_recreated = user.entry.is_none()
             && !self.users.renamed.contains_key(name)

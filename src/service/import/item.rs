@@ -31,11 +31,14 @@ pub(super) enum Kind {
     Member,
     GroupAdmin,
     Sharing,
+    /// Another group whose members see a shared group.
     Audience,
     Service,
     Room,
     RoomVcard,
+    /// That somebody has an affiliation with a room, whichever it is.
     Affiliation,
+    /// That they have one particular affiliation. A demotion or a ban removes it.
     Rank,
     RetiredName,
     Node,
@@ -138,7 +141,7 @@ pub(super) struct Id<'a> {
     name: &'a str,
 }
 
-/// The digest of an [`Id`].
+/// The digest of an [`Id`], by which the receipt and the history know an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Key(pub u64);
 

@@ -241,12 +241,15 @@ impl Importer {
         let has_receipt = run.state.rules().stores_import_receipts()
             && !caller.is_dry_run()
             && !matches!(first, Line::Message(_));
+
+        // The receipt also records what is skipped, so it needs the lines as they were sent.
         let sent = has_receipt.then(|| lines.clone());
 
         run.findings = run.leave_out_removed(kind, &mut lines, done)?;
         done.add(kind, run.skip_without_holder(&mut lines));
 
-        // A batch that fails can have stored some of its items.
+        // A batch that fails can have stored some of its items, so the receipt is written before the
+        // error is returned.
         let outcomes = run.store(lines, done).await;
         let recorded = match sent {
             Some(sent) => run.write_receipt(sent).await,

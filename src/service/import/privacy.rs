@@ -45,7 +45,8 @@ impl ImportRun<'_> {
         let outcome = self.planned_outcome((is_same || !old.is_empty()).then_some(is_same));
         let is_written = outcome.needs_write();
 
-        // Without privacy lists, the blocked addresses are still written, but the line counts as refused.
+        // If the store format has no privacy lists, the blocked addresses are still written, but the
+        // line counts as refused.
         let outcome = match imports_all_lists || new.is_only_blocklist() {
             true => outcome,
             false => ImportOutcome::Refused(NEEDS_FORMAT.into()),
