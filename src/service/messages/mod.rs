@@ -148,7 +148,8 @@ impl MessageManager {
             }
         }
 
-        // An untracked command has no outcome. It was refused if the session had ended by then.
+        // An untracked command has no request id, so its outcome is not reported. It was refused if
+        // the session had ended by then.
         match self.backend.local().sessions.get(&from) {
             Some(session) if session.serial == serial => Ok(()),
             _ => Err(hearth_state::Refusal::SessionNotFound(from.to_string()).into()),

@@ -56,6 +56,8 @@ impl Messages {
 
         let sessions = reads.sessions_of(&user);
         let recipients = recipients(sessions, &message.to, message.handling.is_chat);
+        // `None` if the message is only for a resource that is not connected. An empty list makes it
+        // an offline message.
         let recipients = recipients.ok_or_else(not_found)?;
         let copied = carbon_recipients(sessions, &message.from, &recipients);
         let filter = reads.privacy_filter(&message.to.bare, &message.from);
@@ -65,7 +67,7 @@ impl Messages {
     }
 
     /// Sends a new message to these sessions of a user, or queues it if there are none. It enforces all limits
-    /// on the messages that wait for a user.
+    /// on the messages that wait for a user. Also returns [`FeedInfo::is_offline`].
     pub(super) fn accept(
         &mut self,
         cx: &Context,
@@ -84,6 +86,7 @@ impl Messages {
             copied.retain(has_room);
         }
 
+        // This precedes `store`, because it can refuse the message, and queues the next number.
         if recipients.is_empty() {
             self.accept_offline(cx, message, user, account, max_offline)?;
         }
@@ -122,7 +125,8 @@ impl Messages {
         Ok(())
     }
 
-    /// Adds the message that is archived next to a user's offline messages.
+    /// Adds a message to a user's offline queue. It must be the next one to be archived, because the
+    /// queue holds only its number.
     pub(super) fn enqueue(&mut self, user: &Localpart, message: &Message) {
         update(&mut self.offline, user, |queue| {
             queue.push_back(self.last + 1)
@@ -134,7 +138,8 @@ impl Messages {
         }
     }
 
-    /// Archives a message and sends it to these sessions.
+    /// Archives a message and sends it to these sessions. The effect makes them track it until it is
+    /// acknowledged, and the event makes their nodes write it to the clients.
     pub(super) fn store(
         &mut self,
         cx: &Context,
@@ -258,7 +263,8 @@ impl Messages {
 fn has_room(session: &Session, max_offline: usize) -> bool {
     // What a detached session has not acknowledged enters the offline queue when it ends, so the
     // lower limit for outsiders applies to it too.
-    if max_offline < MAX_OFFLINE_MESSAGES && session.detached.is_some() {
+    let is_from_outsider = max_offline < MAX_OFFLINE_MESSAGES;
+    if is_from_outsider && session.detached.is_some() {
         return session.deliveries.unconfirmed().count() < max_offline;
     }
     !session.deliveries.is_full()

@@ -79,10 +79,12 @@ impl Messages {
         let (speaker, text, is_subject) = match &new.room {
             Some(RoomMessageKind::Subject(text)) => (room.subject_setter(serial)?, text, true),
             Some(RoomMessageKind::Body(text)) => (room.speaker(serial)?, text, false),
-            _ if !cx.rules().archives_private_room_messages() => {
-                return send_unarchived(&address, room, serial, new);
+            Some(RoomMessageKind::Private) | None => {
+                return match cx.rules().archives_private_room_messages() {
+                    true => self.send_privately(cx, reads, (&address, room), (serial, None), new),
+                    false => send_unarchived(&address, room, serial, new),
+                };
             }
-            _ => return self.send_privately(cx, reads, (&address, room), (serial, None), new),
         };
         reads.check_communication(cx, &speaker.session.bare, Target::Room(&new.to.bare))?;
 
@@ -114,20 +116,21 @@ impl Messages {
             handling: new.handling,
         };
 
-        let is_logged = room.settings.log_enabled && !new.handling.is_transient;
-        let index_keys = match is_logged || cx.rules().unlists_all_unarchived() {
+        let is_archived = room.settings.log_enabled && !new.handling.is_transient;
+        let index_keys = match is_archived || cx.rules().unlists_all_unarchived() {
             true => index_keys(room, &message, &new.from.bare),
             false => Vec::new(),
         };
-        let feed = is_logged.then(|| FeedInfo {
+        let feed = is_archived.then(|| FeedInfo {
             is_offline: false,
             caller: new.caller.cloned(),
         });
         let Appended { id, at, put } =
             self.archive(cx, message, Some(new.from.clone()), index_keys, feed);
 
-        // Even a message that the room does not log has a record, which no query returns.
-        if !is_logged {
+        // A message that the room does not archive still has a record, hidden from archive queries,
+        // because the history and the links refer to messages by their number.
+        if !is_archived {
             self.unlist(cx, id);
         }
         if !room.settings.log_enabled {
@@ -223,6 +226,7 @@ impl Messages {
         } else if cx.rules().has_one_delivery_path() {
             output = self.deliver_to_occupant(cx, reads, &message, &clients, caller)?;
         } else {
+            // Log entries of older formats deliver it through an effect.
             let author = author
                 .as_ref()
                 .map(|one| self.archives.assign_author_key(one, self.last + 1));

@@ -57,7 +57,7 @@ impl Session {
             "iq" if stanza.child("ping", ns::PING).is_some() => to.is_none_or(is_server),
             // Publications and broadcast presence are validated when they are applied from the log.
             "iq" => is_publication(stanza) && to.is_none_or(is_own),
-            _ => to.is_none(),
+            _ => to.is_none(), // presence without a recipient is broadcast
         }
     }
 
@@ -84,6 +84,7 @@ impl Session {
             _ => return false,
         }
 
+        // A form may answer a PubSub subscription request, and its handler reads the local state.
         let is_form = stanza.child("x", ns::DATA).is_some();
         if is_form
             || !state.privacy_allows(self.service().domain(), &self.jid, to, StanzaKind::Other)

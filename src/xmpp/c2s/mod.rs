@@ -212,7 +212,8 @@ impl Session {
                 stop = outbox.disconnected() => return Err(stop),
                 resumption = outbox.resumed() => return Ok(resumption),
 
-                // Stanzas for the client.
+                // Stanzas for the client: those in its queue, and then the updates and lists that it
+                // catches up on, in turn with other clients.
                 () = outbox.items_due(), if is_backlog_empty => {
                     self.fill_backlog(progress, progress.preceding());
                 }
@@ -235,7 +236,8 @@ impl Session {
                     Box::pin(self.handle_input(channel, progress, received?)).await?;
                 }
 
-                // A client that has stopped acknowledging.
+                // A client that has stopped acknowledging is disconnected if stanzas wait for room,
+                // and woken by a push notification if it has missed a message.
                 () = wait_until(ack_deadline), if ack_deadline.is_some() => {
                     if let Some(management) = &mut progress.management {
                         return Err(management.time_out().into());
@@ -249,9 +251,9 @@ impl Session {
     }
 
     /// A client without stream management acknowledges nothing, so its archived messages count as
-    /// received once the transport has delivered them.
+    /// received once they are flushed. With BOSH, a later request must show that they have arrived.
     fn confirm_written(&self, channel: &Channel, progress: &mut InFlight) {
-        let written = std::mem::take(&mut progress.written);
+        let written = std::mem::take(&mut progress.archived_written);
         if written > 0 {
             let client = Arc::clone(&self.client);
             channel.when_received(move || client.confirm(written));
@@ -360,9 +362,9 @@ impl Session {
 
     /// Executes a stanza, unless the session ends first.
     ///
-    /// Without quorum, the stanza and all later ones wait. Returning an error would be wrong,
-    /// because a command may still be committed. Either quorum is soon restored, or the session
-    /// ends.
+    /// Without quorum, the node's lease expires, and the stanza and all later ones wait. Returning
+    /// an error would be wrong, because a command may still be committed. Either quorum is soon
+    /// restored, or the session ends.
     async fn execute(
         &self,
         channel: &mut Channel,

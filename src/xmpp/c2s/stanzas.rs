@@ -61,7 +61,11 @@ impl Session {
         let bypasses_log = stanza.name() != "message" || !is_logged(stanza);
         let routed_to = bypasses_log.then_some(node);
         let earlier = std::mem::replace(&mut progress.messages.routed_to, routed_to);
-        if let Some(earlier) = earlier.filter(|earlier| Some(*earlier) != routed_to) {
+
+        // Stanzas that are routed to the same node stay in order. The log can be faster than they are.
+        if let Some(earlier) = earlier
+            && routed_to != Some(earlier)
+        {
             self.server.router.wait_until_routed(earlier).await;
         }
     }

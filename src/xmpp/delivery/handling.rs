@@ -10,7 +10,8 @@ pub(crate) fn has_hint(stanza: &Element, name: &str) -> bool {
     stanza.child(name, ns::HINTS).is_some()
 }
 
-/// Whether the message goes through the log, to a user or to a room.
+/// Whether the message goes through the log because of its content, to a user or to a room. Others
+/// may too; see [`must_be_recorded`].
 pub(crate) fn is_logged(stanza: &Element) -> bool {
     if stanza.attr("type") != Some("groupchat") {
         return must_be_stored(stanza);
@@ -54,7 +55,7 @@ fn is_message_event(stanza: &Element) -> bool {
             .all(|child| is_event(child) || accompanies_chat_state(child))
 }
 
-/// Whether the message contains only a chat state, such as "composing".
+/// Whether the message contains at most a chat state, such as "composing". An empty message counts too.
 pub(crate) fn is_chat_state(stanza: &Element) -> bool {
     stanza.children().all(accompanies_chat_state)
 }

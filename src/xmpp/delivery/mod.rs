@@ -5,6 +5,12 @@
 //! message ─▶ submission ─▶ Raft log ─▶ dispatcher ─▶ outbox ─▶ backlog ─▶ client
 //! ```
 //!
+//! The sender's message is acknowledged once it is committed. Every node applies it, and delivers it
+//! to its own clients. A message to a user stays in the replicated state until a recipient's node
+//! reports that its client has received it. If the session ends first, or its node fails, the message
+//! goes to the user's other sessions or to the offline queue, so it can arrive twice. Groupchat
+//! messages are not tracked in this way: a client that rejoins gets them from the room's history.
+//!
 //! ```text
 //! handling     which messages are stored, and which are copied
 //! submission   batches one client's messages and proposes them

@@ -49,9 +49,11 @@ const EVENT_COALESCE_BYTES: usize = 16 << 10;
 #[derive(Clone, Debug)]
 pub(crate) struct Outgoing {
     pub stanza: Arc<StanzaText>,
-    /// Whether the client's full JID is inserted as `to`.
+    /// Whether the client's full JID is inserted as `to` when the stanza is written. False for a
+    /// stanza that has its `to` already.
     pub is_addressed: bool,
-    /// Whether it is an archived message that the client must acknowledge.
+    /// Whether it is an archived message that the state tracks until the client acknowledges it, and
+    /// redelivers if the session ends first. A groupchat message of a local room is not.
     pub is_archived: bool,
 }
 

@@ -38,11 +38,13 @@ pub(crate) struct Submission {
     queued: Vec<NewMessage>,
     bytes: usize,
     in_flight: Option<ProposedBatch>,
-    /// The sequence number of the first message whose proposal has failed.
+    /// The sequence number of the first message whose proposal has failed. Acknowledgements stop
+    /// short of it.
     failed: Option<u64>,
     /// Whether the last message may not have been dispatched to its recipients yet.
     pub has_undispatched: bool,
-    /// The node of a component to which a stanza may still be on its way.
+    /// The node to which a stanza for a component or another server may still be on its way,
+    /// outside the log.
     pub routed_to: Option<uuid::Uuid>,
 }
 

@@ -93,7 +93,8 @@ impl Session {
     }
 }
 
-/// Handles a message that no archive or offline queue is meant to have.
+/// Handles a message that no archive or offline queue is meant to have. It bypasses the log, unless
+/// it must be recorded for compliance.
 pub(crate) fn send_unstored(
     router: &Router,
     from: &Jid,
@@ -101,7 +102,7 @@ pub(crate) fn send_unstored(
     stanza: Element,
     number: u64,
 ) -> MessageOutcome {
-    match send_unlogged(router, from, &to, &stanza) {
+    match try_send_directly(router, from, &to, &stanza) {
         Ok(Unlogged::Handled) => MessageOutcome::Done(None),
         Ok(Unlogged::MustBeRecorded) => {
             MessageOutcome::Logged(new_message(&router.service, stanza, to, number))
@@ -117,7 +118,7 @@ enum Unlogged {
 }
 
 /// Sends a message that bypasses the log, to whoever can receive it now.
-fn send_unlogged(
+fn try_send_directly(
     router: &Router,
     from: &Jid,
     to: &Jid,

@@ -229,8 +229,9 @@ impl Rooms {
         }
     }
 
-    /// Sends an archived message to the local occupants. Remote ones get it from the queue of their link.
-    fn broadcast_archived(&self, at: &RoomEventContext, text: StanzaText) {
+    /// Sends a message from the log to the occupants on this node. Every other node does the same for
+    /// its own, and occupants at other servers get it from the queue of their link.
+    fn broadcast_to_local_occupants(&self, at: &RoomEventContext, text: StanzaText) {
         let outgoing = Outgoing::to_client(Arc::new(text));
         for one in self.local_occupants(at.room) {
             self.push(at, one, outgoing.clone());
@@ -360,7 +361,7 @@ impl Rooms {
         let text = room_message(&from, stanza, stanza_id, &[id_element(&author_id)]);
 
         self.introduce_author(at, message);
-        self.broadcast_archived(at, text);
+        self.broadcast_to_local_occupants(at, text);
     }
 
     /// Sends the author's presence to the clients that have missed it. They need it to tell who has the nickname.
@@ -394,7 +395,7 @@ impl Rooms {
     fn broadcast_moderation(&self, at: &RoomEventContext, notice: u64, stanza: &str) {
         let id = self.service.archive.ids(at.state).of(notice);
         let text = room_message(&at.address.jid().into(), stanza, Some(id), &[]);
-        self.broadcast_archived(at, text);
+        self.broadcast_to_local_occupants(at, text);
     }
 
     /// Announces an affiliation change of a user who is not in the room to the occupants who may

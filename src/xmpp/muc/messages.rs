@@ -53,6 +53,9 @@ pub(crate) async fn send(
     }
 
     let kind = logged_kind(sender, &stanza, is_groupchat);
+
+    // The route is needed only for its checks: the state machine does not apply blocks and privacy
+    // lists to a private message.
     if !is_groupchat && let Err(error) = private_route(sender, &to) {
         return MessageOutcome::Done(error.reply_to(&stanza));
     }
@@ -73,7 +76,7 @@ pub(crate) async fn send(
     MessageOutcome::Logged(new_message(sender, to, stanza, number, kind))
 }
 
-/// As what a message enters the log. `None` if it bypasses the log, as a chat state does.
+/// The kind of message that is proposed to the log. `None` if it bypasses the log, as a chat state does.
 fn logged_kind(sender: &Sender, stanza: &Element, is_groupchat: bool) -> Option<RoomMessageKind> {
     let text_of = |name| stanza.child(name, ns::CLIENT).map(|one| one.text().into());
     match (text_of("body"), text_of("subject")) {

@@ -24,9 +24,9 @@ pub(crate) struct InFlight {
     pub backlog: Backlog,
     /// How many roster pushes were built from the position, for their ids.
     pub roster_pushes: u64,
-    /// How many archived messages were sent without stream management, and so need no
-    /// acknowledgement.
-    pub written: u64,
+    /// How many archived messages were written without stream management, and do not count as
+    /// received yet.
+    pub archived_written: u64,
     /// The client's PEP interest, if the session left this node before it was resolved.
     pub interest: Option<Interest>,
     /// Held while this node, which is shutting down, hands the session over.
@@ -121,7 +121,7 @@ impl InFlight {
         match &mut self.management {
             Some(management) => management.sent(outgoing),
             None => {
-                self.written += u64::from(outgoing.is_archived);
+                self.archived_written += u64::from(outgoing.is_archived);
                 Ok(())
             }
         }
