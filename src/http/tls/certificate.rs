@@ -38,7 +38,9 @@ impl Certificate {
     /// # Errors
     /// Either is malformed, or the key is unsupported or does not match the certificate.
     pub fn from_pem(chain: &[u8], key: &[u8], origin: Origin) -> Result<Self, PemError> {
-        let (clean_chain, clean_key) = (pem::normalize(chain), pem::normalize(key));
+        let clean_chain = pem::normalize(chain);
+        let clean_key = pem::normalize(key);
+
         // Earlier releases skipped what normalizing uncovers. If that is damaged, the files must
         // still start a node.
         Self::parse(&clean_chain, &clean_key, origin.clone())

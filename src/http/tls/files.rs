@@ -52,8 +52,11 @@ impl PemFiles {
                 error,
             })
         };
-        let (chain, private) = (text("certificate", &self.cert)?, text("key", &self.key)?);
-        let (cert, key) = (self.cert.clone(), self.key.clone());
+        let chain = text("certificate", &self.cert)?;
+        let private = text("key", &self.key)?;
+
+        let cert = self.cert.clone();
+        let key = self.key.clone();
         let origin = Origin::File(self.purpose, cert.clone());
         Certificate::from_pem(&chain, &private, origin).map_err(|error| match error {
             PemError::NoCertificate => CertificateError::NoCertificate(cert),
@@ -134,7 +137,8 @@ impl Watched {
 
     /// Reads the files again if they have changed. If that fails, the previous certificate stays.
     pub(super) fn reload(&self) -> Result<(), CertificateError> {
-        let (now, before) = (self.files.versions(), self.lock().versions);
+        let now = self.files.versions();
+        let before = self.lock().versions;
         if now.is_none() || now != before {
             self.lock().versions = None; // so that a failed load is retried
             let loaded = Loaded::read(&self.files)?;

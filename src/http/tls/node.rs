@@ -81,7 +81,8 @@ impl NodeCertificates {
     /// A pair of files cannot be used. Its previous certificate stays in use.
     pub fn reload(&self) -> Result<(), CertificateError> {
         let reload = |files: Option<&Watched>| files.map_or(Ok(()), Watched::reload);
-        let (shared, https) = (reload(self.shared.as_ref()), reload(self.https.as_ref()));
+        let shared = reload(self.shared.as_ref());
+        let https = reload(self.https.as_ref());
         shared.and(https)
     }
 
@@ -105,10 +106,9 @@ impl NodeCertificates {
     /// The copy of the cluster certificate with its log index, if there is an intact one.
     pub fn cluster_copy(&self) -> Option<(u64, Certificate)> {
         let files = PemFiles::cluster_copy(&self.data_dir);
-        let (text, key) = (
-            fs::read_to_string(files.cert).ok()?,
-            fs::read(files.key).ok()?,
-        );
+        let text = fs::read_to_string(files.cert).ok()?;
+        let key = fs::read(files.key).ok()?;
+
         let (index, chain) = text.strip_prefix(INDEX_PREFIX)?.split_once('\n')?;
         let certificate = Certificate::from_pem(chain.as_bytes(), &key, Origin::Cluster).ok()?;
         Some((index.parse().ok()?, certificate))
@@ -145,7 +145,9 @@ pub fn check(config: &Config) -> Result<Vec<CertificateProblem>, CertificateErro
         if let Some(files) = configured(config, purpose) {
             let serves_xmpp = purpose == Purpose::Xmpp && config.xmpp.enabled;
             let domain = config.domain.as_ref().filter(|_| serves_xmpp);
-            let (certificate, now) = (files.read()?, Timestamp::now());
+            let certificate = files.read()?;
+            let now = Timestamp::now();
+
             problems.extend(certificate.problem(domain, now));
             let federated = domain.filter(|_| config.federation.listen.is_some());
             problems.extend(federated.and_then(|domain| certificate.federation_problem(domain)));
@@ -158,12 +160,13 @@ pub fn check(config: &Config) -> Result<Vec<CertificateProblem>, CertificateErro
 
 /// The files that a section of the configuration names, if a listener uses them.
 fn configured(config: &Config, purpose: Purpose) -> Option<PemFiles> {
-    let (rest, xmpp) = (&config.rest, &config.xmpp);
+    let Config { rest, xmpp, .. } = config;
     let (is_used, cert, key) = match purpose {
         Purpose::Xmpp => (uses_shared(config), &xmpp.cert, &xmpp.key),
         Purpose::Https => (rest.tls_listen.is_some(), &rest.cert, &rest.key),
     };
-    let (cert, key) = (cert.clone()?, key.clone()?);
+    let cert = cert.clone()?;
+    let key = key.clone()?;
     is_used.then_some(PemFiles { purpose, cert, key })
 }
 
