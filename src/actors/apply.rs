@@ -59,16 +59,16 @@ impl ApplyContext {
         let state = Arc::new(self.state(&batch, upto).await?);
         let before = self.views.load_full();
         let events = std::mem::take(&mut batch.events);
-        let is_needed = subscriber.needs(&before, &state, &events);
+        let notifies_subscriber = subscriber.needs(&before, &state, &events);
 
         // The index is set before readers can see the state; see `LastUpdate`.
-        if is_needed {
+        if notifies_subscriber {
             self.last_update.set(upto);
         }
         self.views.store(Arc::clone(&state));
         self.pinned_snapshots.prune(upto);
 
-        if is_needed {
+        if notifies_subscriber {
             subscriber.wait_for_room(batch.output_bytes).await;
             subscriber
                 .send(Update::Applied {

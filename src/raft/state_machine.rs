@@ -260,6 +260,8 @@ impl<R: Replica> StateMachine<R> {
         *total_table_bytes += table_bytes as u64;
         APPLY_ENTRIES.record(rest.indexes.start() - first);
 
+        // The proposers already have their responses. If the node crashes before these writes are
+        // durable, applying the log at the next start makes them again.
         let writer = &self.deps.writer;
         let mut written = self.deps.tables.queue(writer, table_writes).await;
         if is_tracked {

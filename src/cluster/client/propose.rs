@@ -124,7 +124,7 @@ impl<G: RaftMember> Proposer<G> {
     }
 
     /// Retries until the proposal is in the log and applied here. The state remembers its id, so a
-    /// second copy in the log has no effect.
+    /// second copy in the log has no effect. A proposal without an id may be applied twice.
     async fn write_and_await_apply(&self, payload: Bytes) -> Result<(), Unavailable> {
         loop {
             match self.group.write_via_leader(payload.clone()).await {

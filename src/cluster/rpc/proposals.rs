@@ -37,6 +37,7 @@ const MAX_DELAY: Duration = Duration::from_millis(25);
 
 /// The proposals that the leader has not answered yet, by ticket.
 type InFlight = watch::Sender<HashMap<u64, Waiter>>;
+/// Gets the log index at which the leader has applied the proposal, or `None` if it must be retried.
 type Waiter = oneshot::Sender<Option<u64>>;
 
 struct PendingProposal {
@@ -131,20 +132,20 @@ async fn send_batches(
     in_flight: &InFlight,
 ) -> Result<(), Status> {
     let mut last_ticket = 0;
-    let mut is_busy = false;
+    let mut was_last_batch_large = false;
 
     while let Some(first) = queue.recv().await {
         // Let the batch grow, unless the queue is filling up.
         if queue.len() < MAX_QUEUED_PROPOSALS / 2 {
             wait_for_answers(in_flight).await;
-            if is_busy {
+            if was_last_batch_large {
                 Handle::current().yield_while_busy().await;
             }
         }
 
         let mut batch = vec![first];
         batch.extend((0..queue.len()).map_while(|_| queue.try_recv().ok()));
-        is_busy = batch.len() >= MIN_BATCH_SIZE;
+        was_last_batch_large = batch.len() >= MIN_BATCH_SIZE;
 
         let mut packed = Vec::new();
         in_flight.send_modify(|waiting| packed = pack_messages(batch, &mut last_ticket, waiting));

@@ -193,8 +193,8 @@ async fn update(call: &Call, Path(path): Path<Username>, body: Option<NewUsers>)
     // COMPAT(openfire): properties that the body omits are removed.
     account.properties.get_or_insert_default();
 
-    let is_other = |name: &str| Localpart::parse(name).ok().as_ref() != path.user.local();
-    match account.username.as_deref().is_some_and(is_other) {
+    let is_new_name = |name: &str| Localpart::parse(name).ok().as_ref() != path.user.local();
+    match account.username.as_deref().is_some_and(is_new_name) {
         true => rename(call, path, account).await,
         false => change(call, path.into_local()?, account).await,
     }

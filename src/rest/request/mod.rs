@@ -91,7 +91,7 @@ pub struct Call {
     /// The log index of the first state that the handler has read.
     pub read_index: Rc<Cell<Option<u64>>>,
     /// Set if the client requested server-sent events.
-    pub live: Option<EventStreamRequest>,
+    pub event_stream: Option<EventStreamRequest>,
 }
 
 pub struct FileHeaders {
@@ -166,7 +166,7 @@ pub enum Response {
     /// A file download. If it cannot be completed, the connection is aborted.
     Download(Download),
     /// Server-sent events, until the client disconnects.
-    EventStreamRequest(LocalBoxStream<'static, Bytes>),
+    EventStream(LocalBoxStream<'static, Bytes>),
 }
 
 impl Response {

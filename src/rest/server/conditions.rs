@@ -147,7 +147,7 @@ impl Conditions {
             Response::Stream { .. }
             | Response::List(_)
             | Response::Download(_)
-            | Response::EventStreamRequest(_) => None,
+            | Response::EventStream(_) => None,
             Response::Body { bytes, .. } => Some(entity_tag(version, bytes)),
         };
 

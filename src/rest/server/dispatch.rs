@@ -87,6 +87,7 @@ pub(super) trait Request {
 
 /// A successful response, with the data for its headers.
 pub(super) struct Handled {
+    /// The response and its `ETag`, if it has one.
     pub response: Tagged,
     pub headers: Headers,
     pub is_local_read: bool,
@@ -220,7 +221,7 @@ pub(super) async fn dispatch<R: Request>(
         read: None,
         page: None,
         read_index: Rc::clone(&read_index),
-        live: request.event_stream(),
+        event_stream: request.event_stream(),
         service: Arc::clone(service),
         caller,
         path: path.to_owned(),
@@ -238,6 +239,7 @@ pub(super) async fn dispatch<R: Request>(
     let is_feed = matches!(endpoint.gives, ResponseKind::Feed { .. });
     let reports_position = endpoint.is_read() && uses_extensions && !is_feed;
 
+    // A timeout only ends the wait. A write that has been proposed may still be applied.
     let handler = handle(endpoint, call, conditions);
     let Some(response) = deadline.limit(handler).await else {
         Bound::RequestTime.hit();
@@ -336,6 +338,8 @@ async fn replay_response(
     {
         Some(Ok(_)) => Ok(Some(Response::Empty(endpoint.success))),
         Some(Err(refusal @ Refusal::RequestMismatch)) => Err(refusal.into()),
+        // A refused request reaches the handler again, which words the error. Its proposal gets the
+        // recorded refusal, and is not executed.
         Some(Err(_)) | None => Ok(None),
     }
 }

@@ -95,29 +95,32 @@ impl Api {
     ) -> Result<HttpResponse> {
         let path = &info.path;
         let target = target?;
-        let caller = self.admit(request, path, target.access()).await?;
+        let caller = self.identify(request, path, target.access()).await?;
         if let Some((route, _)) = &target.route
             && *request.method() == Method::OPTIONS
         {
             return Ok(options_response(target.base, route));
         }
 
+        // Each caller has its own share of the memory for bodies, so this follows authentication.
         let _memory = self.reserve_body(request, path, &caller).await?;
         let incoming = self.incoming(request, info, Some(payload));
 
-        // A read is authorised again below, and a write when its log entry is applied.
+        // The caller was authenticated against this node's state, which may lag. So a read is
+        // authorised again below, and a write when its log entry is applied.
         let reader = target
             .only_reads(request.method(), request.query_string())
             .then(|| caller.clone());
         let mut handled = dispatch(&self.service, target, caller, incoming, None).await;
-        if let Some(caller) = reader.filter(|caller| !self.service.auth.may_read_now(caller)) {
-            handled = Box::pin(self.reauthorize(request, info, &caller, handled)).await;
+        if let Some(reader) = reader.filter(|reader| !self.service.auth.may_read_now(reader)) {
+            handled = Box::pin(self.reauthorize(request, info, &reader, handled)).await;
         }
 
         Ok(self.http_response(handled?, info))
     }
 
     fn http_response(&self, handled: Handled, info: &RequestInfo) -> HttpResponse {
+        // A local read may be stale, so its response says how far this node has applied the log.
         let applied = handled.is_local_read.then(|| self.service.local().index);
         let mut response = respond(handled.response, applied, info);
 
@@ -165,7 +168,7 @@ impl Api {
         let path = &info.path;
         let not_found = || ErrorKind::NotFound.about(path);
         let target = Target::of(path).ok_or_else(not_found)??;
-        let caller = self.admit(request, path, target.access()).await?;
+        let caller = self.identify(request, path, target.access()).await?;
         if caller.permissions() == before.permissions() {
             return handled;
         }
@@ -186,7 +189,7 @@ impl Api {
     }
 
     /// Identifies the caller, who is anonymous where no credentials are needed.
-    async fn admit(&self, request: &HttpRequest, path: &str, access: Access) -> Result<Caller> {
+    async fn identify(&self, request: &HttpRequest, path: &str, access: Access) -> Result<Caller> {
         if let Some(caller) = auth::local_caller(request)? {
             return Ok(caller);
         }
@@ -258,7 +261,8 @@ fn append_exposed_headers(response: &mut HttpResponse, headers: &Headers) {
 fn start_span(request: &HttpRequest, target: Option<&Target>) -> HttpSpan {
     let found = target.and_then(|target| Some((target.base, target.route.as_ref()?.0)));
     let template = found.map(|(base, route)| trace::Route(base.path(), route.path));
-    if found.is_some_and(|(_, route)| route.access() == Access::Public) {
+    let is_health_probe = found.is_some_and(|(_, route)| route.access() == Access::Public);
+    if is_health_probe {
         return HttpSpan::of_probe(request, template);
     }
 
@@ -450,9 +454,13 @@ fn request_format(
     }
 }
 
-/// The format of the response body, if there is one.
+/// The format of the response body.
+///
+/// # Errors
+/// 406 if the client accepts none of the endpoint's formats.
 fn response_format(endpoint: &Endpoint, info: &RequestInfo) -> Result<Format> {
     let format = match endpoint.gives {
+        // These do not negotiate a format, so `Accept` is ignored and the value is a placeholder.
         ResponseKind::Nothing
         | ResponseKind::Json(_)
         | ResponseKind::Feed { .. }

@@ -89,7 +89,7 @@ pub(crate) fn respond(
         Response::Stream { .. }
         | Response::List(_)
         | Response::Download(_)
-        | Response::EventStreamRequest(_) => StatusCode::OK,
+        | Response::EventStream(_) => StatusCode::OK,
     };
 
     let mut response = with_headers(status);
@@ -118,7 +118,7 @@ pub(crate) fn respond(
             let chunks = chunks.map(Ok::<_, Infallible>);
             response.content_type(content_type).streaming(chunks)
         }
-        Response::EventStreamRequest(chunks) => {
+        Response::EventStream(chunks) => {
             response.insert_header(("x-accel-buffering", "no")); // nginx would buffer the events
             let chunks = chunks.map(Ok::<_, Infallible>);
             response.content_type("text/event-stream").streaming(chunks)

@@ -84,8 +84,8 @@ impl Backend {
         Box::pin(async { Ok(self.reads.linearizable().await?) })
     }
 
-    /// Returns `checked`. If that is a validation error or refusal, a refusal from `first` takes
-    /// precedence.
+    /// Returns `checked`. If that is a validation error or a refusal, `overriding_check` runs on the
+    /// newest state, and its refusal takes precedence. A valid request needs no such read.
     ///
     /// # Errors
     /// One of those two errors, or the cluster is unavailable.
@@ -93,10 +93,10 @@ impl Backend {
         &self,
         caller: &Caller,
         checked: Result<T, ServiceError>,
-        first: impl FnOnce(&State) -> Result<(), Refusal>,
+        overriding_check: impl FnOnce(&State) -> Result<(), Refusal>,
     ) -> Result<T, ServiceError> {
         if let Err(ServiceError::Invalid(_) | ServiceError::Refused(_)) = checked {
-            first(&*self.read_for(caller).await?)?;
+            overriding_check(&*self.read_for(caller).await?)?;
         }
         checked
     }

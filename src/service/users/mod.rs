@@ -281,13 +281,13 @@ impl UserManager {
 
         let state = self.backend.read_for(caller).await?;
         let is_compared = state.rules().ignores_unchanged_updates() && !caller.is_dry_run();
-        let Some(user) = state
-            .users
-            .get(username)
-            .filter(|user| is_compared && user.entry.is_none())
-        else {
+        let Some(user) = state.users.get(username) else {
             return Ok(new);
         };
+        let is_in_directory = user.entry.is_some();
+        if !is_compared || is_in_directory {
+            return Ok(new);
+        }
 
         let stored = user.verifier.clone();
         let is_same = self.backend.hasher.verify(stored.clone(), password).await?;

@@ -20,7 +20,7 @@ use crate::shared_bookmarks::BookmarkChange;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// Pin the state at this index, so that it can be compared with that of other nodes.
+    /// Pin the state at this index, for the pages of a list or for a comparison with other nodes.
     Marked,
     UserCreated(Localpart),
     UserDeleted(Localpart),

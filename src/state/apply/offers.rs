@@ -38,7 +38,7 @@ impl Offers {
     }
 
     /// Counts the reply to a batch. Returns false if no batch was being delivered.
-    pub(super) fn count(&mut self, reply: &Posted) -> bool {
+    pub(super) fn count_if_delivering(&mut self, reply: &Posted) -> bool {
         let is_delivering = std::mem::take(&mut self.is_delivering);
         if is_delivering {
             self.tally.accepted += reply.accepted;

@@ -358,9 +358,9 @@ impl Transaction {
                 let follow_ups = results
                     .iter()
                     .flat_map(|(lookup, result)| lookup.follow_up(result));
-                let declared = self.lookups.len();
+                let pending_before = self.lookups.len();
                 self.lookups.extend(follow_ups);
-                if self.lookups.len() > declared {
+                if self.lookups.len() > pending_before {
                     self.lookups.sort_unstable();
                     self.lookups.dedup();
                 }
@@ -384,7 +384,8 @@ impl Transaction {
     /// Adds the output of a step to the entry's reply, audit entry, feed changes, effects and events.
     fn collect(&mut self, output: Output) {
         match output.reply {
-            Some(Reply::Posted(reply)) if self.offers.count(&reply) => {}
+            // The delivery of offered messages must not replace the command's own reply.
+            Some(Reply::Posted(reply)) if self.offers.count_if_delivering(&reply) => {}
             Some(reply) => self.set_outcome(Ok(reply)),
             None => {}
         }

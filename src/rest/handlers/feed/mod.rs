@@ -76,7 +76,7 @@ impl<B: Reply, D: JsonSchema> Reply for Feed<B, D> {
         match self {
             Self::Batch(batch) => batch.into_response(),
             Self::Lost(error) => Ok(Response::json(Gone.status(), &error)),
-            Self::Stream(events, _) => Ok(Response::EventStreamRequest(events)),
+            Self::Stream(events, _) => Ok(Response::EventStream(events)),
         }
     }
 }
@@ -166,7 +166,7 @@ async fn read_messages(
 
 /// `Last-Event-ID`, or else `after`: a reconnecting browser sends both, and `after` is stale.
 fn cursor<'a>(call: &'a Call, after: &'a str) -> &'a str {
-    let live = call.live.as_ref();
+    let live = call.event_stream.as_ref();
     let last = live.and_then(|live| live.last_event.as_deref());
     last.filter(|last| !last.is_empty()).unwrap_or(after)
 }
@@ -178,7 +178,7 @@ async fn follow<B, D>(
     poll: Result<Query<LongPoll>>,
     batch: impl FnOnce(Vec<FeedEvent>, String) -> B,
 ) -> Result<Feed<B, D>> {
-    if call.live.is_some() {
+    if call.event_stream.is_some() {
         call.warn_of_unused(&["limit", "wait"], "on an event stream");
         let events = stream::open(call, topic, after).await?;
         return Ok(Feed::Stream(events, PhantomData));

@@ -135,6 +135,6 @@ fn handler_call(list: &ListView) -> Call {
         }),
         read: Some(Arc::clone(&list.state)),
         read_index: Rc::default(),
-        live: None,
+        event_stream: None,
     }
 }
